@@ -15,6 +15,7 @@ public static class Invariant
     /// <summary>
     /// Requires <paramref name="condition"/>; otherwise throws <see cref="InvariantViolationException"/> naming it.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Require(
         [DoesNotReturnIf(false)] bool condition,
         [CallerArgumentExpression(nameof(condition))] string? expression = null,
@@ -24,13 +25,14 @@ public static class Invariant
     {
         if (!condition)
         {
-            Throw($"invariant broken: {expression} in {member} at {Path.GetFileName(file)}:{line}");
+            Throw(expression, member, file, line);
         }
     }
 
     /// <summary>
     /// Requires <paramref name="condition"/> and says what the values were. The handler builds text only on failure.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Require(
         [DoesNotReturnIf(false)] bool condition,
         [InterpolatedStringHandlerArgument(nameof(condition))] ref RequireInterpolatedStringHandler detail,
@@ -40,7 +42,7 @@ public static class Invariant
     {
         if (!condition)
         {
-            Throw($"invariant broken: {detail.Text} in {member} at {Path.GetFileName(file)}:{line}");
+            Throw(detail.Text, member, file, line);
         }
     }
 
@@ -53,7 +55,9 @@ public static class Invariant
         new($"invariant broken: unexpected value {value} in {member} at {Path.GetFileName(file)}:{line}");
 
     [DoesNotReturn]
-    private static void Throw(string message) => throw new InvariantViolationException(message);
+    private static void Throw(string? what, string? member, string? file, int line) =>
+        throw new InvariantViolationException(
+            $"invariant broken: {what} in {member} at {Path.GetFileName(file)}:{line}");
 }
 
 [InterpolatedStringHandler]
@@ -62,6 +66,7 @@ public ref struct RequireInterpolatedStringHandler
     private DefaultInterpolatedStringHandler _inner;
     private readonly bool _active;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public RequireInterpolatedStringHandler(
         int literalLength, int formattedCount, bool condition, out bool shouldAppend)
     {

@@ -1,6 +1,7 @@
 // Owns reading of our own binary formats. Every length is checked against what is left before it is used, so that
 // bytes from disk or wire can never cause a large allocation or a read past the end.
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Kv.Base;
 
@@ -72,11 +73,12 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
         return Take((int)length);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Take(int count)
     {
         if ((uint)count > (uint)_rest.Length)
         {
-            throw new MalformedDataException($"{count} bytes wanted, {_rest.Length} are left");
+            throw TooShort(count, _rest.Length);
         }
 
         ReadOnlySpan<byte> taken = _rest[..count];
@@ -92,4 +94,7 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
             throw new MalformedDataException($"{_rest.Length} bytes follow the end");
         }
     }
+
+    private static MalformedDataException TooShort(int wanted, int left) =>
+        new($"{wanted} bytes wanted, {left} are left");
 }

@@ -84,14 +84,15 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
     }
 
     /// <summary>
-    /// Makes the durable frame visible. <paramref name="cached"/> is told of every entry whose payload is now kept.
+    /// Makes the durable frame visible. <paramref name="cachedAt"/> is its position in the cache.
     /// </summary>
-    public void Apply(LogBatch batch, Segment segment, long frameOffset, EntryCache cached)
+    public void Apply(LogBatch batch, Segment segment, long frameOffset, long cachedAt)
     {
         Span<EntryPlace> places = _places.AsSpan(0, _placeCount);
         foreach (ref EntryPlace place in places)
         {
             place.Segment = segment;
+            place.CachedAt = cachedAt + place.Offset;
             place.Offset += (uint)frameOffset;
         }
 
@@ -108,12 +109,11 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
             LogOperation operation = batch.Operations[step.Operation];
             bool found = table.TryFind(operation.Group, out LogGroup? group);
             Invariant.Require(found && group is not null);
-            ApplyStep(group, operation, places.Slice(step.FirstPlace, step.PlaceCount), cached);
+            ApplyStep(group, operation, places.Slice(step.FirstPlace, step.PlaceCount));
         }
     }
 
-    private void ApplyStep(
-        LogGroup group, in LogOperation operation, ReadOnlySpan<EntryPlace> places, EntryCache cached)
+    private void ApplyStep(LogGroup group, in LogOperation operation, ReadOnlySpan<EntryPlace> places)
     {
         table.Touch(group);
         lock (group)
@@ -145,10 +145,6 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
         {
             ulong first = operation.Entries![0].Index;
             table.TouchEntries(group, first, first + (ulong)places.Length - 1);
-            for (int i = 0; i < places.Length; i++)
-            {
-                cached.Add(group, first + (ulong)i, places[i].Data);
-            }
         }
     }
 
@@ -303,13 +299,11 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
         _places[_placeCount++] = new EntryPlace
         {
             Segment = null!,
-            Data = entry.Data,
             Term = entry.Term,
             Offset = (uint)offset,
             Length = entry.Data.Length,
             Crc = entry.DataCrc,
             Kind = entry.Kind,
-            IsCached = true,
         };
     }
 

@@ -1,46 +1,56 @@
-// Owns which payloads stay in memory: the newest appended ones up to a number of bytes, oldest out first. Only the log
-// writer uses it; readers see its effect as entries with or without a payload.
+// Owns a copy of the newest frames, in a ring. Payloads that were kept as objects would outlive collections, which copy
+// them while all threads stand still. The log writer adds; any thread reads, and gets bytes of its own (Bytes law).
+// Invariant: positions count all bytes ever added, from 1 on, and the last _ring.Length of them are here.
 namespace Kv.Engine.Log;
 
-internal sealed class EntryCache(long bytesMax)
+internal sealed class EntryCache(int bytesMax)
 {
-    // Counted per entry besides its payload, so that empty payloads are bounded too.
-    private const int EntryCost = 64;
+    private readonly Lock _lock = new();
 
-    private readonly Queue<Item> _items = new();
+    // Grows to its bound before it first wraps.
+    private byte[] _ring = [];
+    private long _end = 1;
 
-    public long Bytes { get; private set; }
-
-    public void Add(LogGroup group, ulong index, ReadOnlyMemory<byte> data)
+    /// <summary>Returns the position of the frame's first byte.</summary>
+    public long Add(ReadOnlySpan<byte> frame)
     {
-        _items.Enqueue(new Item(group, index, data));
-        Bytes += data.Length + EntryCost;
-        while (Bytes > bytesMax)
+        lock (_lock)
         {
-            Evict(_items.Dequeue());
+            _end += frame.Length;
+            if (_end > _ring.Length && _ring.Length < bytesMax)
+            {
+                Array.Resize(ref _ring, (int)Math.Min(bytesMax, 8 * _end));
+            }
+
+            ReadOnlySpan<byte> kept = frame[Math.Max(0, frame.Length - _ring.Length)..];
+            Span<byte> first = UpToWrap(_end - kept.Length, kept.Length);
+            kept[..first.Length].CopyTo(first);
+            kept[first.Length..].CopyTo(_ring);
+            return _end - frame.Length;
         }
     }
 
-    private void Evict(in Item item)
+    /// <summary>The payload; null = it has to be read from its file.</summary>
+    public byte[]? Find(in EntryPlace place)
     {
-        Bytes -= item.Data.Length + EntryCost;
-        lock (item.Group)
+        lock (_lock)
         {
-            if (!item.Group.Holds(item.Index))
+            if (place.CachedAt == 0 || place.CachedAt < _end - _ring.Length)
             {
-                return;
+                return null;
             }
 
-            ref EntryPlace place = ref item.Group[item.Index];
-
-            // An entry written over this one has an item of its own further back in the queue.
-            if (place.IsCached && place.Data.Equals(item.Data))
-            {
-                place.Data = default;
-                place.IsCached = false;
-            }
+            byte[] payload = GC.AllocateUninitializedArray<byte>(place.Length);
+            Span<byte> first = UpToWrap(place.CachedAt, payload.Length);
+            first.CopyTo(payload);
+            _ring.AsSpan(0, payload.Length - first.Length).CopyTo(payload.AsSpan(first.Length));
+            return payload;
         }
     }
 
-    private readonly record struct Item(LogGroup Group, ulong Index, ReadOnlyMemory<byte> Data);
+    private Span<byte> UpToWrap(long position, int length)
+    {
+        int at = length == 0 ? 0 : (int)(position % _ring.Length);
+        return _ring.AsSpan(at, Math.Min(length, _ring.Length - at));
+    }
 }

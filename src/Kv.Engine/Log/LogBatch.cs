@@ -50,9 +50,9 @@ public sealed class LogBatch
     /// </summary>
     public void Append(ulong group, IReadOnlyList<LogEntry> entries)
     {
-        foreach (LogEntry entry in entries)
+        for (int i = 0; i < entries.Count; i++)
         {
-            PayloadBytes += entry.Data.Length;
+            PayloadBytes += entries[i].Data.Length;
         }
 
         _operations.Add(new LogOperation(LogOperationKind.Append, group, default, entries, 0, 0));

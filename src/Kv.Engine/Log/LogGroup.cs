@@ -5,19 +5,18 @@ using Kv.Base;
 
 namespace Kv.Engine.Log;
 
-/// <summary>Where an entry is, and its payload while the cache keeps it.</summary>
+/// <summary>Where an entry is.</summary>
 internal struct EntryPlace
 {
     public Segment Segment;
-    public ReadOnlyMemory<byte> Data;
     public ulong Term;
     public uint Offset;
     public int Length;
     public uint Crc;
     public byte Kind;
-    public bool IsCached;
 
-    public readonly LogEntry ToEntry(ulong index) => new(index, Term, Kind, Data, Crc);
+    /// <summary>Position of the payload in the <see cref="EntryCache"/>; 0 = it never was there.</summary>
+    public long CachedAt;
 }
 
 internal sealed class LogGroup(ulong id)

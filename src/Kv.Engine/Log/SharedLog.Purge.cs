@@ -100,7 +100,7 @@ public sealed partial class SharedLog
         return true;
     }
 
-    private static void EncodeRewrite(ByteBuilder output, Rewrite rewrite)
+    private void EncodeRewrite(ByteBuilder output, Rewrite rewrite)
     {
         LogGroup group = rewrite.Group;
         if (!group.IsWhole)

@@ -40,14 +40,15 @@ public sealed partial class SharedLog
                     break;
                 }
 
-                if (!place.IsCached)
+                byte[]? cached = _cache.Find(place);
+                if (cached is null)
                 {
                     // Pinned under the group's lock, so that a purge cannot have the file reused while we read it.
                     place.Segment.Pin();
                     (loads ??= []).Add(new Load(output.Count, place));
                 }
 
-                output.Add(place.ToEntry(index));
+                output.Add(new LogEntry(index, place.Term, place.Kind, cached, place.Crc));
             }
         }
 
@@ -126,11 +127,11 @@ public sealed partial class SharedLog
     }
 
     /// <summary>The payload of one place; the writer's own way to it, without a pin.</summary>
-    private static ReadOnlyMemory<byte> LoadOne(ulong group, ulong index, in EntryPlace place)
+    private ReadOnlyMemory<byte> LoadOne(ulong group, ulong index, in EntryPlace place)
     {
-        if (place.IsCached)
+        if (_cache.Find(place) is { } cached)
         {
-            return place.Data;
+            return cached;
         }
 
         byte[] bytes = new byte[place.Length];

@@ -35,7 +35,7 @@ public sealed partial class SharedLog
             Volatile.Write(ref _engineTick, _replay.EngineTick);
         }
 
-        _encoder.Apply(batch, Active, frameOffset, _cache);
+        _encoder.Apply(batch, Active, frameOffset, cachedAt: _cache.Add(_encoder.Output.Written));
         RecycleSuperseded();
     }
 

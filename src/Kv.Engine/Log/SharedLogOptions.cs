@@ -10,11 +10,8 @@ public sealed record SharedLogOptions
     /// <summary>Length of a segment. A frame that does not fit in one gets a segment of its own length.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>
-    /// Payloads of the newest entries kept in memory. The bytes are the caller's, so this bounds what the log keeps
-    /// alive.
-    /// </summary>
-    public long CacheBytesMax { get; init; } = 8L * 1024 * 1024;
+    /// <summary>So many bytes of the newest frames are kept in memory.</summary>
+    public int CacheBytesMax { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>A larger entry is refused with <see cref="LogLimitException"/>, before anything is written.</summary>
     public int EntryBytesMax { get; init; } = 16 * 1024 * 1024;

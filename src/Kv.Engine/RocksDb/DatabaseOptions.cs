@@ -21,6 +21,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     private const int SentTableFormatVersion = 5;
     private const int BlockBytes = 8 << 10;
 
+    // A get walks from the last whole key of a block to its own, a cache miss for each row. RocksDB's default is 16.
+    private const int RowsPerWholeKey = 4;
+
     // Memory tables are small, so that inserts stay in the processor's caches. Twice RocksDB's four files before they
     // are merged into the next level (64 MiB, half of that level's size): half the rewriting of what lies there.
     private const int Level0CompactionFiles = 8;
@@ -212,6 +215,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         using var table = new NativeObject(Native.TableOptionsCreate(), &Native.TableOptionsDestroy);
         Native.TableOptionsSetFormatVersion(table.Pointer, tableFormat);
         Native.TableOptionsSetBlockSize(table.Pointer, BlockBytes);
+        Native.TableOptionsSetRestartInterval(table.Pointer, RowsPerWholeKey);
         Native.TableOptionsSetBlockCache(table.Pointer, _cache.Pointer);
         Native.TableOptionsSetCacheIndexAndFilterBlocks(table.Pointer, 1);
         Native.TableOptionsSetPinLevel0InCache(table.Pointer, 1);

@@ -127,6 +127,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_destroy")]
     internal static partial void TableOptionsDestroy(nint tableOptions);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_block_restart_interval")]
+    internal static partial void TableOptionsSetRestartInterval(nint options, int rows);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_block_size")]
     internal static partial void TableOptionsSetBlockSize(nint tableOptions, nuint bytes);
 

@@ -34,7 +34,7 @@ public sealed record RocksDbEngineOptions
     public long DataWriteBufferBytes { get; init; } = 8L << 20;
 
     /// <summary>One memory table of <c>meta</c>, which takes a small write with every applied batch.</summary>
-    public long MetaWriteBufferBytes { get; init; } = 16L << 20;
+    public long MetaWriteBufferBytes { get; init; } = 4L << 20;
 
     /// <summary>One memory table of <c>aux</c>.</summary>
     public long AuxWriteBufferBytes { get; init; } = 8L << 20;

@@ -22,7 +22,7 @@ internal static class KeyEstimate
     /// </summary>
     public static ulong Of(IEngine engine, RegionDescriptor region, ulong bytes)
     {
-        using IEngineIterator rows = engine.Iterate(ColumnFamily.Data, region.Start, region.End);
+        using IEngineIterator rows = engine.Walk(ColumnFamily.Data, region.Start, region.End);
         rows.SeekToFirst();
         ulong least = Walk(rows, CountedRowsMax, CountedBytesMax);
         if (!rows.Valid)

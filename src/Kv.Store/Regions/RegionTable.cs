@@ -19,7 +19,7 @@ internal sealed class RegionTable
 
     public IReadOnlyList<RegionHandle> All => _current.ByStart;
 
-    public RegionHandle? Find(RegionId id) => _current.ById.GetValueOrDefault(id);
+    public RegionHandle? Find(RegionId id) => _current.ById.TryGetValue(id, out RegionHandle? found) ? found : null;
 
     /// <summary>
     /// Waits for a change that is under way: whoever saw the smaller range of a region that splits finds what was cut
