@@ -14,6 +14,8 @@ public readonly record struct PeerDescriptor(PeerId Id, StoreId Store, PeerRole 
 /// </summary>
 public sealed class RegionDescriptor
 {
+    private readonly PeerDescriptor[] _peers;
+
     public RegionDescriptor(
         RegionId id, byte[] start, byte[] end, Epoch epoch, IReadOnlyList<PeerDescriptor> peers)
     {
@@ -23,7 +25,7 @@ public sealed class RegionDescriptor
         Start = start;
         End = end;
         Epoch = epoch;
-        Peers = peers;
+        _peers = [.. peers];
     }
 
     public RegionId Id { get; }
@@ -34,7 +36,7 @@ public sealed class RegionDescriptor
 
     public Epoch Epoch { get; }
 
-    public IReadOnlyList<PeerDescriptor> Peers { get; }
+    public IReadOnlyList<PeerDescriptor> Peers => _peers;
 
     public bool IsSystem => Id == RegionId.System;
 
@@ -43,7 +45,7 @@ public sealed class RegionDescriptor
     {
         get
         {
-            foreach (PeerDescriptor peer in Peers)
+            foreach (PeerDescriptor peer in _peers)
             {
                 if (peer.Role is PeerRole.IncomingVoter or PeerRole.DemotingVoter or PeerRole.LeavingVoter)
                 {
@@ -64,7 +66,7 @@ public sealed class RegionDescriptor
 
     public PeerDescriptor? PeerOn(StoreId store)
     {
-        foreach (PeerDescriptor peer in Peers)
+        foreach (PeerDescriptor peer in _peers)
         {
             if (peer.Store == store)
             {
@@ -77,7 +79,7 @@ public sealed class RegionDescriptor
 
     public PeerDescriptor? PeerOf(PeerId id)
     {
-        foreach (PeerDescriptor peer in Peers)
+        foreach (PeerDescriptor peer in _peers)
         {
             if (peer.Id == id)
             {
@@ -137,7 +139,7 @@ public sealed class RegionDescriptor
             EndKey = ByteString.CopyFrom(end),
             Epoch = new V1.RegionEpoch { ConfVersion = Epoch.ConfVersion, Version = Epoch.Version },
         };
-        foreach (PeerDescriptor peer in Peers)
+        foreach (PeerDescriptor peer in _peers)
         {
             message.Peers.Add(new V1.Peer { Id = peer.Id.Value, StoreId = peer.Store.Value, Role = peer.Role });
         }

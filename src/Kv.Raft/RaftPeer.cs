@@ -119,7 +119,13 @@ public sealed class RaftPeer
     }
 
     /// <summary>One tick of the store's clock passed. Nothing happens while asleep.</summary>
-    public void Tick(Instant now)
+    public void Tick(Instant now) => Tick(now, heardSince: Instant.Never);
+
+    /// <summary>
+    /// The same, but a leader sends no heartbeat to a follower that holds its whole log and has acknowledged a message
+    /// sent after <paramref name="heardSince"/>.
+    /// </summary>
+    public void Tick(Instant now, Instant heardSince)
     {
         if (_core.Sleep.IsAsleep)
         {
@@ -128,7 +134,7 @@ public sealed class RaftPeer
 
         if (_core.IsLeader)
         {
-            _core.Leading.Tick(now);
+            _core.Leading.Tick(now, heardSince);
         }
         else
         {
@@ -190,6 +196,13 @@ public sealed class RaftPeer
 
     /// <summary>Whether <see cref="TakeReady"/> would give something to do.</summary>
     public bool HasReady => _core.Output.HasReady;
+
+    /// <summary>While this is set no Ready has committed entries. They are acknowledged as ever.</summary>
+    public bool DelaysApply
+    {
+        get => _core.Output.DelaysApply;
+        set => _core.Output.DelaysApply = value;
+    }
 
     /// <summary>Whether committed entries wait for others to be applied (<see cref="OnApplied"/>).</summary>
     public bool HoldsBackCommitted => _core.Output.HoldsBackCommitted;

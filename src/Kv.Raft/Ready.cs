@@ -15,7 +15,7 @@ namespace Kv.Raft;
 /// A Ready with nothing to persist (<see cref="PersistNumber"/> = 0) needs no <c>OnPersisted</c>, and its
 /// MessagesAfterPersist is empty.
 /// </summary>
-public sealed class Ready
+public readonly record struct Ready()
 {
     public HardState? HardState { get; init; }
 

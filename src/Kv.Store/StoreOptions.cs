@@ -43,6 +43,12 @@ public sealed record StoreOptions
     /// <summary>Regions woken per tick by a silent store, so that they do not all elect in the same instant.</summary>
     public int WakePerTickMax { get; init; } = 200;
 
+    /// <summary>From so many awake peers on, they take turns at ticks, and appends replace heartbeats.</summary>
+    public int ManyAwakePeers { get; init; } = 256;
+
+    /// <summary>A follower lets committed writes gather for so long at most before it applies them.</summary>
+    public int ApplyDelayMs { get; init; } = 500;
+
     /// <summary>Client requests waiting in the raft loop's mailbox before the door answers ServerIsBusy.</summary>
     public int RequestsWaitingMax { get; init; } = 20_000;
 

@@ -153,7 +153,11 @@ public sealed record SimOptions
             },
         };
 
-        return DrawLast(world, random);
+        world = DrawLast(world, random);
+
+        // Few regions count as many, all the time or as they wake and sleep.
+        return random.Chance(0.6) ? world
+            : world with { Store = world.Store with { ManyAwakePeers = random.Next(0, 6) } };
     }
 
     /// <summary>What came later, so that all else stays what it was for each seed.</summary>

@@ -69,7 +69,8 @@ internal sealed class RaftLog
             return index == snapshot.Index;
         }
 
-        return _storage.TryGetTerm(index, out term);
+        term = _unstable.TermBefore;
+        return (index.Next() == _unstable.Offset && term != Term.Zero) || _storage.TryGetTerm(index, out term);
     }
 
     public bool Matches(LogIndex index, Term term) => TryTermAt(index, out Term own) && own == term;
@@ -184,7 +185,7 @@ internal sealed class RaftLog
     public bool Slice(LogIndex from, LogIndex toExclusive, long bytesMax, List<Entry> output)
     {
         Invariant.Require(from < toExclusive && toExclusive <= LastIndex.Next());
-        if (from < FirstIndex)
+        if (from <= _unstable.Snapshot?.Index)
         {
             return false;
         }

@@ -11,8 +11,8 @@ internal sealed class UnstableLog(LogIndex offset)
 {
     private const int KeptCapacity = 64;
 
+    private readonly List<HandedWrite> _writes = [];
     private List<Entry>? _entries;
-    private List<HandedWrite>? _writes;
     private int _handedCount;
     private bool _snapshotHanded;
 
@@ -24,11 +24,14 @@ internal sealed class UnstableLog(LogIndex offset)
     /// it.</summary>
     public SnapshotMeta? Snapshot { get; private set; }
 
+    /// <summary>The term just below <see cref="Offset"/>, which most appends follow; Zero = ask storage.</summary>
+    public Term TermBefore { get; private set; }
+
     public int Count => _entries?.Count ?? 0;
 
     public bool HasUnhanded => Count > _handedCount || (Snapshot is not null && !_snapshotHanded);
 
-    public bool HasPendingWrites => _writes is { Count: > 0 };
+    public bool HasPendingWrites => _writes.Count > 0;
 
     /// <summary>The last entry's index; just below <see cref="Offset"/> when there is none.</summary>
     public LogIndex LastIndex => Offset + (ulong)Count - 1;
@@ -69,6 +72,7 @@ internal sealed class UnstableLog(LogIndex offset)
         _entries = null;
         _handedCount = 0;
         Offset = snapshot.Index.Next();
+        TermBefore = Term.Zero;
         Snapshot = snapshot;
         _snapshotHanded = false;
         CapWrites(LogIndex.Zero, dropSnapshots: true);
@@ -81,7 +85,6 @@ internal sealed class UnstableLog(LogIndex offset)
         Entry[] entries = Count > _handedCount ? CollectionsMarshal.AsSpan(_entries)[_handedCount..].ToArray() : [];
         _handedCount = Count;
         _snapshotHanded = Snapshot is not null;
-        _writes ??= new List<HandedWrite>(1);
         Invariant.Require(_writes.Count == 0 || _writes[^1].Number < number);
         LogIndex last = entries.Length > 0 ? entries[^1].Index : LogIndex.Zero;
         _writes.Add(new HandedWrite(number, last, snapshot is not null, hardState));
@@ -96,7 +99,7 @@ internal sealed class UnstableLog(LogIndex offset)
     {
         installed = null;
         HandedWrite? newest = null;
-        while (_writes is { Count: > 0 } && _writes[0].Number <= number)
+        while (_writes.Count > 0 && _writes[0].Number <= number)
         {
             HandedWrite write = _writes[0];
             _writes.RemoveAt(0);
@@ -124,6 +127,7 @@ internal sealed class UnstableLog(LogIndex offset)
 
         int count = (int)(last - Offset) + 1;
         Invariant.Require(_entries is not null && count <= _handedCount, $"persisted {last} was not handed out");
+        TermBefore = _entries[count - 1].Term;
         _entries.RemoveRange(0, count);
         _handedCount -= count;
         Offset = last.Next();
@@ -144,6 +148,7 @@ internal sealed class UnstableLog(LogIndex offset)
         {
             // Storage still holds what is replaced, until the coming write: from here on it is asked only below Offset.
             Offset = first;
+            TermBefore = Term.Zero;
             _entries?.Clear();
             _handedCount = 0;
         }
@@ -159,9 +164,9 @@ internal sealed class UnstableLog(LogIndex offset)
 
     private void CapWrites(LogIndex last, bool dropSnapshots)
     {
-        for (int i = 0; i < (_writes?.Count ?? 0); i++)
+        for (int i = 0; i < _writes.Count; i++)
         {
-            HandedWrite write = _writes![i];
+            HandedWrite write = _writes[i];
             _writes[i] = write with
             {
                 Last = LogIndex.Min(write.Last, last),

@@ -70,7 +70,7 @@ internal sealed class Leading(PeerCore core)
         }
     }
 
-    public void Tick(Instant now)
+    public void Tick(Instant now, Instant heardSince)
     {
         _quorumCheckElapsed++;
         if (_quorumCheckElapsed >= core.Config.ElectionTicks)
@@ -87,7 +87,7 @@ internal sealed class Leading(PeerCore core)
         core.Transfer.Tick();
         TickProgress();
         core.Transfer.HandOverIfLeaving(now);
-        SendDueHeartbeats(now);
+        SendDueHeartbeats(now, heardSince);
     }
 
     // Use: the index of this leader's first entry; committing it opens reads and membership changes.
@@ -283,11 +283,13 @@ internal sealed class Leading(PeerCore core)
         }
     }
 
-    private void SendDueHeartbeats(Instant now)
+    private void SendDueHeartbeats(Instant now, Instant heardSince)
     {
         foreach (Progress peer in core.Tracker.Progress)
         {
-            if (++peer.QuietTicks >= core.Config.HeartbeatTicks)
+            // A read round needs heartbeats: appends do not carry it.
+            if (++peer.QuietTicks >= core.Config.HeartbeatTicks
+                && (peer.AckedSentAt <= heardSince || peer.Match < core.Log.LastIndex || core.Reads.PendingCount > 0))
             {
                 SendHeartbeat(peer, now);
             }

@@ -32,7 +32,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private List<HeldMessage>? _held;
 
     // Use: pages given to apply and not yet applied, oldest first, to bound what waits there.
-    private Queue<(LogIndex Last, long Bytes)>? _applyPages;
+    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new();
 
     private long _applyBytes;
 
@@ -42,7 +42,9 @@ internal sealed class Output(PeerCore core, HardState atStart)
         _messages is not null || _afterPersist is not null || core.Reads.HasAnswers || core.Leading.IsFlushAsked
         || core.Reads.HasNew || core.Log.Unstable.HasUnhanded || TermOrVoteChanged || MayHandToApply;
 
-    public bool HoldsBackCommitted => core.Log.Applicable > core.Log.HandedToApply && !MayHandToApply;
+    public bool DelaysApply { get; set; }
+
+    public bool HoldsBackCommitted => !DelaysApply && core.Log.Applicable > core.Log.HandedToApply && !MayHandToApply;
 
     public Ready TakeReady(Instant now)
     {
@@ -113,8 +115,8 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private bool TermAndVoteDurable => core.Term == _durableHardState.Term && core.Vote == _durableHardState.Vote;
 
     private bool MayHandToApply =>
-        core.Log.Applicable > core.Log.HandedToApply
-        && (_applyBytes < core.Config.CommittedBytesPerReadyMax || _applyPages is not { Count: > 0 });
+        !DelaysApply && core.Log.Applicable > core.Log.HandedToApply
+        && (_applyBytes < core.Config.CommittedBytesPerReadyMax || _applyPages.Count == 0);
 
     public void Send(Message message) => (_messages ??= []).Add(message);
 
@@ -232,7 +234,6 @@ internal sealed class Output(PeerCore core, HardState atStart)
             core.Leading.OnHandedToApply(entry);
         }
 
-        _applyPages ??= new Queue<(LogIndex Last, long Bytes)>();
         _applyPages.Enqueue((page[^1].Index, bytes));
         _applyBytes += bytes;
         return page;
@@ -240,20 +241,15 @@ internal sealed class Output(PeerCore core, HardState atStart)
 
     public void ForgetApplyPages()
     {
-        _applyPages?.Clear();
+        _applyPages.Clear();
         _applyBytes = 0;
     }
 
     public void ReleaseApplyBytes()
     {
-        while (_applyPages is { Count: > 0 } && _applyPages.Peek().Last <= core.Log.Applied)
+        while (_applyPages.Count > 0 && _applyPages.Peek().Last <= core.Log.Applied)
         {
             _applyBytes -= _applyPages.Dequeue().Bytes;
-        }
-
-        if (_applyPages is { Count: 0 })
-        {
-            _applyPages = null;
         }
     }
 }

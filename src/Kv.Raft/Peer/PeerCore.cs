@@ -9,6 +9,7 @@ internal sealed class PeerCore
     public PeerCore(RaftConfig config, HardState hardState, ConfState conf, IRaftStorage storage)
     {
         Config = config;
+        Id = config.Id;
 
         // The same seed on two peers must not give them the same timeouts: they would split every vote.
         Random = new DeterministicRandom(config.Seed ^ (config.Id.Value * 0xD1B54A32D192ED03));
@@ -60,7 +61,7 @@ internal sealed class PeerCore
 
     public LeaderTransfer Transfer { get; }
 
-    public PeerId Id => Config.Id;
+    public PeerId Id { get; }
 
     public Term Term => Election.Term;
 

@@ -124,9 +124,9 @@ internal sealed class PeerLane : IAsyncDisposable
         foreach (RaftMessage message in envelope.Messages)
         {
             size += Fixed;
-            foreach (RaftEntry entry in message.Entries)
+            for (int i = 0; i < message.Entries.Count; i++)
             {
-                size += Fixed + entry.Data.Length;
+                size += Fixed + message.Entries[i].Data.Length;
             }
         }
 

@@ -140,6 +140,11 @@ internal sealed class Inbox(LoopParts loop)
             loop.Sleep.Wake(peer);
         }
 
+        Step(peer, message);
+    }
+
+    private void Step(StorePeer peer, Message message)
+    {
         if (message.Entries.Count > 0 && !loop.Room.TryTakeIn(peer, message.Entries))
         {
             return;
@@ -147,6 +152,7 @@ internal sealed class Inbox(LoopParts loop)
 
         bool led = peer.Core.IsLeader;
         peer.Core.Step(message, loop.Now);
+        loop.Delays.OnMessage(peer, message);
         if (peer.Sleep == SleepPhase.Asleep ? !peer.Core.IsAsleep : led && !peer.Core.IsLeader)
         {
             loop.Sleep.Wake(peer);

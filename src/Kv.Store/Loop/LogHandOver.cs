@@ -43,7 +43,14 @@ internal sealed class LogHandOver(LoopParts loop)
     /// <summary>When the write under way was handed over.</summary>
     public Instant HandedAt => _logHandedAt;
 
-    public void NoteTaken(long bytes) => _takenBytes += bytes;
+    /// <summary>Bytes of all entries that the cores took since the start.</summary>
+    public long TotalBytes { get; private set; }
+
+    public void NoteTaken(long bytes)
+    {
+        _takenBytes += bytes;
+        TotalBytes += bytes;
+    }
 
     public void ForgetTaken() => _takenBytes = 0;
 

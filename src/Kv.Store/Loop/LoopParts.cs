@@ -22,6 +22,8 @@ internal sealed class LoopParts
         Outbox = new Outbox(this);
         Inbox = new Inbox(this);
         Readies = new Readies(this);
+        Ticks = new PeerTicks(this);
+        Delays = new ApplyDelays(this);
         Leaderships = new Leaderships(this);
         Applied = new ApplyResults(this);
         Contacts = new StoreContacts(this);
@@ -104,6 +106,10 @@ internal sealed class LoopParts
     public Inbox Inbox { get; }
 
     public Readies Readies { get; }
+
+    public PeerTicks Ticks { get; }
+
+    public ApplyDelays Delays { get; }
 
     public Leaderships Leaderships { get; }
 

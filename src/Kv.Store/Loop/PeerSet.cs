@@ -22,7 +22,7 @@ internal sealed class PeerSet
 
     public IReadOnlyList<StorePeer> Touched => _touched;
 
-    public StorePeer? Find(RegionId region) => _peers.GetValueOrDefault(region);
+    public StorePeer? Find(RegionId region) => _peers.TryGetValue(region, out StorePeer? peer) ? peer : null;
 
     public void Add(StorePeer peer)
     {

@@ -138,6 +138,7 @@ internal sealed class RaftLoop : Pump
         worked |= Parts.Writes.Take(_writeMail.Drain());
         worked |= Parts.Reads.Take(_readMail.Drain());
         worked |= TickWhenDue();
+        Parts.Delays.EndDue();
         worked |= Parts.Peers.Touched.Count > 0;
         Parts.Readies.TakeAll();
         if (Parts.Writes.HasGathered)
@@ -191,27 +192,12 @@ internal sealed class RaftLoop : Pump
 
         // One tick however late: a paused process must not count its pause as silence of others.
         _nextTick = Parts.Now.PlusMs(Parts.Options.TickMs);
-        for (int i = Parts.Peers.Awake.Count - 1; i >= 0; i--)
-        {
-            StorePeer peer = Parts.Peers.Awake[i];
-            if (peer.Sleep == SleepPhase.Awake && !Parts.Progress.IsStalled)
-            {
-                peer.Core.Tick(Parts.Now);
-                Parts.Campaigns.Disturb(peer);
-                Parts.Readies.TouchIfDue(peer);
-            }
-
-            Parts.Reads.Tick(peer);
-            peer.Writes.Expire(Parts.Now);
-        }
-
         Parts.Views.Tick();
         Parts.Contacts.Tick();
+        Parts.Ticks.Tick();
         Parts.Campaigns.Run();
-        Parts.Sleep.Tick();
         Parts.Cuts.Tick();
         Parts.Removals.Tick();
-        Parts.Merges.Tick();
         Parts.Newcomers.Tick();
         Parts.Healing.Tick();
         Parts.Comparisons.Tick();

@@ -60,7 +60,7 @@ internal sealed class Readies(LoopParts loop)
         loop.Log.ForgetTaken();
     }
 
-    private void TakeReady(StorePeer peer, Ready ready)
+    private void TakeReady(StorePeer peer, in Ready ready)
     {
         ulong group = peer.Handle.Id.Value;
         if (ready.HardState is { } state)
@@ -96,7 +96,7 @@ internal sealed class Readies(LoopParts loop)
 
         if (ready.CommittedEntries.Count > 0 && peer.Handle.Damage is null)
         {
-            IReadOnlyList<ProposalBatch> proposals = peer.Writes.TakeCommitted(ready.CommittedEntries);
+            IReadOnlyList<ProposalBatch> proposals = loop.Writes.TakeCommitted(peer, ready.CommittedEntries);
             loop.Apply.Post(new CommittedEntries(peer.Applier, ready.CommittedEntries, proposals));
         }
 

@@ -66,7 +66,7 @@ internal sealed class LogCuts(LoopParts loop)
         _cutNoticesAt = loop.Now;
         foreach (StorePeer peer in loop.Peers.Awake)
         {
-            if (peer.Core.IsLeader)
+            if (peer.Core.IsLeader && (!loop.Ticks.AreMany || IsWorthACut(peer, peer.Core.Persisted, peer.Cut.Told)))
             {
                 TellHeld(peer);
             }
@@ -79,6 +79,13 @@ internal sealed class LogCuts(LoopParts loop)
                 MaybeCut(peer);
             }
         }
+    }
+
+    private bool IsWorthACut(StorePeer peer, LogIndex cut, LogIndex before)
+    {
+        bool resting = peer.Sleep != SleepPhase.Awake || loop.Now.MsSince(peer.LastActive) >= CutNoticeMs;
+        bool crowded = loop.Context.Log.SizeBytes > PurgedBytes || Buggify.At("store.cut.eager");
+        return resting || crowded || cut >= before + CutEntriesMin;
     }
 
     private void TellHeld(StorePeer peer)
@@ -150,14 +157,8 @@ internal sealed class LogCuts(LoopParts loop)
             return;
         }
 
-        bool resting = peer.Sleep != SleepPhase.Awake || loop.Now.MsSince(peer.LastActive) >= CutNoticeMs;
-        bool crowded = loop.Context.Log.SizeBytes > PurgedBytes || Buggify.At("store.cut.eager");
-        if (!resting && !crowded && cut - peer.Cut.Index < CutEntriesMin)
-        {
-            return;
-        }
-
-        if (loop.Context.Log.TryGetTerm(peer.Handle.Id.Value, cut.Value, out ulong term))
+        if (IsWorthACut(peer, cut, peer.Cut.Index)
+            && loop.Context.Log.TryGetTerm(peer.Handle.Id.Value, cut.Value, out ulong term))
         {
             peer.Cut.NoteCut(cut);
             loop.Log.Batch.CutPrefix(peer.Handle.Id.Value, cut.Value, term);

@@ -13,6 +13,8 @@ internal sealed class PeerFactory(StoreContext context)
     /// <summary>The snapshot loop always says how a snapshot ended: the core's patience is a last resort.</summary>
     private const int SnapshotTicks = 100_000;
 
+    private readonly List<LogEntry> _buffer = [];
+
     /// <summary>A peer that meta says is alive. Its log and applied state were found to fit together.</summary>
     public StorePeer Load(PeerRecord record, PeerDescriptor self, AppliedState applied)
     {
@@ -80,7 +82,7 @@ internal sealed class PeerFactory(StoreContext context)
             config = config with { InflightCountMax = 2, AppendBytesMax = 64, CommittedBytesPerReadyMax = 64 };
         }
 
-        var storage = new PeerStorage(context.Log, applier.Handle, record.InitialIndex, record.InitialTerm);
+        var storage = new PeerStorage(context.Log, applier.Handle, record.InitialIndex, record.InitialTerm, _buffer);
         var hardState = new HardState(new Term(hard.Term), new PeerId(hard.Vote), new LogIndex(hard.Commit));
         var core = new RaftPeer(config, hardState, Membership.ConfOf(descriptor), storage);
         return new StorePeer(applier.Handle, core, applier, record.Merge, storage.FirstIndex.Previous())

@@ -4,12 +4,14 @@ using Kv.Raft;
 
 namespace Kv.Store.Peers;
 
-/// <summary>The core's view of its group in the shared log. What the log shows is durable.</summary>
-internal sealed class PeerStorage(ISharedLog log, RegionHandle handle, LogIndex initialIndex, Term initialTerm)
+/// <summary>
+/// The core's view of its group in the shared log. What the log shows is durable. All peers of a raft loop share the
+/// buffer.
+/// </summary>
+internal sealed class PeerStorage(
+    ISharedLog log, RegionHandle handle, LogIndex initialIndex, Term initialTerm, List<LogEntry> buffer)
     : IRaftStorage
 {
-    private readonly List<LogEntry> _buffer = [];
-
     public LogIndex FirstIndex => log.Find(handle.Id.Value) is { } state
         ? new LogIndex(Math.Max(state.TruncatedIndex, initialIndex.Value) + 1)
         : initialIndex.Next();
@@ -34,19 +36,19 @@ internal sealed class PeerStorage(ISharedLog log, RegionHandle handle, LogIndex 
 
     public bool Read(LogIndex from, LogIndex toExclusive, long bytesMax, List<Entry> output)
     {
-        _buffer.Clear();
-        if (!log.Read(handle.Id.Value, from.Value, toExclusive.Value, bytesMax, _buffer))
+        buffer.Clear();
+        if (from <= initialIndex || !log.Read(handle.Id.Value, from.Value, toExclusive.Value, bytesMax, buffer))
         {
             return false;
         }
 
-        foreach (LogEntry entry in _buffer)
+        foreach (LogEntry entry in buffer)
         {
             output.Add(new Entry(
                 new LogIndex(entry.Index), new Term(entry.Term), (EntryKind)entry.Kind, entry.Data, entry.DataCrc));
         }
 
-        _buffer.Clear();
+        buffer.Clear();
         return true;
     }
 

@@ -57,23 +57,19 @@ internal sealed class RegionSleep(LoopParts loop)
         }
     }
 
-    public void Tick()
+    public void Tick(StorePeer peer)
     {
-        for (int i = loop.Peers.Awake.Count - 1; i >= 0; i--)
+        if (peer.Sleep == SleepPhase.Falling)
         {
-            StorePeer peer = loop.Peers.Awake[i];
-            if (peer.Sleep == SleepPhase.Falling)
+            if (loop.Now.MsSince(peer.Rest.AskedAt) >= FallingMsMax)
             {
-                if (loop.Now.MsSince(peer.Rest.AskedAt) >= FallingMsMax)
-                {
-                    Wake(peer);
-                }
+                Wake(peer);
             }
-            else if (peer.Core.IsLeader
-                && (loop.Now.MsSince(peer.LastActive) >= loop.Options.SleepAfterMs || Buggify.At("store.sleep.early")))
-            {
-                MaybeAskToSleep(peer);
-            }
+        }
+        else if (peer.Core.IsLeader
+            && (loop.Now.MsSince(peer.LastActive) >= loop.Options.SleepAfterMs || Buggify.At("store.sleep.early")))
+        {
+            MaybeAskToSleep(peer);
         }
     }
 

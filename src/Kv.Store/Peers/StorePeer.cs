@@ -24,6 +24,8 @@ internal sealed class StorePeer(
 
     public ReadRounds Rounds { get; } = new();
 
+    public ApplyDelay Delay { get; } = new();
+
     public WritePause Pause { get; } = new();
 
     public SleepState Rest { get; } = new();
@@ -81,6 +83,16 @@ internal sealed class StorePeer(
 
     // In the list of peers whose Ready is taken at the end of this turn.
     private bool _isTouched;
+
+    private long _lastTick;
+
+    /// <summary>Ticks of the store since the last call.</summary>
+    public long TakeTicks(long tick)
+    {
+        long ticks = tick - _lastTick;
+        _lastTick = tick;
+        return ticks;
+    }
 
     /// <summary>Where a peer of the region lies; none when this store cannot know.</summary>
     public StoreId StoreOf(PeerId id) =>

@@ -17,6 +17,7 @@ internal sealed class WriteProposals(LoopParts loop)
     private readonly List<StorePeer> _proposers = [];
     private readonly List<byte[]> _commands = [];
     private readonly List<PendingWrite> _batch = [];
+    private readonly WriteRound _round = new();
     private Instant _gatherDue = Instant.Never;
 
     /// <summary>When writes that gather have waited long enough.</summary>
@@ -44,10 +45,23 @@ internal sealed class WriteProposals(LoopParts loop)
                 _proposers.Add(peer);
             }
 
+            _round.OnGathered(write.Command.Length);
             peer.NoteActive(loop.Now);
         }
 
         return writes.Count > 0;
+    }
+
+    /// <summary>The writes that wait for these committed entries.</summary>
+    public IReadOnlyList<ProposalBatch> TakeCommitted(StorePeer peer, IReadOnlyList<Entry> committed)
+    {
+        IReadOnlyList<ProposalBatch> proposals = peer.Writes.TakeCommitted(committed);
+        if (proposals.Count > 0)
+        {
+            _round.End();
+        }
+
+        return proposals;
     }
 
     /// <summary>Leadership is gone: what became of the entries only the next leader knows.</summary>
@@ -63,6 +77,7 @@ internal sealed class WriteProposals(LoopParts loop)
     {
         _gatherDue = Instant.Never;
         int left = 0;
+        int proposed = 0;
         for (int i = 0; i < _proposers.Count; i++)
         {
             StorePeer peer = _proposers[i];
@@ -70,6 +85,13 @@ internal sealed class WriteProposals(LoopParts loop)
             {
                 // View law.
                 _gatherDue = peer.Pause.Until < _gatherDue ? peer.Pause.Until : _gatherDue;
+                _proposers[left++] = peer;
+                continue;
+            }
+
+            if (loop.Now < _round.Until && peer.Handle.Id != RegionId.System)
+            {
+                _gatherDue = _round.Until < _gatherDue ? _round.Until : _gatherDue;
                 _proposers[left++] = peer;
                 continue;
             }
@@ -83,11 +105,15 @@ internal sealed class WriteProposals(LoopParts loop)
                 continue;
             }
 
+            // A region that is slow, or has no quorum, holds up no others.
+            bool wasIdle = peer.Writes.Proposed.Count == 0;
             ProposeWrites(peer);
+            proposed += wasIdle && peer.Writes.Proposed.Count > 0 ? peer.Writes.Gathered.Count : 0;
             peer.Writes.ClearGathered();
         }
 
         _proposers.RemoveRange(left, _proposers.Count - left);
+        _round.OnProposed(proposed, loop.Now);
     }
 
     /// <summary>

@@ -41,6 +41,7 @@ internal sealed class Reports(LoopParts loop)
     private Instant _reportAt;
     private Instant _refreshedAt;
     private Instant _sweptAt;
+    private Instant _loadsAt;
 
     /// <summary>Of what was told of each peer that is here.</summary>
     private (uint Leaders, ulong Bytes) _toldTotals;
@@ -247,6 +248,13 @@ internal sealed class Reports(LoopParts loop)
 
     private void NoteLoads()
     {
+        // Among many regions something is always urgent, and over a tenth of a second one request would look busy.
+        if (loop.Ticks.AreMany && loop.Now.MsSince(_loadsAt) < loop.Options.ReportIntervalMs)
+        {
+            return;
+        }
+
+        _loadsAt = loop.Now;
         foreach (StorePeer peer in loop.Peers.Awake)
         {
             NoteLoad(peer);

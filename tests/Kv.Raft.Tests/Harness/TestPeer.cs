@@ -115,7 +115,7 @@ internal sealed class TestPeer
     /// <summary>The oldest write under way becomes durable. False = there is none.</summary>
     public bool PersistOne()
     {
-        if (!_writes.TryDequeue(out Ready? ready))
+        if (!_writes.TryDequeue(out Ready ready))
         {
             return false;
         }

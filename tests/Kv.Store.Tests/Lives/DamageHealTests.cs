@@ -103,7 +103,7 @@ public sealed class DamageHealTests
         ulong leader = Fill(group);
         ulong damaged = leader == 1 ? 2UL : 1UL;
         Hold(group, leader, "a4");
-        group.Pass(500);
+        group.Pass(500 + group.Options.ApplyDelayMs);
         group[damaged].Kill();
         group[damaged].EngineDisk.Damage(
             ColumnFamily.Aux, KeySpace.ToInternal("a4"u8), KeySpace.ToInternal("a4"u8));

@@ -112,20 +112,16 @@ internal sealed class Merges(LoopParts loop)
         loop.Tombstones.Add(absorbed.Id, absorbed.Self, isMerged: true);
     }
 
-    public void Tick()
+    public void Tick(StorePeer peer)
     {
-        for (int i = loop.Peers.Awake.Count - 1; i >= 0; i--)
+        if (peer.Merge is not null && !peer.IsPrepared)
         {
-            StorePeer peer = loop.Peers.Awake[i];
-            if (peer.Merge is not null && !peer.IsPrepared)
-            {
-                AdvanceMerge(peer);
-            }
+            AdvanceMerge(peer);
+        }
 
-            if (peer.Merging.IsAway)
-            {
-                LeaveMerged(peer);
-            }
+        if (peer.Merging.IsAway)
+        {
+            LeaveMerged(peer);
         }
     }
 

@@ -198,7 +198,7 @@ internal sealed class Recoveries(LoopParts loop)
     {
         ulong group = applier.Handle.Id.Value;
         var log = new PeerStorage(
-            loop.Context.Log, applier.Handle, applier.Record.InitialIndex, applier.Record.InitialTerm);
+            loop.Context.Log, applier.Handle, applier.Record.InitialIndex, applier.Record.InitialTerm, buffer: []);
         LogIndex last = log.LastIndex;
         if (loop.Context.Log.Find(group) is { } state)
         {
