@@ -89,11 +89,12 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
         Rates = NetworkRates.Usual with { Loss = 0.005 },
         DiskFault = fault,
 
-        // Small segments and a small log: rotation, purge and reuse happen every second.
+        // Small segments and a small log: rotation, purge and reuse happen every second. While spares are reused, files
+        // are created and deleted only by chance.
         Log = new SharedLogOptions
         {
             SegmentBytes = 8 * 1024,
-            SparesMax = fault.Site == SyncSites.FileDelete ? 0 : 2,
+            SparesMax = fault.Site is SyncSites.FileDelete or SyncSites.FileCreate ? 0 : 2,
         },
         Store = StoreOptions.Default with { LogBytesTarget = 32 * 1024, DurableIntervalMs = 200 },
     }).Run();

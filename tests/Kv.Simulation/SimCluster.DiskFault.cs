@@ -1,6 +1,7 @@
 // Owns a run in which one store's disk begins to fail: the loop that met the failure is gone at once, the others run on
 // for a while, then the process ends and the machine loses everything that was not synced; later the store comes back
 // on a disk that works.
+using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
 
@@ -15,6 +16,7 @@ public sealed partial class SimCluster
     private const long OtherAwayMs = 2_500;
 
     private Exception? _diskFailure;
+    private Instant _backAt;
     private long _acknowledgedAtFailure;
     private long _acknowledgedWithout;
     private long _sentAtFailure;
@@ -78,11 +80,21 @@ public sealed partial class SimCluster
             victim.End(LifeEnd.PowerCutToDurable);
             victim.HealDisk();
         });
-        _events.At(_clock.Now.PlusMs(dyingMs + AwayMs), $"{victim.Id} comes back", () =>
+        _backAt = _clock.Now.PlusMs(dyingMs + AwayMs);
+        _events.At(_backAt, $"{victim.Id} comes back", () =>
         {
             _acknowledgedWithout = CountAcknowledged() - _acknowledgedAtFailure;
             victim.Start();
         });
+    }
+
+    /// <summary>A rare site may be crossed late: healing must not start the store while its story goes on.</summary>
+    private void FinishDiskFault()
+    {
+        if (_backAt > _clock.Now)
+        {
+            RunFor(_backAt.MsSince(_clock.Now) + 1);
+        }
     }
 
     private SimDiskFaultReport? ReportDiskFault() => _options.DiskFault is null

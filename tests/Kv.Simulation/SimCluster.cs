@@ -98,6 +98,7 @@ public sealed partial class SimCluster
         ScheduleDiskFault();
         ScheduleDamage();
         RunFor(_options.FaultSeconds * 1_000L);
+        FinishDiskFault();
         Heal();
 
         // A disk that begins to hang only now is noticed when the Progress law says.
