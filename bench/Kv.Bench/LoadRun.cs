@@ -9,7 +9,8 @@ namespace Kv.Bench;
 /// One measured run: a fixed number of loops, each with one operation under way. Keys are 16 bytes out of a fixed set;
 /// every value carries its key and a checksum and is checked when read.
 /// </summary>
-internal sealed class LoadRun(ITarget target, ProcessMeter processes, SyncMeter syncs, int keyCount, int valueBytes)
+internal sealed class LoadRun(
+    ITarget target, ProcessMeter processes, MetricMeter syncs, MetricMeter allocations, int keyCount, int valueBytes)
 {
     private const int ScanRows = 100;
 
@@ -43,17 +44,22 @@ internal sealed class LoadRun(ITarget target, ProcessMeter processes, SyncMeter 
             Enumerable.Range(0, concurrency).Select(i => LoopAsync(kind, (ulong)i + 1_000_001, warming, WarmUp)));
         double cpu = processes.CpuMicroseconds();
         double sync = await syncs.CountAsync();
+        double allocated = await allocations.CountAsync();
+        double disk = ProcessMeter.DiskBytes();
         var clock = Stopwatch.StartNew();
         List<double>[] latencies = await Task.WhenAll(
             Enumerable.Range(0, concurrency).Select(i => LoopAsync(kind, (ulong)i + 1, clock, duration)));
         double seconds = clock.Elapsed.TotalSeconds;
         double cpuUsed = processes.CpuMicroseconds() - cpu;
+        double diskBytes = ProcessMeter.DiskBytes() - disk;
         double syncsMade = await syncs.CountAsync() - sync;
+        double allocatedBytes = await allocations.CountAsync() - allocated;
         double[] all = [.. latencies.SelectMany(list => list)];
         Array.Sort(all);
         return new LoadResult(
             target.Name, kind, concurrency, all.Length, seconds, At(all, 0.5), At(all, 0.99), At(all, 0.999),
-            cpuUsed / all.Length, processes.ResidentMegabytes(), syncsMade / all.Length);
+            cpuUsed / all.Length, processes.ResidentMegabytes(), syncsMade / all.Length, diskBytes / all.Length,
+            allocatedBytes / all.Length);
     }
 
     private static double At(double[] sorted, double share) =>

@@ -100,14 +100,17 @@ try
     }
 
     string metric = options.Etcd.Count > 0 ? "etcd_disk_wal_fsync_duration_seconds_count" : "kv_log_syncs_total";
-    var run = new LoadRun(target, new ProcessMeter(processIds), new SyncMeter(metrics, metric), options.Keys,
-        options.ValueBytes);
+    string allocated = options.Etcd.Count > 0 ? "go_memstats_alloc_bytes_total" : "dotnet_gc_heap_total_allocated";
+    var run = new LoadRun(
+        target, new ProcessMeter(processIds), new MetricMeter(metrics, metric), new MetricMeter(metrics, allocated),
+        options.Keys, options.ValueBytes);
     string groups = options.Etcd.Count > 0 ? "one group" : $"{options.Regions} regions";
     Console.WriteLine(
         $"# {target.Name}: {Environment.ProcessorCount} cores, {options.Keys} keys of 16 bytes, "
         + $"values of {options.ValueBytes} bytes, {groups}, 3 stores on loopback, sync on, client on the same machine");
     await run.LoadAsync(concurrency: 64);
-    Console.WriteLine("kind   conc      ops/s    p50 ms    p99 ms  p99.9 ms  cpu µs/op  syncs/op    RSS MB");
+    Console.WriteLine(
+        "kind   conc      ops/s    p50 ms    p99 ms  p99.9 ms  cpu µs/op  syncs/op    RSS MB  disk B/op  alloc B/op");
     foreach (LoadKind kind in options.Kinds)
     {
         foreach (int concurrency in options.Concurrency)
@@ -186,4 +189,5 @@ static string Line(LoadResult result) => string.Create(
     CultureInfo.InvariantCulture,
     $"{result.Kind,-5} {result.Concurrency,5} {result.PerSecond,10:F0} {result.P50Ms,9:F3} {result.P99Ms,9:F3} "
     + $"{result.P999Ms,9:F3} {result.CpuMicrosPerOperation,10:F1} {result.SyncsPerOperation,9:F4} "
-    + $"{result.ResidentMegabytes,9:F0}");
+    + $"{result.ResidentMegabytes,9:F0} {result.DiskBytesPerOperation,10:F0} "
+    + $"{result.AllocatedBytesPerOperation,11:F0}");

@@ -18,6 +18,8 @@ internal sealed class Comparison
         new("p99.9 in ms", static run => run.P999Ms),
         new("CPU time of all servers per operation in µs", static run => run.CpuMicrosPerOperation),
         new("memory of all servers in MB", static run => run.ResidentMegabytes),
+        new("bytes written to the machine's disks per operation", static run => run.DiskBytesPerOperation),
+        new("bytes allocated by all servers per operation", static run => run.AllocatedBytesPerOperation),
     ];
 
     private readonly (int Column, string Target)[] _targets;
@@ -96,7 +98,7 @@ internal sealed class Comparison
         double first = double.NaN;
         for (int i = 0; i < _targets.Length; i++)
         {
-            double[] values = [.. _results[(_targets[i].Column, load)].Select(measure.Of)];
+            double[] values = [.. _results[(_targets[i].Column, load)].Select(measure.Of).Where(double.IsFinite)];
             double median = values.Length > 0 ? Median(values) : double.NaN;
             line.Add(Text(median));
             line.Add(values.Length > 0 ? $"{Text(values.Min())}..{Text(values.Max())}" : Missing);

@@ -23,7 +23,8 @@ internal enum LoadKind
 /// </summary>
 internal sealed record LoadResult(
     string Target, LoadKind Kind, int Concurrency, long Operations, double Seconds, double P50Ms, double P99Ms,
-    double P999Ms, double CpuMicrosPerOperation, double ResidentMegabytes, double SyncsPerOperation = double.NaN)
+    double P999Ms, double CpuMicrosPerOperation, double ResidentMegabytes, double SyncsPerOperation = double.NaN,
+    double DiskBytesPerOperation = double.NaN, double AllocatedBytesPerOperation = double.NaN)
 {
     private static readonly JsonSerializerOptions Json = new()
     {

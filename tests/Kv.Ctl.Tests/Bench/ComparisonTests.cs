@@ -36,10 +36,14 @@ public sealed class ComparisonTests : IDisposable
         Assert.Equal(
             [
                 "p50 in ms", "p99 in ms", "p99.9 in ms", "CPU time of all servers per operation in µs",
-                "memory of all servers in MB",
+                "memory of all servers in MB", "bytes written to the machine's disks per operation",
+                "bytes allocated by all servers per operation",
             ],
-            Enumerable.Range(1, 5).Select(table => lines[2 + (5 * table)]));
+            Enumerable.Range(1, 7).Select(table => lines[2 + (5 * table)]));
         Assert.Equal("put         8        1     1.00  1.00..1.00  1.00  1.00..1.00   1.00", lines[9]);
+
+        // These runs do not say what they wrote.
+        Assert.Equal("put         8        1        -      -    -      -      -", lines[34]);
     }
 
     [Fact]

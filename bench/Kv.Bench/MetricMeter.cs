@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Kv.Bench;
 
-/// <summary>Counts log syncs of the measured servers from their metrics pages; NaN when a server shows none.</summary>
-internal sealed class SyncMeter(IReadOnlyList<string> metricsUrls, string metric)
+/// <summary>The sum of a counter on the metrics pages of the measured servers; NaN when one shows none.</summary>
+internal sealed class MetricMeter(IReadOnlyList<string> metricsUrls, string metric)
 {
     private static readonly HttpClient Http = new();
 
