@@ -242,6 +242,13 @@ internal sealed class ServerProcess : IDisposable
         FoundingRecord founding = _folder.Meta.Load();
         _beforeServing.Add(_founding);
         _beforeServing.Add(new PoolPump(BootTimeProvider.Instance));
+
+        // The memory of a process that only hosts the store is not the store's to arrange.
+        if (_options.UsesHugePages && _options.Switch is null && HugePages.AreOffered())
+        {
+            _beforeServing.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));
+        }
+
         if (identity.RefusedAt == _options.PeerAddress)
         {
             _failed.TrySetResult(new StartException(ExitCode.Refused, identity.Refusal));

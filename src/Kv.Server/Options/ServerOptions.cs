@@ -87,6 +87,9 @@ public sealed record ServerOptions
     /// <summary>0 = it follows the memory that the process may have.</summary>
     public long RocksDbCacheBytes { get; init; }
 
+    /// <summary>Memory that is in use is moved onto huge pages, where the kernel offers them.</summary>
+    public bool UsesHugePages { get; init; } = true;
+
     public int LogSegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>Size of the volume that the data lies on; MaxValue = it is not known, or nothing lies on any.</summary>

@@ -63,6 +63,8 @@ internal static class SettingTable
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
         One("rocksdb.cacheBytes", "block cache; 0 = an eighth of the memory that the process may have", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
+        One("memory.hugePages", "move memory that is in use onto huge pages, where the kernel offers them",
+            (o, v) => o with { UsesHugePages = SettingText.Flag(v) }),
         One("recovery.acceptOldCopy", "start a folder that was refused as an older copy: nothing in it votes",
             (o, v) => o with { Store = o.Store with { AcceptsOldCopy = SettingText.Flag(v) } }),
         One("compare.intervalMs", "the peers of each region are compared once in this time; 0 = never",
