@@ -36,6 +36,11 @@ internal static class CtlCommandLine
             return ExitCode.Usage;
         }
 
+        if (parsed.Action is HelpAction)
+        {
+            HelpDefaults.Hide(parsed.RootCommandResult.Command);
+        }
+
         try
         {
             int exitCode = await parsed.InvokeAsync(

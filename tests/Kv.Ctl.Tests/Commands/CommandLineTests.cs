@@ -54,6 +54,21 @@ public sealed class CommandLineTests
         }
     }
 
+    [Theory]
+    [InlineData("add")]
+    [InlineData("backup")]
+    [InlineData("import")]
+    [InlineData("sequence next")]
+    [InlineData("cert ca")]
+    public async Task Help_NamesEachDefaultOnce_AsItIsTyped(string command)
+    {
+        CtlResult help = await _ctl.RunAsync([.. command.Split(' '), "--help"]);
+
+        Assert.Contains($" {command} ", help.Output, StringComparison.Ordinal);
+        Assert.Contains("10s;", help.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("[default:", help.Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Seeds_AreTheOptionElseTheVariableElseTheDefault()
     {
