@@ -115,17 +115,17 @@ public sealed partial class FaultDriver
         _log.Active = false;
         _network.HealAll();
         int brokenCount = _options.MinorityStaysBroken ? (_stores.Count - 1) / 2 : 0;
-        if (_damagedStore is not null && !_rotten.Contains(_damagedStore.Id))
-        {
-            // Its damaged data needs the others to be made anew.
-            brokenCount--;
-        }
+
+        // Its damaged data needs the others to be made anew, and makes no snapshot for one that lags: it is one of the
+        // minority, in each of its regions too.
+        StoreId[] damaged = _damagedStore is null || _rotten.Contains(_damagedStore.Id) ? [] : [_damagedStore.Id];
+        brokenCount -= damaged.Length;
 
         var broken = new HashSet<StoreId>(_rotten);
         for (int i = 0; i < BrokenDraws && broken.Count < brokenCount; i++)
         {
             StoreId drawn = _stores[_random.Next(_stores.Count)].Id;
-            if (keepQuorums(new HashSet<StoreId>(broken) { drawn }, default))
+            if (keepQuorums(new HashSet<StoreId>([.. broken, .. damaged, drawn]), default))
             {
                 broken.Add(drawn);
             }
