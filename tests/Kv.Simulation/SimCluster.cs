@@ -283,6 +283,7 @@ public sealed partial class SimCluster
         int leavers = _options.RegionChangeMs > 0 && _options.Stores > 3 ? 1 : 0;
         _driver!.Heal((without, cut) => _raft.HaveQuorums(without, cut, leavers));
         _buggifier.Stop();
+        _ledger.KeepQueueWithin(OperationMs, _options.NetworkDelayMs);
     }
 
     private void RunFor(long ms)

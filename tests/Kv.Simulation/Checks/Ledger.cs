@@ -30,6 +30,7 @@ public sealed class Ledger
     private readonly List<LedgerEntry> _entries = [];
     private readonly SortedDictionary<byte[], string> _finals = new(KeyOrder.Instance);
     private readonly Action<string> _problem;
+    private long _openMax = long.MaxValue;
 
     public Ledger(Action<string> problem)
     {
@@ -48,6 +49,10 @@ public sealed class Ledger
     /// <summary>Keys of which one exists, or none yet: what lies there goes from one to the other.</summary>
     public IReadOnlyList<byte[]> TokenPlaces => _keys[(Lists + Accounts)..];
 
+    /// <summary>Whether another transaction may begin.</summary>
+    public bool HasRoom => _openMax >= _entries.Count
+        || _entries.Count(static entry => entry.Operation.Outcome == SimOutcome.Open) < _openMax;
+
     public byte[] List(int number) => _keys[number];
 
     public byte[] Account(int number) => _keys[Lists + number];
@@ -55,6 +60,14 @@ public sealed class Ledger
     /// <summary>An account that is absent holds nothing.</summary>
     public static long NumberOf(string value) =>
         value.Length == 0 ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
+
+    /// <summary>
+    /// From now on no more are open than can have their turns within half of <paramref name="budgetMs"/>. Transactions
+    /// of the same keys follow each other, and a turn takes four ways for each region and for settling: over long
+    /// distances a longer queue runs out of time though nothing is stuck.
+    /// </summary>
+    public void KeepQueueWithin(long budgetMs, int wayMs) =>
+        _openMax = wayMs == 0 ? long.MaxValue : Math.Max(2, budgetMs / 2 / (4 * wayMs * (Places + 1)));
 
     public LedgerEntry Begin(SimOperation operation)
     {

@@ -191,7 +191,7 @@ public sealed partial class SimClient : IClientTransport
         {
             View();
         }
-        else if (_load.TransactionShare > 0 && _random.Chance(_load.TransactionShare))
+        else if (_load.TransactionShare > 0 && _random.Chance(_load.TransactionShare) && _ledger.HasRoom)
         {
             Transact();
         }
