@@ -82,7 +82,11 @@ internal static partial class Program
         }
 
         // Before anything starts a thread: threads inherit it.
-        Scheduling.UseBatch();
+        if (options.UsesBatchClass)
+        {
+            Scheduling.UseBatch();
+        }
+
         using var output = new LogOutput(Console.Error);
         using var loggers = LoggerFactory.Create(builder => builder
             .SetMinimumLevel(options.LogLevel)

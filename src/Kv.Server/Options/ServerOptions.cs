@@ -87,6 +87,9 @@ public sealed record ServerOptions
     /// <summary>0 = it follows the memory that the process may have.</summary>
     public long RocksDbCacheBytes { get; init; }
 
+    /// <summary>The process runs in the kernel's batch class (decision 0007); false = it stays in its own.</summary>
+    public bool UsesBatchClass { get; init; } = true;
+
     /// <summary>Memory that is in use is moved onto huge pages, where the kernel offers them.</summary>
     public bool UsesHugePages { get; init; } = true;
 

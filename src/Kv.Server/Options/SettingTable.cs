@@ -63,6 +63,8 @@ internal static class SettingTable
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
         One("rocksdb.cacheBytes", "block cache; 0 = an eighth of the memory that the process may have", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
+        One("cpu.scheduling", "batch: most throughput on cores of its own; normal: quicker beside busy programs",
+            (o, v) => o with { UsesBatchClass = SettingText.OneOf(v, "batch", "normal") == "batch" }),
         One("memory.hugePages", "move memory that is in use onto huge pages, where the kernel offers them",
             (o, v) => o with { UsesHugePages = SettingText.Flag(v) }),
         One("recovery.acceptOldCopy", "start a folder that was refused as an older copy: nothing in it votes",
