@@ -8,6 +8,12 @@ namespace Kv.Simulation.Faults;
 /// </summary>
 public sealed class Buggifier(SimOptions options, DeterministicRandom random)
 {
+    /// <summary>A peer keeps its window of two appends after the healing, for as long as it runs.</summary>
+    private const string TinyWindows = "store.raft.tinyWindows";
+
+    /// <summary>Farther apart such a peer takes under 15 entries a second, hardly more than clients offer.</summary>
+    private const int TinyWindowsDelayMsMax = 66;
+
     private readonly SortedDictionary<string, Place> _places = new(StringComparer.Ordinal);
     private readonly ulong _seed = random.NextUInt64();
     private bool _stopped;
@@ -44,7 +50,8 @@ public sealed class Buggifier(SimOptions options, DeterministicRandom random)
             }
 
             place = new Place(new DeterministicRandom(hash));
-            place.Armed = place.Random.Chance(options.BuggifyArmed);
+            place.Armed = place.Random.Chance(options.BuggifyArmed)
+                && (name != TinyWindows || options.NetworkDelayMs <= TinyWindowsDelayMsMax);
             _places.Add(name, place);
         }
 
