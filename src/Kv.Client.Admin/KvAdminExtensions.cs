@@ -12,6 +12,9 @@ public static class KvAdminExtensions
     /// <summary>Placement says that it is stuck before it has looked everywhere.</summary>
     private static readonly TimeSpan BlockedMax = TimeSpan.FromSeconds(15);
 
+    /// <summary>Placement that moves more often than this during one split is in trouble.</summary>
+    private const int MovesMax = 5;
+
     /// <summary>
     /// Waits until every store is up and has reported, and every region has a leader; also while no store can be
     /// reached. It ends by <paramref name="cancellationToken"/> alone.
@@ -44,23 +47,39 @@ public static class KvAdminExtensions
 
     /// <summary>
     /// Cuts the region that holds <paramref name="key"/>, and returns the region that begins with it. Where one does
-    /// already, nothing is done.
+    /// already, nothing is done. When placement moves to another store meanwhile, that one is asked.
     /// </summary>
     public static async Task<RegionStatus> SplitAsync(
         this KvAdmin admin, KvBytes key, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(admin);
         var first = ByteString.CopyFrom(key.Span);
-        var request = new RegionListRequest { StartKey = first, Limit = 1 };
-        RegionListResponse there = await admin.RegionListAsync(request, cancellationToken).ConfigureAwait(false);
-        if (there.Regions.FirstOrDefault(region => region.Region.StartKey.Equals(first)) is { } known)
+        ulong term = (await admin.ClusterStatusAsync(cancellationToken).ConfigureAwait(false)).PlacementTerm;
+        for (int moves = 0; ; moves++)
         {
-            return known;
-        }
+            try
+            {
+                return await FindOrSplitAsync(admin, first, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvException e) when (e is not KvInvalidRequestException && moves < MovesMax)
+            {
+                // An operator ends with the placement that began it, whether or not its order has been carried out.
+                ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+                if (status.PlacementTerm == term)
+                {
+                    throw;
+                }
 
-        SplitRegionResponse split = await admin.SplitRegionAsync(
-            new SplitRegionRequest { SplitKeys = { first } }, cancellationToken).ConfigureAwait(false);
-        return split.Regions.First(region => region.Region.StartKey.Equals(first));
+                term = status.PlacementTerm;
+                for (TimeSpan waited = TimeSpan.Zero;
+                    status is not { Complete: true, RegionsWithoutLeader: 0 } && waited < BlockedMax;
+                    waited += Pause)
+                {
+                    await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+                    status = await admin.ClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+                }
+            }
+        }
     }
 
     /// <summary>
@@ -99,5 +118,20 @@ public static class KvAdminExtensions
 
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
         }
+    }
+
+    private static async Task<RegionStatus> FindOrSplitAsync(
+        KvAdmin admin, ByteString first, CancellationToken cancellationToken)
+    {
+        var request = new RegionListRequest { StartKey = first, Limit = 1 };
+        RegionListResponse there = await admin.RegionListAsync(request, cancellationToken).ConfigureAwait(false);
+        if (there.Regions.FirstOrDefault(region => region.Region.StartKey.Equals(first)) is { } known)
+        {
+            return known;
+        }
+
+        SplitRegionResponse split = await admin.SplitRegionAsync(
+            new SplitRegionRequest { SplitKeys = { first } }, cancellationToken).ConfigureAwait(false);
+        return split.Regions.First(region => region.Region.StartKey.Equals(first));
     }
 }

@@ -1,6 +1,8 @@
+using Google.Protobuf;
 using Kv.Client.Admin;
 using Kv.Client.Testing;
 using Kv.Protocol.V1;
+using Kv.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Kv.Client.Extensions.Tests;
@@ -28,6 +30,69 @@ public sealed class KvAdminExtensionsTests
         await admin.EmptyStoreAsync(5, new Note(store => left.Add(store.PeerCount)), Ct);
         Assert.Equal(0u, left[^1]);
         Assert.Equal(0u, (await admin.StoreListAsync(Ct)).Stores.Single(store => store.Store.Id == 5).PeerCount);
+    }
+
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 1)]
+    public async Task Split_PlacementMovesMeanwhile_IsFoundDoneOrAskedOfTheNextOne(bool wasDone, int expectedSplits)
+    {
+        var calls = new FailingSplits(failures: 1, moves: true, wasDone);
+        await using var admin = new KvAdmin(calls);
+
+        RegionStatus made = await admin.SplitAsync("orders/", Ct);
+
+        Assert.Equal(("orders/", expectedSplits), (made.Region.StartKey.ToStringUtf8(), calls.Splits));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 6)]
+    public async Task Split_IsRefusedOrPlacementKeepsMoving_Throws(bool moves, int expectedSplits)
+    {
+        var calls = new FailingSplits(failures: int.MaxValue, moves, wasDone: false);
+        await using var admin = new KvAdmin(calls);
+
+        KvException failure = await Assert.ThrowsAsync<KvException>(() => admin.SplitAsync("orders/", Ct));
+
+        Assert.Equal(("not split", expectedSplits), (failure.Message, calls.Splits));
+    }
+
+    /// <summary>A placement that moves takes no orders until it has been asked twice how it is.</summary>
+    private sealed class FailingSplits(int failures, bool moves, bool wasDone) : IAdminCalls
+    {
+        private RegionStatus _region = new() { Region = new Region() };
+        private ulong _term = 1;
+        private int _looks = 2;
+
+        public int Splits { get; private set; }
+
+        public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
+            GrpcMethod<TRequest, TResponse> method, TRequest request, AdminRoute route,
+            CancellationToken cancellationToken)
+            where TRequest : class, IMessage<TRequest>
+            where TResponse : class, IMessage<TResponse> => new((TResponse)(object)(request switch
+            {
+                SplitRegionRequest split => (IMessage)Split(split),
+                RegionListRequest => new RegionListResponse { Regions = { _region } },
+                _ => new ClusterStatusResponse { PlacementTerm = _term, Complete = ++_looks >= 2 },
+            }));
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+        private SplitRegionResponse Split(SplitRegionRequest request)
+        {
+            Assert.True(_looks >= 2, "placement was asked before it knew the regions");
+            var made = new RegionStatus { Region = new Region { StartKey = request.SplitKeys[0] } };
+            if (++Splits > failures)
+            {
+                return new SplitRegionResponse { Regions = { made } };
+            }
+
+            _region = wasDone ? made : _region;
+            (_term, _looks) = moves ? (_term + 1, 0) : (_term, _looks);
+            throw new KvException("not split");
+        }
     }
 
     /// <summary>Unlike <see cref="Progress{T}"/> it tells at once.</summary>
