@@ -56,13 +56,14 @@ planted() {
   done
 }
 
-# The sources as they stand here, in a repository of their own, so that patches apply nowhere else.
+# The sources as they stand here, in a repository of their own, so that patches apply nowhere else. They get
+# the time of now: otherwise they would look older than what an earlier run has built, with its last bug in it.
 copy_sources() {
   rm -rf "$folder/tree"
   mkdir -p "$folder/tree"
   git ls-files -z --cached --others --exclude-standard |
     while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
-    tar -c --null -T - | tar -x -C "$folder/tree"
+    tar -c --null -T - | tar -x --touch -C "$folder/tree"
   git -C "$folder/tree" init -q
 }
 
