@@ -20,20 +20,24 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
     private const int RestartMs = 10_000;
     private const int EvenMs = 40_000;
 
+    /// <summary>Of all threads of three stores: about twice what they need.</summary>
+    private const int WakeUpsPerSecondMax = 500;
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>
-    /// A quarter of the long run's bound for a quarter of its time, doubled for what a busy machine's caches cost. Two
-    /// hundred regions that stay awake cost ten times as much.
+    /// The same work takes four times the CPU time on one machine as on another. So the regions are weighed against a
+    /// cluster of one region in the same seconds, and what a store costs by itself is counted in wake-ups.
     /// </summary>
     [Fact]
     public Task TwoHundredRegions_Quiet_CostLittle_AndWakeWithinThreeSeconds() =>
-        RunAsync(
-            regions: 200,
-            quiet: TimeSpan.FromSeconds(3),
-            span: TimeSpan.FromSeconds(15),
-            cpuSecondsMax: 1.5,
-            countCompiler: false);
+        RunAsync(regions: 200, quiet: TimeSpan.FromSeconds(3), span: TimeSpan.FromSeconds(15), (many, one) =>
+        {
+            // Right after a start the runtime still compiles what the founding made hot; the long runs wait that out.
+            Assert.True(many.WorkSeconds < 2 * one.WorkSeconds, $"{many}\nwith one region: {one}");
+            Assert.True(many.WakeUpsPerSecond < WakeUpsPerSecondMax, $"{many}");
+            Assert.True(many.BusiestShare < 0.1, $"a thread does not rest: {many}");
+        });
 
     [Fact]
     public Task ThousandRegions_Quiet_CostLessThanThreeCpuSecondsAMinute_AndWakeWithinThreeSeconds()
@@ -41,12 +45,7 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         Assert.SkipUnless(
             Environment.GetEnvironmentVariable("KV_TEST_LONG") == "1",
             "takes minutes: set KV_TEST_LONG=1, or run eng/soak.sh idle");
-        return RunAsync(
-            regions: 1_000,
-            quiet: TimeSpan.FromSeconds(60),
-            span: TimeSpan.FromSeconds(60),
-            cpuSecondsMax: 3,
-            countCompiler: true);
+        return RunLongAsync(regions: 1_000, cpuSecondsMax: 3);
     }
 
     /// <summary>
@@ -58,16 +57,36 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         _ = int.TryParse(
             Environment.GetEnvironmentVariable("KV_TEST_IDLE_REGIONS"), CultureInfo.InvariantCulture, out int regions);
         Assert.SkipUnless(regions > 0, "takes minutes: run eng/soak.sh idle 10000");
-        return RunAsync(
-            regions, quiet: TimeSpan.FromSeconds(60), span: TimeSpan.FromSeconds(60), cpuSecondsMax: 1.8,
-            countCompiler: true);
+        return RunLongAsync(regions, cpuSecondsMax: 1.8);
     }
 
-    private async Task RunAsync(
-        int regions, TimeSpan quiet, TimeSpan span, double cpuSecondsMax, bool countCompiler)
+    private Task RunLongAsync(int regions, double cpuSecondsMax) =>
+        RunAsync(regions, quiet: TimeSpan.FromSeconds(60), span: TimeSpan.FromSeconds(60), (many, _) =>
+            Assert.True(many.CpuSeconds < cpuSecondsMax, $"allowed are {cpuSecondsMax} CPU seconds: {many}"));
+
+    /// <summary>Gives the judge the cost of so many quiet regions, and that of one.</summary>
+    private async Task RunAsync(int regions, TimeSpan quiet, TimeSpan span, Action<ProcessCost, ProcessCost> judge)
     {
-        long bytesOfOne = await MeasureOneRegionAsync(quiet);
         await using TestCluster cluster = TestCluster.Prepare(3);
+        await using (TestCluster small = await TestCluster.StartAsync(regions: 1))
+        {
+            await FoundAsleepAsync(cluster, regions);
+            await WaitAsleepAsync(small);
+            await Task.Delay(quiet, Token);
+            ProcessCost[] costs = await Task.WhenAll(
+                ProcessCost.MeasureAsync(cluster, span, Token), ProcessCost.MeasureAsync(small, span, Token));
+            (ProcessCost many, ProcessCost one) = (costs[0], costs[1]);
+            output.WriteLine($"{regions} regions: {many}");
+            output.WriteLine($"one region: {one}");
+            output.WriteLine($"{(many.ResidentBytes - one.ResidentBytes) / (3 * (regions - 1))} bytes per idle peer");
+            judge(many, one);
+        }
+
+        await FailOverAsync(cluster);
+    }
+
+    private async Task FoundAsleepAsync(TestCluster cluster, int regions)
+    {
         cluster.Cluster.Start();
         await WaitListeningAsync(cluster);
         long began = Environment.TickCount64;
@@ -78,33 +97,10 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         long founded = Environment.TickCount64;
         await cluster.WaitReadyAsync();
         long ready = Environment.TickCount64;
-        int slept = await WaitAsleepAsync(cluster);
+        Assert.Equal(3 * regions, await WaitAsleepAsync(cluster));
         output.WriteLine(
             $"{regions} regions: founded in {founded - began} ms, all led after {ready - began} ms, all asleep after "
             + $"{Environment.TickCount64 - began} ms");
-
-        await Task.Delay(quiet, Token);
-        int[] processes = [.. cluster.Stores.Select(store => store.ProcessId)];
-        IReadOnlyDictionary<string, double> threads = ProcessCost.ByThread(processes);
-        double before = ProcessCost.CpuSeconds(processes);
-        double compiling = await CompilerSecondsDuringAsync(processes, span);
-        double used = ProcessCost.CpuSeconds(processes) - before;
-        string busiest = ProcessCost.Busiest(threads, processes);
-        long bytes = ProcessCost.ResidentBytes(processes);
-        int peers = 3 * (regions - 1);
-        output.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{used:0.00} CPU seconds of three processes in {span.TotalSeconds} s of quiet, {compiling:0.00} of them "
-            + $"compiling; busiest: {busiest}"));
-        output.WriteLine(
-            $"{bytes / 1024} KiB resident with {regions} regions, {bytesOfOne / 1024} KiB with one: "
-            + $"{(bytes - bytesOfOne) / peers} bytes per idle peer");
-
-        // Right after a start the runtime still compiles what the founding made hot; the long run waits that out.
-        double counted = countCompiler ? used : used - compiling;
-        Assert.Equal(3 * regions, slept);
-        Assert.True(counted < cpuSecondsMax, $"{counted:0.00} CPU seconds, allowed {cpuSecondsMax}: {busiest}");
-        await FailOverAsync(cluster);
     }
 
     /// <summary>Kills the store that leads most while all sleep; every region it led takes a write in time.</summary>
@@ -187,31 +183,6 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
                 : $"the store that leads most leads {led.Length} regions, {awake} of them awake";
         });
         return (pages, most, led);
-    }
-
-    /// <summary>Lets the time pass; the compiler thread comes and goes, so it is looked at often.</summary>
-    private static async Task<double> CompilerSecondsDuringAsync(int[] processes, TimeSpan span)
-    {
-        Dictionary<string, double> first = new(ProcessCost.CompilerSeconds(processes), StringComparer.Ordinal);
-        Dictionary<string, double> last = new(first, StringComparer.Ordinal);
-        for (long end = Environment.TickCount64 + (long)span.TotalMilliseconds; Environment.TickCount64 < end;)
-        {
-            await Task.Delay((int)Math.Clamp(end - Environment.TickCount64, 1, 1_000), Token);
-            foreach ((string thread, double seconds) in ProcessCost.CompilerSeconds(processes))
-            {
-                last[thread] = seconds;
-            }
-        }
-
-        return last.Sum(pair => pair.Value - first.GetValueOrDefault(pair.Key));
-    }
-
-    private static async Task<long> MeasureOneRegionAsync(TimeSpan quiet)
-    {
-        await using TestCluster cluster = await TestCluster.StartAsync(regions: 1);
-        await WaitAsleepAsync(cluster);
-        await Task.Delay(quiet, Token);
-        return ProcessCost.ResidentBytes(cluster.Stores.Select(store => store.ProcessId));
     }
 
     /// <summary>Waits until leaders are even and only the system region is awake; how many peers sleep.</summary>
