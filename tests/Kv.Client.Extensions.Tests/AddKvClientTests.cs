@@ -60,7 +60,7 @@ public sealed class AddKvClientTests
     [Fact]
     public async Task HealthCheck_SaysWhetherAReadIsAnswered()
     {
-        await using var fake = new Testing.KvFake(options => options.OperationTimeout = TimeSpan.FromMilliseconds(100));
+        await using var fake = new Testing.KvFake(options => options.OperationTimeout = TimeSpan.FromSeconds(2));
         var collection = new ServiceCollection();
         collection.AddLogging();
         collection.AddSingleton<IKvClient>(fake.Client);

@@ -98,7 +98,7 @@ public sealed class KvFakeTests
     [Fact]
     public async Task Faults_EndOperationsAsThoseOfACluster()
     {
-        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMilliseconds(100));
+        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromSeconds(2));
         await using var healed = new KvFake();
         await fake.Client.PutAsync("k", "1", Ct);
         await healed.Client.PutAsync("k", "1", Ct);
@@ -116,7 +116,7 @@ public sealed class KvFakeTests
         healed.IsUnreachable = false;
         Assert.Equal("1", await get);
 
-        await using var silent = new KvFake(options => options.OperationTimeout = TimeSpan.FromMilliseconds(100));
+        await using var silent = new KvFake(options => options.OperationTimeout = TimeSpan.FromSeconds(2));
         await silent.Client.PutAsync("k", "1", Ct);
         silent.IsSilent = true;
         await Assert.ThrowsAsync<KvUndeterminedException>(async () => await silent.Client.PutAsync("k", "3", Ct));

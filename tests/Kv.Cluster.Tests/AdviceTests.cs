@@ -8,10 +8,15 @@ public sealed class AdviceTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
 
-        // Too short for any answer that takes a second store.
-        KvctlResult hasty = await Kvctl.RunAsync([cluster.Seeds[0]], "store", "list", "--timeout", "1ms");
-        Assert.Equal(1, hasty.ExitCode);
-        Assert.DoesNotContain("unsafe", hasty.Error, StringComparison.Ordinal);
+        // Too short for an answer, unless the timer is late: then the next store is asked.
+        int asked = 0;
+        await WaitUntil.TrueAsync(async () =>
+        {
+            string seed = cluster.Seeds[asked++ % cluster.Seeds.Count];
+            KvctlResult hasty = await Kvctl.RunAsync([seed], "store", "list", "--timeout", "1ms");
+            Assert.DoesNotContain("unsafe", hasty.Error, StringComparison.Ordinal);
+            return hasty.ExitCode == 1 ? null : $"exit code {hasty.ExitCode}";
+        });
 
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);

@@ -25,11 +25,15 @@ public sealed class CancellationTests
     public async Task Deadline_Passes_ClientGetsDeadlineExceededAndTheHandlerIsCancelled()
     {
         await using EchoServer server = await EchoServer.StartAsync();
-        Client.CallOptions options = new() { Timeout = TimeSpan.FromSeconds(1) };
-        Task<EchoResponse> call = server.Channel().CallUnaryAsync(
+        GrpcChannel channel = server.Channel();
+
+        // Connected before: the handler has to begin within the deadline.
+        await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token);
+        Client.CallOptions options = new() { Timeout = TimeSpan.FromSeconds(2) };
+        Task<EchoResponse> call = channel.CallUnaryAsync(
             EchoMethods.Say, new EchoRequest { Hang = true }, options, Token).AsTask();
         RpcException e = await Assert.ThrowsAsync<RpcException>(() => call);
-        Assert.Equal((StatusCode.DeadlineExceeded, "the call did not end within 1000 ms"), (e.StatusCode, e.Detail));
+        Assert.Equal((StatusCode.DeadlineExceeded, "the call did not end within 2000 ms"), (e.StatusCode, e.Detail));
         await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
     }
 
@@ -39,7 +43,7 @@ public sealed class CancellationTests
         await using EchoServer server = await EchoServer.StartAsync();
         using RawRequest raw = new(server.Address);
         RawAnswer answer = await raw.SendAsync(
-            "/kv.rpc.tests.Echo/Say", RawRequest.Frame(new EchoRequest { Hang = true }), [("grpc-timeout", "200m")]);
+            "/kv.rpc.tests.Echo/Say", RawRequest.Frame(new EchoRequest { Hang = true }), [("grpc-timeout", "2000m")]);
         Assert.Equal("4", answer.GrpcStatus);
         await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
     }

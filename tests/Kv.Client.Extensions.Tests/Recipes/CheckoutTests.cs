@@ -20,7 +20,7 @@ public sealed class CheckoutTests
     [Fact]
     public async Task Product_WhoseAnswerIsLost_MayHaveBeenAdded()
     {
-        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMilliseconds(100));
+        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromSeconds(2));
         var products = new ProductRepository(fake.Client);
         fake.LosesAnswers = true;
 

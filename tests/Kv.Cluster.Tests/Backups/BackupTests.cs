@@ -60,12 +60,14 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
             await using KvClient client = await cluster.ConnectAsync();
             revision = (await client.PutAsync("stays", "1", Token)).Revision;
             await client.PutAsync("ends", "2", new PutOptions { TimeToLive = TimeSpan.FromHours(1) }, Token);
-            await client.PutAsync("gone", "3", new PutOptions { TimeToLive = TimeSpan.FromSeconds(5) }, Token);
             await client.NextSequenceAsync("stays", 41, Token);
             await client.NextSequenceAsync("numbers", 7, Token);
             await using KvLock held = await client.LockAsync("lock", TimeSpan.FromMinutes(10), Token);
             (await Kvctl.RunAsync(cluster.Seeds, "config", "set", "placement.peerMovesMax", "17")).Succeeded();
             (await Kvctl.RunAsync(cluster.Seeds, "placement", "rules", "set", "--spread-by", "rack")).Succeeded();
+
+            // Last, so that it still lives when the backup begins.
+            await client.PutAsync("gone", "3", new PutOptions { TimeToLive = TimeSpan.FromSeconds(5) }, Token);
             (await Kvctl.RunAsync(cluster.Seeds, "backup", folder)).Succeeded();
         }
 

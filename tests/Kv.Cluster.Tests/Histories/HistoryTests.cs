@@ -88,7 +88,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         {
             for (int i = 0; i <= Clients; i++)
             {
-                clients.Add(await ConnectAsync(cluster, i, history, random.Fork()));
+                clients.Add(Open(cluster, i, history, random.Fork()));
             }
 
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
@@ -134,19 +134,18 @@ public sealed class HistoryTests(ITestOutputHelper output)
 
     /// <summary>
     /// Seeds differ too: a client that knows one store begins there. The last client is patient, for the end.
+    /// Each connects with its first operation, which may run out of time like any other.
     /// </summary>
-    private static async Task<HistoryClient> ConnectAsync(
+    private static HistoryClient Open(
         TestCluster cluster, int number, SharedHistory history, DeterministicRandom random)
     {
         (int operationMs, int attemptMs) = Tempers[number == Clients ? 0 : number % Tempers.Length];
-        KvClient client = await KvClient.ConnectAsync(
-            new KvClientOptions
-            {
-                Seeds = [.. cluster.Seeds.Skip(number % cluster.Seeds.Count), .. cluster.Seeds],
-                OperationTimeout = TimeSpan.FromMilliseconds(operationMs),
-                AttemptTimeout = TimeSpan.FromMilliseconds(attemptMs),
-            },
-            Token);
+        var client = new KvClient(new KvClientOptions
+        {
+            Seeds = [.. cluster.Seeds.Skip(number % cluster.Seeds.Count), .. cluster.Seeds],
+            OperationTimeout = TimeSpan.FromMilliseconds(operationMs),
+            AttemptTimeout = TimeSpan.FromMilliseconds(attemptMs),
+        });
         return new HistoryClient(number, client, random, history);
     }
 
