@@ -49,6 +49,16 @@ public sealed class CancellationTests
     }
 
     [Fact]
+    public async Task Deadline_ThatTheServerReports_IsToldInTheSameWords()
+    {
+        await using EchoServer server = await EchoServer.StartAsync();
+        var late = new EchoRequest { FailCode = (int)StatusCode.DeadlineExceeded, Text = "Deadline Exceeded" };
+        RpcException e = await Assert.ThrowsAsync<RpcException>(async () => await server.Channel().CallUnaryAsync(
+            EchoMethods.Say, late, new Client.CallOptions { Timeout = Patience }, Token));
+        Assert.Equal((StatusCode.DeadlineExceeded, "the call did not end within 20000 ms"), (e.StatusCode, e.Detail));
+    }
+
+    [Fact]
     public async Task Deadline_AlreadyOver_IsDeadlineExceededAtOnce()
     {
         await using EchoServer server = await EchoServer.StartAsync();

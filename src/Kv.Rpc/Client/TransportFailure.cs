@@ -15,7 +15,8 @@ internal static class TransportFailure
     /// </summary>
     public static RpcException Describe(RpcException failure, Uri address, TimeSpan? timeout)
     {
-        if (failure.StatusCode == StatusCode.DeadlineExceeded && failure.Status.Detail.Length == 0)
+        // Both sides have a timer for the deadline, and either may be first. The second text is Grpc.AspNetCore's.
+        if (failure.StatusCode == StatusCode.DeadlineExceeded && failure.Status.Detail is "" or "Deadline Exceeded")
         {
             string late = timeout is { } time ? $"the call did not end within {time.TotalMilliseconds:0} ms"
                 : "the call did not end in time";
