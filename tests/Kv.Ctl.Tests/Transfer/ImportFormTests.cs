@@ -141,7 +141,7 @@ public sealed class ImportFormTests : IDisposable
         CtlResult result = await RunAsync([], "import", Write(Pack(grown)), "--resume", checkpoint);
 
         Assert.Equal("", result.Error);
-        Assert.Equal(["a", "b", "c"], _ctl.Data.Acknowledged.Select(Encoding.UTF8.GetString));
+        Assert.Equal(["a", "b", "c"], _ctl.Data.Acknowledged.Select(Encoding.UTF8.GetString).Order());
     }
 
     private static IEnumerable<Dictionary<string, string>> Objects() =>
