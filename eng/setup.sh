@@ -48,6 +48,7 @@ missing_packages() {
     command -v protoc >/dev/null 2>&1 || echo protobuf-compiler
     command -v grpc_python_plugin >/dev/null 2>&1 || echo protobuf-compiler-grpc
     command -v strace >/dev/null 2>&1 || echo strace
+    command -v fish >/dev/null 2>&1 || echo fish
   fi
 }
 
