@@ -144,10 +144,11 @@ check_clean() {
 
 # A test that fails without any bug would find every one.
 check_clean_tests() {
-  local class found
+  local class found built=" "
   while read -r class; do
     [ -n "$class" ] || continue
-    [ -d "$folder/$(project_of "$class")/bin" ] || build "$(project_of "$class")" ""
+    [[ "$built" == *" $(project_of "$class") "* ]] || build "$(project_of "$class")" ""
+    built+="$(project_of "$class") "
     found=$(run_classes "$class")
     if [[ "$found" != *"Errors: 0, Failed: 0,"* ]]; then
       bad=1
