@@ -58,6 +58,7 @@ public sealed class SimStore
     private MemoryEngineDisk _engineDisk;
     private bool _isOldCopy;
     private bool _hasOldLog;
+    private bool _wasHarmed;
     private int _images;
     private readonly ClusterId _cluster;
     private readonly IReadOnlyList<StoreInfo> _founders;
@@ -165,6 +166,7 @@ public sealed class SimStore
     public PeerId Quarantine(RegionId region)
     {
         Invariant.Require(!IsUp);
+        _wasHarmed = true;
         using MemoryEngine engine = MemoryEngine.Open(_engineDisk);
         using IEngineBatch batch = engine.NewBatch();
         PeerRecord record = StoreMeta.ReadRegions(engine).Single(record => record.Descriptor.Id == region);
@@ -222,6 +224,11 @@ public sealed class SimStore
             TransactionLeft = ender.Pump.EndTransaction,
         };
         LocalStore store = LocalStore.Open(context);
+        if (!_wasHarmed && FalseDamageCheck.WhatWasFound(engine) is { } found)
+        {
+            Problem($"nothing has harmed the folder of store {Id}, and {found}");
+        }
+
         if (!_isOldCopy)
         {
             Promises.Check(Id, log, LivePeers(engine), Problem);
@@ -304,6 +311,7 @@ public sealed class SimStore
 
         int first = random.Next(keys.Count);
         int last = Math.Min(keys.Count - 1, first + random.Next(4));
+        _wasHarmed = true;
         _engineDisk.Damage(family, keys[first], keys[last]);
         return $"{last - first + 1} keys in {family}";
     }
@@ -345,6 +353,7 @@ public sealed class SimStore
     public void PutBack(SimFolderImage image, bool engine, bool log)
     {
         Invariant.Require(!IsUp);
+        _wasHarmed = true;
         _isOldCopy = engine && log;
         _hasOldLog = log;
         _engineDisk = engine ? image.Engine : _engineDisk;
@@ -360,7 +369,9 @@ public sealed class SimStore
     public string? RotLogBit()
     {
         Invariant.Require(!IsUp);
-        return BitRot.Flip(_files, "log", _random);
+        string? place = BitRot.Flip(_files, "log", _random);
+        _wasHarmed |= place is not null;
+        return place;
     }
 
     /// <summary>
