@@ -1,7 +1,6 @@
 using System.Globalization;
 using Kv.Base;
 using Kv.Client;
-using Kv.Cluster.Tests.Idle;
 
 namespace Kv.Cluster.Tests;
 

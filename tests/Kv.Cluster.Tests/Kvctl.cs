@@ -39,8 +39,13 @@ internal static class Kvctl
             OpenAdministration = static settings => new KvAdmin(settings.ToOptions()),
         };
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(Patience);
-        int exitCode = await Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit.Token), limit.Token);
+        Task<int> run = Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit.Token), limit.Token);
+        if (!await new Deadline(Patience).IsMetByAsync(run))
+        {
+            await limit.CancelAsync();
+        }
+
+        int exitCode = await run;
         limit.Token.ThrowIfCancellationRequested();
         return new KvctlResult(exitCode, bytes.ToArray(), utf8.GetString(errorBytes.ToArray()));
     }

@@ -56,13 +56,8 @@ internal static class KvctlProcess
     public static async Task WaitAsync(Process process, TimeSpan longer = default)
     {
         TimeSpan timeout = Timeout + longer;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(timeout);
-        try
-        {
-            await process.WaitForExitAsync(limit.Token);
-        }
-        catch (OperationCanceledException)
+        await new Deadline(timeout).IsMetByAsync(process.WaitForExitAsync(TestContext.Current.CancellationToken));
+        if (!process.HasExited)
         {
             process.Kill();
             throw new TimeoutException($"kvctl did not end within {timeout.TotalSeconds} s");

@@ -15,7 +15,7 @@ internal static class WaitUntil
     {
         string last = "";
         TimeSpan patience = Patience + longer;
-        for (long end = Environment.TickCount64 + (long)patience.TotalMilliseconds; Environment.TickCount64 < end;)
+        for (var deadline = new Deadline(patience); !deadline.HasPassed;)
         {
             try
             {

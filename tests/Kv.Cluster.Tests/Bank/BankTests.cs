@@ -63,11 +63,12 @@ public sealed class BankTests(ITestOutputHelper output)
             number => WorkAsync(cluster, number, random.Fork(), stop.Token))];
         var faults = new HistoryFaults(cluster, random.Fork());
         long begun = Stopwatch.GetTimestamp();
+        var deadline = new Deadline(TimeSpan.FromSeconds((2 * Seconds) + 60));
         while (Stopwatch.GetElapsedTime(begun).TotalSeconds < Seconds || _acknowledged.Count < TransfersMin
             || _sums == 0)
         {
-            Assert.True(
-                Stopwatch.GetElapsedTime(begun).TotalSeconds < (2 * Seconds) + 60,
+            Assert.False(
+                deadline.HasPassed,
                 $"too little was done: {_acknowledged.Count} transfers, {_sums} sums, {_failed} failed");
             await faults.NextAsync();
         }

@@ -10,10 +10,10 @@ internal static class Waiting
 
     public static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan patience, string what)
     {
-        long end = Environment.TickCount64 + (long)patience.TotalMilliseconds;
+        var deadline = new Deadline(patience);
         while (!await condition())
         {
-            Assert.True(Environment.TickCount64 < end, $"not within {patience.TotalSeconds} s: {what}");
+            Assert.False(deadline.HasPassed, $"not within {patience.TotalSeconds} s: {what}");
             await Task.Delay(IntervalMs, TestContext.Current.CancellationToken);
         }
     }

@@ -97,7 +97,7 @@ internal sealed class JudgedCluster : IAsyncDisposable
         long began = Environment.TickCount64;
         int starts = 0;
         string missing = "";
-        while (Environment.TickCount64 - began < patience.TotalMilliseconds)
+        for (var deadline = new Deadline(patience); !deadline.HasPassed;)
         {
             if (!Store.IsRunning)
             {

@@ -13,7 +13,11 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
     private const int DownMsMax = 1_500;
     private const int QuietMsMax = 1_500;
 
+    /// <summary>After so much of faults the cluster may come to serve, however long stores take to start here.</summary>
+    private const int SeriesMs = 10_000;
+
     private int _faults;
+    private long _seriesBegan = Environment.TickCount64;
 
     /// <summary>Processes killed by SIGKILL.</summary>
     public int Kills { get; private set; }
@@ -50,6 +54,19 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
             _ => KillAsync([.. Enumerable.Range(0, cluster.Stores.Count)]),
         });
         await Task.Delay(random.Next(QuietMsMax), Token);
+        if (Environment.TickCount64 - _seriesBegan > SeriesMs)
+        {
+            await LetServeAsync();
+        }
+    }
+
+    /// <summary>Until all stores are back, and as long again: next to no time on a quick machine.</summary>
+    private async Task LetServeAsync()
+    {
+        long began = Environment.TickCount64;
+        await cluster.WaitReadyAsync();
+        await Task.Delay(TimeSpan.FromMilliseconds(Environment.TickCount64 - began), Token);
+        _seriesBegan = Environment.TickCount64;
     }
 
     private async Task KillAsync(int[] victims)

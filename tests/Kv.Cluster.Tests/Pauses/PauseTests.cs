@@ -84,7 +84,7 @@ public sealed class PauseTests(ITestOutputHelper output)
         using var stop = new CancellationTokenSource();
         Task running = load.RunAsync(stop.Token);
         var pauses = new List<long>();
-        for (int after = 3_000; pauses.Count < Count;)
+        for (int after = 1_000; pauses.Count < Count;)
         {
             // The fault comes after so many syncs: late enough that the store leads its share again.
             int victim = pauses.Count % cluster.Stores.Count;
@@ -94,7 +94,8 @@ public sealed class PauseTests(ITestOutputHelper output)
             store.Start();
             bool leads = await LeadsItsShareAsync(cluster, victim);
             load.Begin();
-            Assert.True(await store.WaitAsync(TimeSpan.FromMinutes(2)), "its disk does not fail");
+            var deadline = new Deadline(TimeSpan.FromMinutes(2));
+            Assert.True(await deadline.IsMetByAsync(store.WaitForExitAsync(Token)), "its disk does not fail");
             Assert.Equal(ExitDiskFailed, store.ExitCode);
             await Task.Delay(Aftermath, Token);
             store.Variables.Clear();

@@ -118,6 +118,7 @@ public sealed class RegionLifeTests(ITestOutputHelper output)
             await cluster.KillAsync(victim);
             await Task.Delay(random.Next(1_500));
             cluster.Start(victim);
+            await cluster.WaitReadyAsync();
         }
     }
 

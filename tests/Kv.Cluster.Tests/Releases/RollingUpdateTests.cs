@@ -1,6 +1,5 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Cluster.Tests.Idle;
 using Kv.Cluster.Tests.Pauses;
 using Kv.Ctl.Playground;
 using Kv.Protocol;

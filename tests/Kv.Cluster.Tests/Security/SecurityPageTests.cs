@@ -4,6 +4,7 @@ using Kv.Ctl.Playground;
 namespace Kv.Cluster.Tests.Security;
 
 /// <summary>What docs/security.md tells people to type, typed in an empty folder. Only the ports are others.</summary>
+[Collection(nameof(Alone))]
 public sealed class SecurityPageTests
 {
     [Fact]

@@ -1,4 +1,4 @@
-namespace Kv.Cluster.Tests.Idle;
+namespace Kv.Cluster.Tests;
 
 /// <summary>
 /// Measures how long this machine keeps a ready thread waiting: time that no program on it can make up for. A bound in
