@@ -93,8 +93,9 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await disks.Volumes[0].ResizeAsync(RoomyMebi);
         await Waiting.UntilAsync(
             async () => !await HasTroubleAsync(cluster, "full"), WithRoom, "the store has room again");
-        await Waiting.UntilAsync(
-            () => HoldsAllAsync(cluster), TimeSpan.FromSeconds(60), "the store has caught up");
+        await WaitUntil.TrueAsync(
+            () => WhatLagsAsync(cluster),
+            more: () => string.Join('\n', cluster.Stores.SelectMany(static store => store.LogLines(4 * 1024))));
         (int count, _) = await ImportRows.CountAsync(client, 0, Rows);
         Assert.Equal(Rows, count);
         disks.RequireAllRun();
@@ -108,8 +109,8 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
             store.GetProperty("troubles").EnumerateArray().Any(one => one.GetString() == trouble));
     }
 
-    /// <summary>Whether all peers of each region stand at the same index, as its leader knows them.</summary>
-    private static async Task<bool> HoldsAllAsync(TestCluster cluster)
+    /// <summary>Null when all peers of each region stand at the same index, as its leader knows them.</summary>
+    private static async Task<string?> WhatLagsAsync(TestCluster cluster)
     {
         KvctlResult list = (await Kvctl.RunAsync(cluster.Seeds, "region", "list", "-o", "json")).Succeeded();
         using JsonDocument answer = JsonDocument.Parse(list.Output);
@@ -119,7 +120,7 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
             KvctlResult shown = await Kvctl.RunAsync(cluster.Seeds, "region", "show", id, "-o", "json");
             if (shown.ExitCode != 0)
             {
-                return false;
+                return shown.Error;
             }
 
             using JsonDocument one = JsonDocument.Parse(shown.Output);
@@ -127,11 +128,11 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
                 .Select(static peer => peer.GetProperty("match").ToString())];
             if (matches.Distinct().Count() != 1)
             {
-                return false;
+                return shown.Output.ReplaceLineEndings("").Replace("  ", "", StringComparison.Ordinal);
             }
         }
 
-        return true;
+        return null;
     }
 
     /// <summary>Imports until the disks are full; how many rows were acknowledged.</summary>
