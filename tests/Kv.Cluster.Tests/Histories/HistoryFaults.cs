@@ -13,7 +13,7 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
     private const int DownMsMax = 1_500;
     private const int QuietMsMax = 1_500;
 
-    /// <summary>After so much of faults the cluster may come to serve, however long stores take to start here.</summary>
+    /// <summary>After so long the cluster may come to serve, however slowly stores start here.</summary>
     private const int SeriesMs = 10_000;
 
     private int _faults;

@@ -10,10 +10,11 @@ namespace Kv.Simulation.Checks;
 /// </summary>
 internal static class FalseDamageCheck
 {
-    /// <summary>For a store that has just opened, and whose folder nobody has ever harmed; null = all is well.</summary>
+    /// <summary>For a store that has just opened, whose folder was never harmed; null = all is well.</summary>
     public static string? WhatWasFound(IEngineReader engine)
     {
-        if (StoreMeta.ReadRegions(engine).FirstOrDefault(static one => one.Life == PeerLife.Quarantined) is not { } peer)
+        PeerRecord? peer = StoreMeta.ReadRegions(engine).FirstOrDefault(static one => one.Life == PeerLife.Quarantined);
+        if (peer is null)
         {
             return null;
         }
