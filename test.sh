@@ -105,7 +105,7 @@ show_log() {
 # Killed with everything it started: timeout signals its whole process group.
 start_tests() {
   # Most processes of the tests live for seconds, and would spend half of that on profiles of their own code, and on
-  # compiling again what has run 30 times: only what runs 512 times (0x200) is worth it. Mapping each compiled method twice
+  # compiling again what has run 30 times: only what runs 512 times (0x200) is worth it. Mapping compiled code twice
   # costs them another twentieth, and a killed one would leave the sockets for debuggers in the temporary folder.
   local -a runtime=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=200)
   runtime+=(DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0)
