@@ -234,6 +234,15 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         }
 
         IReadOnlyList<RegionStatus> regions = await admin.RegionsAsync(Token);
+
+        // A peer that the store has forgotten is not stopped, and its region still names it as a voter.
+        StoreStatusPage page = await StoreStatusPage.ReadAsync(harmed.Addresses);
+        int named = regions.Count(region => region.Region.Peers.Any(peer => peer.StoreId == page.StoreId));
+        if (page.RegionCount != named)
+        {
+            return $"{harmed.Name} has {page.RegionCount} peers, and {named} regions name it";
+        }
+
         return regions.Count > 0 && regions.All(static region => region.Region.Peers.Count == 3
             && region.Region.Peers.All(static peer => peer.Role == PeerRole.Voter)) ? null : string.Join("; ", regions);
     });
