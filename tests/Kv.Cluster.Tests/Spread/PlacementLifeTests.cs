@@ -215,18 +215,22 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
     /// <summary>The store that runs placement dies: others lead its regions, and placement decides again.</summary>
     private async Task KillPlacementAsync(TestCluster cluster, KvAdmin admin, RegionLoad load)
     {
-        ClusterStatusResponse before = await admin.ClusterStatusAsync(Token);
-        if (Place(before.PlacementStore) < 0)
+        var before = new ClusterStatusResponse();
+        await WaitUntil.TrueAsync(async () =>
         {
-            // It runs on a store that joined: have it led by one that the cluster can kill.
-            await WaitUntil.TrueAsync(async () =>
-            {
-                StoreStatus own = before.Stores.Last(store => store.Drain is null && Place(store.Store) >= 0);
-                await admin.TransferLeaderAsync(1, own.Store.Id, Token);
-                return null;
-            });
             before = await admin.ClusterStatusAsync(Token);
-        }
+            if (Place(before.PlacementStore) >= 0)
+            {
+                return null;
+            }
+
+            // It runs on a store that joined: have it led by one of its voters that the cluster can kill.
+            Region system = (await admin.RegionShowAsync(1, Token)).Status.Region;
+            StoreStatus own = before.Stores.Last(store => Place(store.Store) >= 0
+                && system.Peers.Any(peer => peer.StoreId == store.Store.Id && peer.Role == PeerRole.Voter));
+            await admin.TransferLeaderAsync(1, own.Store.Id, Token);
+            return $"placement runs on store {before.PlacementStore.Id}";
+        });
 
         long began = _watch.ElapsedMilliseconds;
         await cluster.KillAsync(Place(before.PlacementStore));
