@@ -37,9 +37,6 @@ public sealed record DiskPicture
     /// </summary>
     public long NeededBytes { get; init; }
 
-    /// <summary>Full for so long that its leaderships should have gone to others by now, if any could.</summary>
-    public bool IsStuck { get; init; }
-
     /// <summary>Stores whose disks are full, this one included, by rising id.</summary>
     public IReadOnlyList<StoreId> Full { get; init; } = [];
 
@@ -80,7 +77,7 @@ public sealed record DiskPicture
 
         int majority = (voters / 2) + 1;
         bool isOwn = State == DiskState.Full && full.Contains(self);
-        if (voters - full.Count < majority || (isOwn && IsStuck))
+        if (voters - full.Count < majority)
         {
             return Errors.DiskFull(full, isOwn ? self : default, FreeBytes, FullBytes);
         }
@@ -93,6 +90,7 @@ public sealed record DiskPicture
                 200);
         }
 
+        // However long it has been full: it may have won an election a moment ago, or its successor may be slow.
         return isOwn ? Errors.Busy("its disk is full, and another store takes the region over", 50)
             : IsPaused ? Errors.Busy("its disk has little room until a compaction is done", 100)
             : null;

@@ -17,13 +17,9 @@ internal sealed class DiskRoom
     /// <summary>A mark is left behind only with so much more room than it asks for: an eighth.</summary>
     private const int MarginPart = 8;
 
-    /// <summary>Leaderships that have not left a full store after this find no taker.</summary>
-    private const int StuckMs = 5_000;
-
     private Instant _lookedAt = Instant.Never;
     private long _shortMs;
     private bool _isShort;
-    private Instant _fullSince = Instant.Never;
 
     // Written by the raft loop, read by any thread.
     private DiskPicture _picture = DiskPicture.Roomy;
@@ -52,7 +48,6 @@ internal sealed class DiskRoom
         NoteShort(isShort, freeBytes - fullBytes >= fullBytes / MarginPart, now);
         bool isFull = isShort
             && (before.State == DiskState.Full || _shortMs >= options.DiskFullAfterMs);
-        _fullSince = !isFull ? Instant.Never : _fullSince == Instant.Never ? now : _fullSince;
         long crowdedBytes = Math.Max(options.DiskCrowdedBytes, fullBytes + (fullBytes / MarginPart));
         bool isCrowded = freeBytes < (before.State == DiskState.Roomy
             ? crowdedBytes
@@ -65,7 +60,6 @@ internal sealed class DiskRoom
             TightBytes = options.DiskTightBytes,
             IsPaused = isShort && !isFull,
             NeededBytes = neededBytes,
-            IsStuck = isFull && now.MsSince(_fullSince) >= StuckMs,
             Full = isFull ? [.. full.Append(self).Order()] : full,
             Silent = silent,
         };

@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Protocol.V1;
 using Kv.Store.Tests.Loops;
 
@@ -29,6 +30,34 @@ public sealed class FullDiskTests
         StoreGroup.Answer delete = Delete(group, leader, "k");
         group.Pass(500);
         Assert.True(delete.Revision > 0, $"{delete.Response}");
+    }
+
+    /// <summary>It keeps its vote, so it can win an election at any time.</summary>
+    [Fact]
+    public void OneOfThreeIsFullForLong_AndLeadsAgain_WritersAreToldToWait()
+    {
+        using var group = new StoreGroup(3, configure: WithMarks);
+        ulong full = Spread(group);
+        Fill(group, full);
+        group.Pass(5_000);
+        ulong leader = group.AwaitLeader();
+        for (int second = 0; second < 10; second++)
+        {
+            group.Put(leader, "awake", "v");
+            group.Pass(1_000);
+        }
+
+        group[leader].Store!.TransferLeader(new RegionId(2), new StoreId(full), Assert.Null);
+        group.Settle();
+        Assert.True(group[full].IsLeader);
+
+        StoreGroup.Answer early = group.Put(full, "k", "v");
+        Assert.True(early.Error!.ServerIsBusy is { DiskFull: null, RetryAfterMs: > 0 }, $"{early.Response}");
+
+        group.Pass(2_000);
+        StoreGroup.Answer put = group.Put(group.AwaitLeader(), "k", "v");
+        group.Pass(500);
+        Assert.True(put.Revision > 0, $"{put.Response}");
     }
 
     [Fact]
