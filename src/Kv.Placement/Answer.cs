@@ -1,9 +1,12 @@
 namespace Kv.Placement;
 
 /// <summary>Texts that answers share.</summary>
-internal static class Answer
+public static class Answer
 {
-    public const string Busy = "placement is busy, try again";
+    /// <summary>The refusal of a store that does not run placement, or no longer: it has begun nothing.</summary>
+    public const string NotHere = "placement does not run on this store";
+
+    internal const string Busy = "placement is busy, try again";
 }
 
 /// <summary>What placement answers an administrator.</summary>

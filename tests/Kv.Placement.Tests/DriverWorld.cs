@@ -133,7 +133,7 @@ internal sealed class DriverWorld : IPlacementState, IPlacementOutbox
         Run();
     }
 
-    public void Refuse(ulong store, ulong operatorId, string reason)
+    public void Refuse(ulong store, ulong operatorId, string reason, bool passes = false)
     {
         _sequences[store] = _sequences.GetValueOrDefault(store) + 1;
         var report = new StoreReport
@@ -144,7 +144,7 @@ internal sealed class DriverWorld : IPlacementState, IPlacementOutbox
             Sequence = _sequences[store],
             PlacementTerm = Term,
         };
-        report.Refusals.Add(new OrderRefusal { OperatorId = operatorId, Reason = reason });
+        report.Refusals.Add(new OrderRefusal { OperatorId = operatorId, Reason = reason, Passes = passes });
         Driver.OnReport(report);
         Run();
     }

@@ -8,6 +8,9 @@ namespace Kv.Placement.Tests;
 
 public class SplitTests
 {
+    /// <summary>As at the end of the wait that <see cref="WaitingWishTests"/> is about.</summary>
+    private static readonly PlacementOptions NoWaiting = new() { WishWaitMs = 0 };
+
     [Fact]
     public void AskedSplit_NamesEpochKeysAndFreshIds_AndEndsWhenEveryNewRegionIsLed()
     {
@@ -51,7 +54,7 @@ public class SplitTests
     [InlineData(0, "", 2, "region 0 is not known to placement")]
     public void AskedSplit_ThatCannotBe_IsRefusedByName(ulong region, string keys, int count, string refusal)
     {
-        DriverWorld world = World(Region(1, "", "", 1), Region(10, "b", "m", 1), Region(11, "m", "", 0));
+        DriverWorld world = World(NoWaiting, Region(1, "", "", 1), Region(10, "b", "m", 1), Region(11, "m", "", 0));
         SplitResult result = Split(world, region, count, keys.Split(' ', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(refusal, result.Refusal);
         Assert.Empty(world.TakeSplits());
@@ -103,7 +106,7 @@ public class SplitTests
     [Fact]
     public void SplitWhoseRegionChangedOtherwise_OrThatNeverHappens_IsGivenUp()
     {
-        DriverWorld world = World(Region(10, "", "", 1));
+        DriverWorld world = World(NoWaiting, Region(10, "", "", 1));
         SplitResult? result = null;
         world.Driver.SplitRegion(new RegionId(10), Keys("m"), 0, dryRun: false, r => result = r);
         world.Run();

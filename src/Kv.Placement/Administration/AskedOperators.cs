@@ -10,22 +10,25 @@ namespace Kv.Placement.Administration;
 
 /// <summary>
 /// Checks and begins the operators that administrators ask for. Each call is answered once: when the operator is done,
-/// was refused or has failed. A dry run only checks.
+/// was refused or has failed. A dry run only checks. A call whose region is unsettled waits for it, up to the time
+/// that it names as <c>until</c>.
 /// </summary>
 internal sealed class AskedOperators(Leadership lead)
 {
     public static string Unknown(RegionId id) => $"region {id} is not known to placement";
 
-    /// <summary>Without an id: the region that holds the first key is not known.</summary>
-    public static string Unknown(RegionId id, IReadOnlyList<byte[]> keys) => id.IsNone && keys.Count > 0
-        ? $"no region that holds key {SplitKeyCheck.Describe(keys[0])} is known to placement"
-        : Unknown(id);
-
-    public void TransferLeader(RegionId id, StoreId to, bool dryRun, Action<TransferResult> done)
+    public void TransferLeader(RegionId id, StoreId to, bool dryRun, Instant until, Action<TransferResult> done)
     {
-        if (Find(id) is not { } region)
+        void Again() => TransferLeader(id, to, dryRun, until, done);
+        RegionEntry? region = Find(id);
+        if (WaitsFor(region, until, Again))
         {
-            done(new TransferResult(Unknown(id), default, 0));
+            return;
+        }
+
+        if (region is null)
+        {
+            done(new TransferResult(WhyNone(id), default, 0));
             return;
         }
 
@@ -34,7 +37,7 @@ internal sealed class AskedOperators(Leadership lead)
             target is null ? $"region {id} has no peer on store {to}"
             : target.Value.Role != PeerRole.Voter ? $"the peer of region {id} on store {to} is no voter"
             : lead.Operators.Refuse(region, asked: true) ?? lead.Stores.Refuse(to) ?? RefuseLeader(region, to);
-        if (refusal is null && !dryRun && lead.Operators.MakeWay(id, () => TransferLeader(id, to, dryRun, done)))
+        if (refusal is null && !dryRun && lead.Operators.MakeWay(id, Again))
         {
             return;
         }
@@ -47,15 +50,25 @@ internal sealed class AskedOperators(Leadership lead)
 
         var transfer = new LeaderTransfer(
             id, region.Descriptor.Epoch, region.LeaderStore, to, target!.Value.Id, new Why(Reason.Asked));
-        lead.Operators.Start(new TransferOperator(lead, transfer) { Done = failure => End(id, to, failure, done) });
+        lead.Operators.Start(new TransferOperator(lead, transfer)
+        {
+            TryAskAgain = () => lead.Wishes.TryWait(until, Again),
+            Done = failure => End(id, to, failure, done),
+        });
     }
 
     public void ChangePeers(
-        RegionId id, IReadOnlyList<PeerChange> changes, bool dryRun, Action<ChangePeersResult> done)
+        RegionId id, IReadOnlyList<PeerChange> changes, bool dryRun, Instant until, Action<ChangePeersResult> done)
     {
+        void Again() => ChangePeers(id, changes, dryRun, until, done);
         RegionEntry? region = Find(id);
+        if (WaitsFor(region, until, Again))
+        {
+            return;
+        }
+
         string? refusal =
-            region is null ? Unknown(id)
+            region is null ? WhyNone(id)
             : changes.Count == 0 ? "no change is named"
             : changes.Count > lead.Options.PeerChangesMax
                 ? $"{changes.Count} changes were asked for; at most {lead.Options.PeerChangesMax} are made at a time"
@@ -67,7 +80,7 @@ internal sealed class AskedOperators(Leadership lead)
             return;
         }
 
-        if (lead.Operators.MakeWay(id, () => ChangePeers(id, changes, dryRun, done)))
+        if (lead.Operators.MakeWay(id, Again))
         {
             return;
         }
@@ -81,14 +94,26 @@ internal sealed class AskedOperators(Leadership lead)
     }
 
     public void SplitRegion(
-        RegionId id, IReadOnlyList<byte[]> keys, int count, bool dryRun, Action<SplitResult> done)
+        RegionId id, IReadOnlyList<byte[]> keys, int count, bool dryRun, Instant until, Action<SplitResult> done)
     {
+        void Again() => SplitRegion(id, keys, count, dryRun, until, done);
         RegionEntry? region = !id.IsNone ? Find(id)
             : keys.Count > 0 && !lead.IsOver ? lead.Regions.Containing(keys[0])
             : null;
+
+        // Every key has a region: the map lacks it between the reports of the parts of a split.
+        bool isByKey = id.IsNone && keys.Count > 0;
+        if (region is null && isByKey ? lead.Wishes.TryWait(until, Again) : WaitsFor(region, until, Again))
+        {
+            return;
+        }
+
         if (region is null)
         {
-            done(new SplitResult(Unknown(id, keys), []));
+            string why = isByKey && !lead.IsOver
+                ? $"no region that holds key {SplitKeyCheck.Describe(keys[0])} is known to placement"
+                : WhyNone(id);
+            done(new SplitResult(why, []));
             return;
         }
 
@@ -100,7 +125,7 @@ internal sealed class AskedOperators(Leadership lead)
             return;
         }
 
-        if (lead.Operators.MakeWay(region.Descriptor.Id, () => SplitRegion(id, keys, count, dryRun, done)))
+        if (lead.Operators.MakeWay(region.Descriptor.Id, Again))
         {
             return;
         }
@@ -110,18 +135,26 @@ internal sealed class AskedOperators(Leadership lead)
         {
             Keys = keys,
             NewRegionCount = newRegions,
+            TryAskAgain = () => lead.Wishes.TryWait(until, Again),
             Done = failure => done(new SplitResult(
                 failure is null ? null : $"region {before.Id} was not split: {failure}",
                 [.. lead.Regions.PartsOf(before).Select(lead.Status.Of)])),
         });
     }
 
-    public void MergeRegions(RegionId sourceId, RegionId targetId, bool dryRun, Action<MergeResult> done)
+    public void MergeRegions(
+        RegionId sourceId, RegionId targetId, bool dryRun, Instant until, Action<MergeResult> done)
     {
+        void Again() => MergeRegions(sourceId, targetId, dryRun, until, done);
         RegionEntry? source = Find(sourceId);
         RegionEntry? target = source is null ? null : FindTarget(source, targetId);
+        if (WaitsFor(source, until, Again) || WaitsFor(target, until, Again))
+        {
+            return;
+        }
+
         string? refusal =
-            source is null ? Unknown(sourceId)
+            source is null ? WhyNone(sourceId)
             : target is null ? targetId.IsNone ? $"region {sourceId} has no neighbour" : Unknown(targetId)
             : RegionMerges.Refuse(source.Descriptor, target.Descriptor)
                 ?? lead.Operators.Refuse(source, asked: true) ?? lead.Operators.Refuse(target, asked: true)
@@ -133,7 +166,6 @@ internal sealed class AskedOperators(Leadership lead)
         }
 
         RegionId into = target!.Descriptor.Id;
-        void Again() => MergeRegions(sourceId, targetId, dryRun, done);
         if (lead.Operators.MakeWay(sourceId, Again) || lead.Operators.MakeWay(into, Again))
         {
             return;
@@ -149,6 +181,11 @@ internal sealed class AskedOperators(Leadership lead)
         wished.IsNone ? lead.Merges.SmallerNeighbour(source) : lead.Regions.Find(wished);
 
     private RegionEntry? Find(RegionId id) => lead.IsOver ? null : lead.Regions.Find(id);
+
+    private string WhyNone(RegionId id) => lead.IsOver ? Answer.NotHere : Unknown(id);
+
+    private bool WaitsFor(RegionEntry? region, Instant until, Action again) =>
+        lead.Wishes.IsUnsettled(region) && lead.Wishes.TryWait(until, again);
 
     private RegionStatus? StatusOf(RegionEntry? region) => region is null ? null : lead.Status.Of(region);
 

@@ -44,17 +44,8 @@ internal sealed class OperatorRequests(Leadership lead)
         done(new Answer<CancelOperatorResponse>(new CancelOperatorResponse { Operator = status }));
     }
 
-    public void Ask(AddOperatorRequest request, Action<Answer<AddOperatorResponse>> done)
-    {
-        RegionId region = Subject(request);
-        if (region.IsNone)
-        {
-            done(Answer<AddOperatorResponse>.No("name a region that is known, and what to do with it"));
-            return;
-        }
-
-        Add(request, region, done);
-    }
+    public void Ask(AddOperatorRequest request, Action<Answer<AddOperatorResponse>> done) =>
+        Add(request, lead.Wishes.Until, done);
 
     private static AddOperatorRequest AsDryRun(AddOperatorRequest request)
     {
@@ -78,8 +69,23 @@ internal sealed class OperatorRequests(Leadership lead)
         return check;
     }
 
-    private void Add(AddOperatorRequest request, RegionId region, Action<Answer<AddOperatorResponse>> done)
+    private void Add(AddOperatorRequest request, Instant until, Action<Answer<AddOperatorResponse>> done)
     {
+        void Again() => Add(request, until, done);
+        RegionId region = Subject(request);
+        if (lead.Wishes.IsUnsettled(lead.Regions.Find(region)) && lead.Wishes.TryWait(until, Again))
+        {
+            return;
+        }
+
+        if (lead.IsOver || region.IsNone)
+        {
+            done(lead.IsOver
+                ? default
+                : Answer<AddOperatorResponse>.No("name a region that is known, and what to do with it"));
+            return;
+        }
+
         string? refusal = null;
         bool isOver = false;
         void Note(string? why) => (isOver, refusal) = (true, why);
@@ -88,7 +94,6 @@ internal sealed class OperatorRequests(Leadership lead)
         AddOperatorRequest check = AsDryRun(request);
         Start(check, region, Note);
         bool isDryRun = check.Equals(request);
-        void Again() => Add(request, region, done);
         RegionId taker = request.MergeRegions is { } merge && lead.Regions.Find(region) is { } source
             ? lead.Asked.FindTarget(source, new RegionId(merge.IntoRegionId))?.Descriptor.Id ?? default
             : default;
@@ -126,18 +131,20 @@ internal sealed class OperatorRequests(Leadership lead)
         _ => default,
     };
 
+    /// <summary>At once or not at all: who adds an operator is told which one it is.</summary>
     private void Start(AddOperatorRequest request, RegionId region, Action<string?> done)
     {
+        Instant until = lead.Now;
         switch (request.WishCase)
         {
             case AddOperatorRequest.WishOneofCase.TransferLeader:
                 TransferLeaderRequest transfer = request.TransferLeader;
                 lead.Asked.TransferLeader(
-                    region, new StoreId(transfer.StoreId), transfer.DryRun, result => done(result.Refusal));
+                    region, new StoreId(transfer.StoreId), transfer.DryRun, until, result => done(result.Refusal));
                 break;
             case AddOperatorRequest.WishOneofCase.ChangePeers:
-                lead.Asked.ChangePeers(
-                    region, request.ChangePeers.Changes, request.ChangePeers.DryRun, result => done(result.Refusal));
+                ChangePeersRequest change = request.ChangePeers;
+                lead.Asked.ChangePeers(region, change.Changes, change.DryRun, until, result => done(result.Refusal));
                 break;
             case AddOperatorRequest.WishOneofCase.SplitRegion:
                 SplitRegionRequest split = request.SplitRegion;
@@ -146,12 +153,13 @@ internal sealed class OperatorRequests(Leadership lead)
                     [.. split.SplitKeys.Select(static key => KeySpace.ToInternal(key.Span))],
                     split.Count == 0 ? 2 : (int)Math.Min(split.Count, int.MaxValue),
                     split.DryRun,
+                    until,
                     result => done(result.Refusal));
                 break;
             default:
                 MergeRegionsRequest merge = request.MergeRegions;
                 lead.Asked.MergeRegions(
-                    region, new RegionId(merge.IntoRegionId), merge.DryRun, result => done(result.Refusal));
+                    region, new RegionId(merge.IntoRegionId), merge.DryRun, until, result => done(result.Refusal));
                 break;
         }
     }

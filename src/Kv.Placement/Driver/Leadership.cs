@@ -45,6 +45,7 @@ internal sealed class Leadership
         Protocol = new ProtocolRaise(this);
         GivenUp = new GivenUpStores(this);
         Asked = new AskedOperators(this);
+        Wishes = new WaitingWishes(this);
         OperatorRequests = new OperatorRequests(this);
         StoreWishes = new StoreWishes(this);
         Drains = new Drains(this);
@@ -113,6 +114,8 @@ internal sealed class Leadership
     public GivenUpStores GivenUp { get; }
 
     public AskedOperators Asked { get; }
+
+    public WaitingWishes Wishes { get; }
 
     public OperatorRequests OperatorRequests { get; }
 
@@ -187,6 +190,7 @@ internal sealed class Leadership
     {
         IsOver = true;
         Operators.Close();
+        Wishes.AskAgain();
         Records.Close();
         Ids.Close();
         Routes.Close();

@@ -172,8 +172,8 @@ public sealed class PlacementDriver : Pump
     /// </summary>
     public void TransferLeader(RegionId region, StoreId to, bool dryRun, Action<TransferResult> done) => Post(
         () => done(new TransferResult(Answer.Busy, default, 0)),
-        lead => lead.Asked.TransferLeader(region, to, dryRun, done),
-        () => done(new TransferResult(AskedOperators.Unknown(region), default, 0)));
+        lead => lead.Asked.TransferLeader(region, to, dryRun, lead.Wishes.Until, done),
+        () => done(new TransferResult(Answer.NotHere, default, 0)));
 
     /// <summary>
     /// Changes a region's peers because somebody asked for it, one change after the other. <paramref name="done"/> gets
@@ -182,8 +182,8 @@ public sealed class PlacementDriver : Pump
     public void ChangePeers(
         RegionId region, IReadOnlyList<PeerChange> changes, bool dryRun, Action<ChangePeersResult> done) => Post(
             () => done(new ChangePeersResult(Answer.Busy, null)),
-            lead => lead.Asked.ChangePeers(region, changes, dryRun, done),
-            () => done(new ChangePeersResult(AskedOperators.Unknown(region), null)));
+            lead => lead.Asked.ChangePeers(region, changes, dryRun, lead.Wishes.Until, done),
+            () => done(new ChangePeersResult(Answer.NotHere, null)));
 
     /// <summary>
     /// Splits a region because somebody asked for it. <paramref name="done"/> gets the result when every new region has
@@ -197,8 +197,8 @@ public sealed class PlacementDriver : Pump
     public void SplitRegion(
         RegionId region, IReadOnlyList<byte[]> keys, int count, bool dryRun, Action<SplitResult> done) => Post(
             () => done(new SplitResult(Answer.Busy, [])),
-            lead => lead.Asked.SplitRegion(region, keys, count, dryRun, done),
-            () => done(new SplitResult(AskedOperators.Unknown(region, keys), [])));
+            lead => lead.Asked.SplitRegion(region, keys, count, dryRun, lead.Wishes.Until, done),
+            () => done(new SplitResult(Answer.NotHere, [])));
 
     /// <summary>
     /// Merges a region into a neighbour because somebody asked for it, after its peers were moved to the neighbour's
@@ -211,8 +211,8 @@ public sealed class PlacementDriver : Pump
     /// <param name="done">Called once.</param>
     public void MergeRegions(RegionId source, RegionId target, bool dryRun, Action<MergeResult> done) => Post(
         () => done(new MergeResult(Answer.Busy, null)),
-        lead => lead.Asked.MergeRegions(source, target, dryRun, done),
-        () => done(new MergeResult(AskedOperators.Unknown(source), null)));
+        lead => lead.Asked.MergeRegions(source, target, dryRun, lead.Wishes.Until, done),
+        () => done(new MergeResult(Answer.NotHere, null)));
 
     /// <summary>The state of the cluster.</summary>
     public void Ask(ClusterStatusRequest request, Action<Answer<ClusterStatusResponse>> done) =>

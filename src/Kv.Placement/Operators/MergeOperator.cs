@@ -82,9 +82,9 @@ internal sealed class MergeOperator(Leadership lead, RegionDescriptor before, Re
     }
 
     /// <summary>Most refusals pass: a region was busy, or a store was silent.</summary>
-    public override void OnRefused(StoreId store, string reason)
+    public override void OnRefused(StoreId store, OrderRefusal refusal)
     {
-        if (store == Ordered.Store && !TakeRefusal(store, reason))
+        if (store == Ordered.Store && !TakeRefusal(store, refusal.Reason))
         {
             End(LastRefusal);
         }

@@ -45,6 +45,12 @@ internal abstract class Operator(Leadership lead, RegionId region, Why why, int 
     /// <summary>Called once when it ends: null = done, else why not.</summary>
     public Action<string?>? Done { get; init; }
 
+    /// <summary>Called before <see cref="Done"/> when it was overtaken. True = another will answer instead.</summary>
+    public Func<bool>? TryAskAgain { get; init; }
+
+    /// <summary>It has ended without effect, only because something else happened to the region first.</summary>
+    public bool IsOvertaken { get; protected set; }
+
     /// <summary>The last refusal of the step that is still tried; null = there was none.</summary>
     public string? LastRefusal { get; set; }
 
@@ -109,7 +115,7 @@ internal abstract class Operator(Leadership lead, RegionId region, Why why, int 
     public abstract void Advance();
 
     /// <summary>A store has refused an order of this operator.</summary>
-    public virtual void OnRefused(StoreId store, string reason) => End($"store {store} refused: {reason}");
+    public abstract void OnRefused(StoreId store, OrderRefusal refusal);
 
     /// <summary>The operator ends next, because its time is up.</summary>
     public virtual void OnTimeout(string failure)

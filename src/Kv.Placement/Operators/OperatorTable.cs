@@ -38,6 +38,8 @@ internal sealed class OperatorTable(Leadership lead)
 
     public Operator? Find(RegionId region) => _open.GetValueOrDefault(region);
 
+    public Operator? FindMergeInto(RegionId region) => _merges.GetValueOrDefault(region);
+
     public Operator? FindById(ulong id) => _open.Values.FirstOrDefault(open => open.Id == id);
 
     /// <summary>Open operators of a kind that placement began by itself.</summary>
@@ -140,7 +142,11 @@ internal sealed class OperatorTable(Leadership lead)
         lead.Scattering.NoteEnded(open, failure);
         lead.Rounds.NoteNews();
         lead.Rounds.CheckSoon(open.Region);
-        open.Done?.Invoke(failure);
+        if (!open.IsOvertaken || open.TryAskAgain?.Invoke() != true)
+        {
+            open.Done?.Invoke(failure);
+        }
+
         foreach ((RegionId Region, Action Again) waiting in _waiting.ToArray())
         {
             if (waiting.Region == open.Region)
@@ -186,7 +192,7 @@ internal sealed class OperatorTable(Leadership lead)
     {
         foreach (OrderRefusal refusal in report.Refusals)
         {
-            FindById(refusal.OperatorId)?.OnRefused(new StoreId(report.StoreId), refusal.Reason);
+            FindById(refusal.OperatorId)?.OnRefused(new StoreId(report.StoreId), refusal);
         }
     }
 

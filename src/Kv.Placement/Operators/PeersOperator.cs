@@ -154,7 +154,7 @@ internal sealed class PeersOperator(
     /// A learner that lags is promoted later. Most other refusals pass as well, when the store has applied what it was
     /// busy with.
     /// </summary>
-    public override void OnRefused(StoreId store, string reason)
+    public override void OnRefused(StoreId store, OrderRefusal refusal)
     {
         RegionEntry? region = Lead.Regions.Find(Region);
         if (store != Ordered.Store || region is null || region.Descriptor.Epoch != Ordered.Epoch)
@@ -163,7 +163,7 @@ internal sealed class PeersOperator(
             return;
         }
 
-        if (!TakeRefusal(store, reason) && Ordered.Need is not (PeerNeed.Promote or PeerNeed.Replace))
+        if (!TakeRefusal(store, refusal.Reason) && Ordered.Need is not (PeerNeed.Promote or PeerNeed.Replace))
         {
             End(LastRefusal);
         }

@@ -29,6 +29,9 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
     /// <summary>The store that was asked last.</summary>
     private StoreId _askedOf;
 
+    /// <summary>When a store that could not obey is asked again.</summary>
+    private Instant _askAgainAt = Instant.Never;
+
     /// <summary>First keys of the new regions, internal and rising; empty = the store chooses them.</summary>
     public IReadOnlyList<byte[]> Keys { get; init; } = [];
 
@@ -60,7 +63,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
             // Not split yet; or not in the map for a moment, when a new region was reported before the old one. If
             // another store leads now, it has to be asked.
             if (region is not null && _order is not null && !region.LeaderStore.IsNone
-                && region.LeaderStore != _askedOf)
+                && (region.LeaderStore != _askedOf || Lead.Now >= _askAgainAt))
             {
                 Send(_order, region.LeaderStore);
             }
@@ -70,6 +73,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
 
         if (region.Descriptor.Epoch.Version == before.Epoch.Version || _newRegions.Count == 0)
         {
+            IsOvertaken = region.Descriptor.Epoch.Version == before.Epoch.Version;
             End("the region changed meanwhile");
             return;
         }
@@ -92,12 +96,22 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
         End(isOurs ? null : "the region changed meanwhile");
     }
 
-    /// <summary>A store that has lost the leader cannot speak for the next one.</summary>
-    public override void OnRefused(StoreId store, string reason)
+    /// <summary>
+    /// A store that has lost the leader cannot speak for the next one. After a refusal that passes the same order is
+    /// sent again, not a new one: a copy of it may be what keeps the region busy.
+    /// </summary>
+    public override void OnRefused(StoreId store, OrderRefusal refusal)
     {
-        if (Lead.Regions.Find(Region) is { } region && region.LeaderStore == store && _askedOf == store)
+        if (Lead.Regions.Find(Region)?.LeaderStore != store || _askedOf != store)
         {
-            End($"store {store} refused: {reason}");
+            return;
+        }
+
+        LastRefusal = $"store {store} refused: {refusal.Reason}";
+        _askAgainAt = Lead.Now.PlusMs(Lead.Options.StepRefusedRetryMs);
+        if (!refusal.Passes)
+        {
+            End(LastRefusal);
         }
     }
 
@@ -127,6 +141,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
             : null;
         if (failure is not null)
         {
+            IsOvertaken = region?.Descriptor.Epoch.Version == before.Epoch.Version;
             End(failure);
             return;
         }
@@ -165,6 +180,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
     private void Send(SplitOrder order, StoreId leader)
     {
         _askedOf = leader;
+        _askAgainAt = Instant.Never;
         var orders = new PlacementOrders { PlacementTerm = Lead.Term };
         orders.Splits.Add(order);
         Lead.Driver.Outbox.Send(leader, orders);

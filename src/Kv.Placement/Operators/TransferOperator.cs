@@ -2,6 +2,7 @@ using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
 using Kv.Placement.Driver;
+using Kv.Protocol.Placement.V1;
 
 namespace Kv.Placement.Operators;
 
@@ -42,12 +43,20 @@ internal sealed class TransferOperator(Leadership lead, LeaderTransfer transfer)
         }
         else if (region is null || region.Descriptor.Epoch != transfer.Epoch)
         {
+            IsOvertaken = true;
             End("the region changed meanwhile");
         }
         else if (!region.Leader.IsNone && region.LeaderStore != transfer.From)
         {
+            IsOvertaken = true;
             End($"store {region.LeaderStore} leads it now");
         }
+    }
+
+    public override void OnRefused(StoreId store, OrderRefusal refusal)
+    {
+        IsOvertaken = refusal.Passes;
+        End($"store {store} refused: {refusal.Reason}");
     }
 
     /// <summary>The region is left alone for a while, so that the next round does not order the same again.</summary>

@@ -39,6 +39,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         lead.Protocol.Advance();
         lead.Operators.Expire();
         lead.Operators.Advance();
+        lead.Wishes.AskAgain();
         if (lead.Liveness.CheckComplete())
         {
             lead.Operators.Resume();

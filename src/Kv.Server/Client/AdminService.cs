@@ -169,8 +169,6 @@ internal sealed class AdminService(
     public override async Task<TransferLeaderResponse> TransferLeader(
         TransferLeaderRequest request, ServerCallContext context)
     {
-        // Asked first, because the driver of a store that does not run placement cannot tell who does.
-        await ClusterStatus(new ClusterStatusRequest(), context);
         var source = new TaskCompletionSource<TransferResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.TransferLeader(
             new RegionId(request.RegionId), new StoreId(request.StoreId), request.DryRun,
@@ -178,7 +176,7 @@ internal sealed class AdminService(
         TransferResult moved = await source.Task.WaitAsync(context.CancellationToken);
         return moved.Refusal is null
             ? new TransferLeaderResponse { LeaderStoreId = moved.LeaderStore.Value, Term = moved.Term }
-            : throw Refusal.Of(StatusCode.FailedPrecondition, moved.Refusal);
+            : throw Refused(moved.Refusal);
     }
 
     /// <summary>What was begun goes on when the caller waits no longer.</summary>
@@ -194,7 +192,6 @@ internal sealed class AdminService(
             throw Refusal.Of(StatusCode.InvalidArgument, "name a region, or a key to split one at");
         }
 
-        await ClusterStatus(new ClusterStatusRequest(), context);
         byte[][] keys = [.. request.SplitKeys.Select(static key => KeySpace.ToInternal(key.Span))];
         int count = request.Count == 0 ? 2 : (int)Math.Min(request.Count, int.MaxValue);
         var source = new TaskCompletionSource<SplitResult>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -203,7 +200,7 @@ internal sealed class AdminService(
         SplitResult split = await source.Task.WaitAsync(context.CancellationToken);
         if (split.Refusal is not null)
         {
-            throw Refusal.Of(StatusCode.FailedPrecondition, split.Refusal);
+            throw Refused(split.Refusal);
         }
 
         var response = new SplitRegionResponse();
@@ -214,21 +211,19 @@ internal sealed class AdminService(
     /// <summary>What was begun goes on when the caller waits no longer.</summary>
     public override async Task<ChangePeersResponse> ChangePeers(ChangePeersRequest request, ServerCallContext context)
     {
-        await ClusterStatus(new ClusterStatusRequest(), context);
         var source = new TaskCompletionSource<ChangePeersResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.ChangePeers(
             new RegionId(request.RegionId), request.Changes, request.DryRun, result => source.TrySetResult(result));
         ChangePeersResult changed = await source.Task.WaitAsync(context.CancellationToken);
         return changed.Refusal is null
             ? new ChangePeersResponse { Region = changed.Region }
-            : throw Refusal.Of(StatusCode.FailedPrecondition, changed.Refusal);
+            : throw Refused(changed.Refusal);
     }
 
     /// <summary>What was begun goes on when the caller waits no longer.</summary>
     public override async Task<MergeRegionsResponse> MergeRegions(
         MergeRegionsRequest request, ServerCallContext context)
     {
-        await ClusterStatus(new ClusterStatusRequest(), context);
         var source = new TaskCompletionSource<MergeResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.MergeRegions(
             new RegionId(request.RegionId), new RegionId(request.IntoRegionId), request.DryRun,
@@ -236,7 +231,7 @@ internal sealed class AdminService(
         MergeResult merged = await source.Task.WaitAsync(context.CancellationToken);
         return merged.Refusal is null
             ? new MergeRegionsResponse { Region = merged.Region }
-            : throw Refusal.Of(StatusCode.FailedPrecondition, merged.Refusal);
+            : throw Refused(merged.Refusal);
     }
 
     public override async Task<UnsafeSurveyResponse> UnsafeSurvey(
@@ -325,13 +320,15 @@ internal sealed class AdminService(
         var source = new TaskCompletionSource<Answer<T>>(TaskCreationOptions.RunContinuationsAsynchronously);
         ask(store.Placement, answer => source.TrySetResult(answer));
         (T? value, string? refusal) = await source.Task.WaitAsync(context.CancellationToken);
-        return value ?? throw (refusal is not null
-            ? Refusal.Of(StatusCode.FailedPrecondition, refusal)
-            : Elsewhere(
-                store.Store.FindSystemLeader(),
-                "placement runs on another store",
-                "it is not known now which store runs placement, ask again"));
+        return value ?? throw Refused(refusal ?? Answer.NotHere);
     }
+
+    private RpcException Refused(string refusal) => refusal != Answer.NotHere
+        ? Refusal.Of(StatusCode.FailedPrecondition, refusal)
+        : Elsewhere(
+            Serving().Store.FindSystemLeader(),
+            "placement runs on another store",
+            "it is not known now which store runs placement, ask again");
 
     private RpcException Elsewhere(StoreInfo? leader, string message, string messageUnknown)
     {

@@ -75,7 +75,7 @@ internal sealed class Orders(LoopParts loop)
     {
         if (WhyNotObey(order.RegionId, order.Epoch, out StorePeer? peer) is { } refusal)
         {
-            Refuse(order.OperatorId, order.RegionId, refusal);
+            Settle(order, refusal);
             return;
         }
 
@@ -110,7 +110,9 @@ internal sealed class Orders(LoopParts loop)
     {
         if (refusal is not null)
         {
-            Refuse(order.OperatorId, order.RegionId, refusal);
+            bool passes = WhyNotObey(order.RegionId, order.Epoch, out StorePeer? peer) is not null
+                || peer!.IsRangeChanging || peer.Pause.IsOn(loop.Now) || peer.Core.IsHandingOver;
+            Refuse(order.OperatorId, order.RegionId, refusal, passes);
         }
     }
 
@@ -172,12 +174,12 @@ internal sealed class Orders(LoopParts loop)
             : $"{peer.Handle.Descriptor} is not the epoch that the order was made for";
     }
 
-    public void Refuse(ulong operatorId, ulong region, string reason)
+    public void Refuse(ulong operatorId, ulong region, string reason, bool passes = false)
     {
         StoreLog.OrderRefused(loop.Context.Logger, operatorId, region, reason);
         if (_refusals.Count < RefusalsMax)
         {
-            _refusals.Add(new OrderRefusal { OperatorId = operatorId, Reason = reason });
+            _refusals.Add(new OrderRefusal { OperatorId = operatorId, Reason = reason, Passes = passes });
         }
     }
 

@@ -279,7 +279,19 @@ public sealed class SplitTests
         Order(group, leader, order, version: 7);
         group.Settle();
 
-        Assert.Contains("not the epoch", Refusals(group, leader));
+        Assert.Contains("not the epoch", Refusals(group, leader, passing: true));
+    }
+
+    [Fact]
+    public void Split_WhileAnotherIsUnderWay_IsRefusedForNow()
+    {
+        using StoreGroup group = Filled(out ulong leader);
+
+        Split(group, leader, "m");
+        Order(group, leader, new SplitOrder { SplitKeys = { Internal("c") }, NewRegions = { Ids(Child + 10) } });
+        group.Settle();
+
+        Assert.Contains("is under way", Refusals(group, leader, passing: true));
     }
 
     [Fact]
@@ -337,10 +349,11 @@ public sealed class SplitTests
         new() { RegionId = region, PeerIds = { region + 1, region + 2, region + 3 } };
 
     /// <summary>By its orders the store believes that it runs placement itself: it reports to itself.</summary>
-    private static string Refusals(StoreGroup group, ulong store)
+    private static string Refusals(StoreGroup group, ulong store, bool passing = false)
     {
         group.Pass(500);
-        return string.Join("; ", group[store].Reports.SelectMany(report => report.Refusals).Select(r => r.Reason));
+        return string.Join("; ", group[store].Reports.SelectMany(report => report.Refusals)
+            .Where(refusal => refusal.Passes == passing).Select(refusal => refusal.Reason));
     }
 
     private static string[] Starts(StoreGroup group, ulong store) =>

@@ -140,6 +140,7 @@ internal sealed class LeaderTransfers(LoopParts loop)
     {
         Protocol.PeerDescriptor? target = null;
         string? refusal = loop.Orders.WhyNotObey(order.RegionId, order.Epoch, out StorePeer? peer);
+        bool passes = refusal is not null;
         if (refusal is null)
         {
             target = peer!.Handle.Descriptor.PeerOf(new PeerId(order.ToPeerId));
@@ -149,7 +150,7 @@ internal sealed class LeaderTransfers(LoopParts loop)
 
         if (refusal is not null)
         {
-            loop.Orders.Refuse(order.OperatorId, order.RegionId, refusal);
+            loop.Orders.Refuse(order.OperatorId, order.RegionId, refusal, passes);
             return;
         }
 
