@@ -1,7 +1,6 @@
 // Owns the driver's mailbox and its phases: it does not lead, it reads the replicated state, or it decides. What it
 // knows of the cluster belongs to a Leadership and ends with it (System region law).
 using Kv.Base;
-using Kv.Placement.Administration;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 using Microsoft.Extensions.Logging;
