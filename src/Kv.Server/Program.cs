@@ -92,13 +92,14 @@ internal static partial class Program
             .SetMinimumLevel(options.LogLevel)
             .AddProvider(new StderrLoggerProvider(output, options.LogLevel, options.LogAsJson, TimeProvider.System)));
         using var stop = new CancellationTokenSource();
+        StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
         using PosixSignalRegistration term =
-            PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => OnSignal(context, stop));
+            PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => OnSignal(context, stop, limit));
         using PosixSignalRegistration interrupt =
-            PosixSignalRegistration.Create(PosixSignal.SIGINT, context => OnSignal(context, stop));
+            PosixSignalRegistration.Create(PosixSignal.SIGINT, context => OnSignal(context, stop, limit));
         try
         {
-            return await ServerProcess.RunAsync(options, loggers, stop.Token);
+            return await ServerProcess.RunAsync(options, loggers, limit.Note, stop.Token);
         }
         catch (StartException e)
         {
@@ -118,7 +119,21 @@ internal static partial class Program
         }
     }
 
-    private static void OnSignal(PosixSignalContext context, CancellationTokenSource stop)
+    private static StopLimit LimitStop(ServerOptions options, ILogger log, LogOutput output)
+    {
+        TimeSpan time = TimeSpan.FromMilliseconds(options.DrainTimeoutMs) + StopLimit.Closing;
+        return new StopLimit(time, step =>
+        {
+            log.LogError(
+                "stopped by force: {Seconds:0} s after the signal it is still {Step}; acknowledged writes are safe",
+                time.TotalSeconds,
+                step);
+            output.Dispose();
+            EndNow(ExitCode.Stopped);
+        });
+    }
+
+    private static void OnSignal(PosixSignalContext context, CancellationTokenSource stop, StopLimit limit)
     {
         context.Cancel = true;
         if (Interlocked.Increment(ref _signals) > 1)
@@ -127,6 +142,7 @@ internal static partial class Program
             Environment.Exit(ExitCode.Stopped);
         }
 
+        limit.Begin();
         stop.Cancel();
     }
 }

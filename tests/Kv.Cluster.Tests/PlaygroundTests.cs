@@ -99,13 +99,15 @@ public sealed partial class PlaygroundTests : IDisposable
         (await KvctlProcess.RunAsync([], "playground", "--data", Path.Combine(path, "inside"))).FailedWith(1, path);
     }
 
-    private static async Task StopAsync(Process playground, int signal)
+    private async Task StopAsync(Process playground, int signal)
     {
         Task<string> rest = playground.StandardOutput.ReadToEndAsync(Token);
         Assert.True(UnixSignal.Send(playground.Id, signal));
         await KvctlProcess.WaitAsync(playground);
+        string logs = string.Join('\n', Directory.GetFiles(_folder, "*.log")
+            .SelectMany(static log => File.ReadLines(log).TakeLast(5)));
+        Assert.True(playground.ExitCode == 0, $"{await playground.StandardError.ReadToEndAsync(Token)}{logs}");
         Assert.Contains("stopped", await rest, StringComparison.Ordinal);
-        Assert.Equal(0, playground.ExitCode);
     }
 
     private static async Task<string> ReadSeedsAsync(Process playground)

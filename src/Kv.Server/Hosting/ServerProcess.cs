@@ -85,8 +85,15 @@ internal sealed class ServerProcess : IDisposable
         _exchange = new ExchangeService(OnStranger, loggers.CreateLogger("peers"));
     }
 
+    private Action<string>? OnStopStep { get; init; }
+
     /// <summary>Runs until <paramref name="stop"/> or a failure; the exit code.</summary>
-    public static async Task<int> RunAsync(ServerOptions options, ILoggerFactory loggers, CancellationToken stop)
+    public static Task<int> RunAsync(ServerOptions options, ILoggerFactory loggers, CancellationToken stop) =>
+        RunAsync(options, loggers, static _ => { }, stop);
+
+    /// <summary>The same; <paramref name="onStopStep"/> is told of each step of the stop as it begins.</summary>
+    public static async Task<int> RunAsync(
+        ServerOptions options, ILoggerFactory loggers, Action<string> onStopStep, CancellationToken stop)
     {
         ILogger log = loggers.CreateLogger("server");
         FaultPlan? faults = ReadFaults(log);
@@ -96,7 +103,7 @@ internal sealed class ServerProcess : IDisposable
             StoreTls? tls = StoreTls.Open(options, log);
             DataFolder folder = DataFolder.Open(
                 options, faults is null ? files : new FaultInjectingFileSystem(files, faults));
-            using var process = new ServerProcess(options, tls, folder, loggers);
+            using var process = new ServerProcess(options, tls, folder, loggers) { OnStopStep = onStopStep };
             return await process.RunAsync(stop);
         }
         catch (Exception e) when (e is StorageException or EngineException)
@@ -158,10 +165,12 @@ internal sealed class ServerProcess : IDisposable
         }
         finally
         {
+            OnStopStep?.Invoke("closing the ports");
             Task closing = listeners.DisposeAsync().AsTask();
             if (code == ExitCode.Stopped)
             {
                 await closing;
+                OnStopStep?.Invoke("leaving the runtime");
             }
 
             // Else nothing is waited for: the end of the process closes the ports, and tells everyone at once.
@@ -404,6 +413,7 @@ internal sealed class ServerProcess : IDisposable
         if (end.ExitCode == ExitCode.Stopped && store is not null)
         {
             // Before anything closes: clients are told who leads now, by the port that they know.
+            OnStopStep?.Invoke("handing leaderships over");
             Task handingOver = store.HandOverAsync(TimeSpan.FromMilliseconds(_options.DrainTimeoutMs));
             await Task.WhenAny(handingOver, _failedAtStop.Task);
         }
@@ -422,12 +432,15 @@ internal sealed class ServerProcess : IDisposable
 
         if (store is not null)
         {
+            OnStopStep?.Invoke("ending calls");
             _door.Close("the store is stopping");
             _exchange.Close();
             await _client.DisposeAsync();
+            OnStopStep?.Invoke("ending loops and connections, and syncing");
             await store.DisposeAsync();
         }
 
+        OnStopStep?.Invoke("closing the engine");
         _beforeServing.Stop();
         _folder.Dispose();
         _log.LogInformation("stopped: {Reason}", end.Message);
