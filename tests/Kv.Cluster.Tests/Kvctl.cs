@@ -10,6 +10,9 @@ namespace Kv.Cluster.Tests;
 /// <summary>Runs a command of kvctl and collects what it says. A run that does not end fails the test.</summary>
 internal static class Kvctl
 {
+    /// <summary>A command that tells of its progress, as an import does, has the patience this often.</summary>
+    private const int RoundsMax = 5;
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     public static Task<KvctlResult> RunAsync(IReadOnlyList<string> seeds, params string[] args) =>
@@ -40,13 +43,21 @@ internal static class Kvctl
         };
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         Task<int> run = Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit.Token), limit.Token);
-        if (!await new Deadline(Patience).IsMetByAsync(run))
+        long toldBytes = 0;
+        for (int round = 1; !await new Deadline(Patience).IsMetByAsync(run); round++)
         {
-            await limit.CancelAsync();
+            if (round == RoundsMax || errorBytes.Length == toldBytes)
+            {
+                await limit.CancelAsync();
+                break;
+            }
+
+            toldBytes = errorBytes.Length;
         }
 
         int exitCode = await run;
-        limit.Token.ThrowIfCancellationRequested();
-        return new KvctlResult(exitCode, bytes.ToArray(), utf8.GetString(errorBytes.ToArray()));
+        string told = utf8.GetString(errorBytes.ToArray());
+        Assert.False(limit.IsCancellationRequested, $"kvctl {string.Join(' ', args)} did not end: {told}");
+        return new KvctlResult(exitCode, bytes.ToArray(), told);
     }
 }

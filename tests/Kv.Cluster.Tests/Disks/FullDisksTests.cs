@@ -73,7 +73,9 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await using KvClient client = await cluster.ConnectAsync();
         string file = Path.Combine(cluster.Cluster.Folder, "rows.jsonl");
         ImportRows.Write(file, first: 0, Rows);
+        long start = Environment.TickCount64;
         KvctlResult import = await Kvctl.RunAsync(cluster.Seeds, "import", file);
+        var importTime = TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
         output.WriteLine($"{import.Error}; {disks.FreeBytes(0) >> 20} MiB free on store 1");
         import.Succeeded();
         disks.RequireAllRun();
@@ -93,9 +95,12 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await disks.Volumes[0].ResizeAsync(RoomyMebi);
         await Waiting.UntilAsync(
             async () => !await HasTroubleAsync(cluster, "full"), WithRoom, "the store has room again");
+
+        // It has to take in most of the import, which is as much work as it was for the others.
         await WaitUntil.TrueAsync(
             () => WhatLagsAsync(cluster),
-            more: () => string.Join('\n', cluster.Stores.SelectMany(static store => store.LogLines(4 * 1024))));
+            more: () => string.Join('\n', cluster.Stores.SelectMany(static store => store.LogLines(4 * 1024))),
+            longer: importTime);
         (int count, _) = await ImportRows.CountAsync(client, 0, Rows);
         Assert.Equal(Rows, count);
         disks.RequireAllRun();

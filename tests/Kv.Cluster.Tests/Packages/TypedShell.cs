@@ -62,8 +62,7 @@ internal sealed class TypedShell : IAsyncDisposable
     /// <summary>The first line with the text that was not read yet.</summary>
     public async Task<string> ReadUntilAsync(string text)
     {
-        long began = Environment.TickCount64;
-        while (Environment.TickCount64 - began < Patience.TotalMilliseconds)
+        for (var deadline = new Deadline(Patience); !deadline.HasPassed;)
         {
             lock (_said)
             {
