@@ -55,6 +55,9 @@ internal static class TransportFailure
             // A server refuses a certificate after the handshake: what is met first then is a matter of luck.
             HttpRequestException or IOException or ObjectDisposedException when isTls =>
                 "the connection failed, as it does when a server wants a client's certificate that it trusts",
+            // The code with which a server turns plain text away is not told to a call that comes a moment later.
+            HttpRequestException when cause.GetBaseException().Message.Contains("shut", StringComparison.Ordinal) =>
+                "the connection failed, as it does when a server stops or speaks TLS alone",
             HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException =>
                 "the connection failed",
             _ => null,
