@@ -42,7 +42,7 @@ internal sealed class KvServerRun : IAsyncDisposable
 
     public static KvServerRun Start(IReadOnlyDictionary<string, string> environment, params string[] arguments)
     {
-        var start = new ProcessStartInfo(Programs.KvServer, arguments);
+        ProcessStartInfo start = OwnSession.Of(Programs.KvServer, arguments);
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;

@@ -41,12 +41,10 @@ internal static class KvctlProcess
 
     private static Process Start(string program, IReadOnlyList<string> seeds, string[] args)
     {
-        var start = new ProcessStartInfo(program, args)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        ProcessStartInfo start = OwnSession.Of(program, args);
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
         start.Environment["KVCTL_SEEDS"] = string.Join(',', seeds);
         start.Environment["KVSERVER_PATH"] = Programs.KvServer;
         return Process.Start(start)!;

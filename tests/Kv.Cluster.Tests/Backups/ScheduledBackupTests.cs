@@ -34,12 +34,10 @@ public sealed class ScheduledBackupTests
 
     private static async Task RunAsync(TestCluster cluster, params string[] args)
     {
-        var start = new ProcessStartInfo(
-            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "config/backup/kvbackup.sh"), .. args])
-        {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-        };
+        ProcessStartInfo start = OwnSession.Of(
+            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "config/backup/kvbackup.sh"), .. args]);
+        start.RedirectStandardError = true;
+        start.RedirectStandardOutput = true;
         start.Environment["PATH"] = $"{Path.GetDirectoryName(Programs.KvCtl)}:{start.Environment["PATH"]}";
         start.Environment["KVCTL_SEEDS"] = string.Join(',', cluster.Seeds);
         start.Environment["KVBACKUP_OPTIONS"] = "--rate 100 --concurrency 2";

@@ -41,6 +41,7 @@ public sealed class HandleLimitTests : IDisposable
     [InlineData(1024)]
     public async Task MoreConnectionsThanHandles_TheStoreLivesOnAndServesWhenTheyAreGone(int limit)
     {
+        long crowdedAt;
         using Process store = Start(limit);
         Task<string> said = store.StandardError.ReadToEndAsync(Token);
         try
@@ -50,6 +51,7 @@ public sealed class HandleLimitTests : IDisposable
                 GarbageBudgetOfTests.Variable, File.ReadAllText($"/proc/{store.Id}/environ"), StringComparison.Ordinal);
             (await Kvctl.RunAsync([_addresses.Client], "put", "before", "1")).Succeeded();
 
+            crowdedAt = Environment.TickCount64;
             List<Socket> crowd = await ConnectAsync(IPEndPoint.Parse(_addresses.Client), 1300);
             crowd.AddRange(await ConnectAsync(IPEndPoint.Parse(_addresses.Peer), 300));
             crowd.AddRange(await ConnectAsync(IPEndPoint.Parse(_addresses.Http), 300));
@@ -70,8 +72,10 @@ public sealed class HandleLimitTests : IDisposable
             UnixSignal.Send(store.Id, UnixSignal.Kill);
         }
 
-        Assert.Equal(1, (await said).Split('\n').Count(static line =>
-            line.Contains("the client port has", StringComparison.Ordinal)));
+        // Told once in ten seconds, not for each connection.
+        int told = (await said).Split('\n').Count(static line =>
+            line.Contains("the client port has", StringComparison.Ordinal));
+        Assert.InRange(told, 1, 1 + ((Environment.TickCount64 - crowdedAt) / 10_000));
     }
 
     [Theory]

@@ -109,11 +109,9 @@ public sealed partial class FirstTenMinutesTests : IDisposable
 
     private async Task PackAsync()
     {
-        var start = new ProcessStartInfo(
-            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/packages.sh"), "--built", _folder["feed"]])
-        {
-            RedirectStandardError = true,
-        };
+        ProcessStartInfo start = OwnSession.Of(
+            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/packages.sh"), "--built", _folder["feed"]]);
+        start.RedirectStandardError = true;
         using Process packing = Process.Start(start)!;
         string error = await packing.StandardError.ReadToEndAsync(Token);
         await packing.WaitForExitAsync(Token);

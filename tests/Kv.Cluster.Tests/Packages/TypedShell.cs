@@ -15,12 +15,10 @@ internal sealed class TypedShell : IAsyncDisposable
 
     public TypedShell(string folder, IReadOnlyDictionary<string, string> environment)
     {
-        var start = new ProcessStartInfo("/bin/bash", ["--norc"])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
+        ProcessStartInfo start = OwnSession.Of("/bin/bash", ["--norc"]);
+        start.WorkingDirectory = folder;
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;

@@ -18,11 +18,9 @@ internal static class FirstRelease
 
     private static async Task<string> BuildAsync()
     {
-        var start = new ProcessStartInfo(
-            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/release.sh"), Commit])
-        {
-            RedirectStandardError = true,
-        };
+        ProcessStartInfo start = OwnSession.Of(
+            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/release.sh"), Commit]);
+        start.RedirectStandardError = true;
         using Process building = Process.Start(start)!;
         string error = await building.StandardError.ReadToEndAsync(CancellationToken.None);
         await building.WaitForExitAsync(CancellationToken.None);

@@ -119,10 +119,17 @@ public sealed class TlsClusterTests : IAsyncLifetime
 
     private async Task RefusedAsync(KvTlsOptions? tls, string why)
     {
-        KvClientOptions options = Options(tls) with { OperationTimeout = TimeSpan.FromSeconds(2) };
-        KvUnavailableException e =
-            await Assert.ThrowsAsync<KvUnavailableException>(() => KvClient.ConnectAsync(options, Token));
-        Assert.True(e.Message.Contains(why, StringComparison.OrdinalIgnoreCase), e.Message);
+        async Task<string> FailAsync(KvClientOptions options) =>
+            (await Assert.ThrowsAsync<KvUnavailableException>(() => KvClient.ConnectAsync(options, Token))).Message;
+
+        // A refused client tries until its time is up. The short time shows nothing where a store was slower than that.
+        string said = await FailAsync(Options(tls) with { OperationTimeout = TimeSpan.FromSeconds(2) });
+        if (!said.Contains(" 0 unanswered", StringComparison.Ordinal))
+        {
+            said = await FailAsync(Options(tls));
+        }
+
+        Assert.True(said.Contains(why, StringComparison.OrdinalIgnoreCase), said);
     }
 
     /// <summary>The number of the certificate that a store shows now.</summary>
