@@ -6,10 +6,10 @@ namespace Kv.Rpc.Tests;
 /// <summary>Failures that only a race brings about.</summary>
 public sealed class TransportFailureTests
 {
-    /// <summary>HttpClient's words for a call on a connection that had been sent away, and their name.</summary>
+    /// <summary>HttpClient's words for a call on a connection that had been sent away.</summary>
     [Theory]
     [InlineData("The server shut down the connection.")]
-    [InlineData("net_http_server_shutdown")]
+    [InlineData("The server did not complete the HTTP/2 handshake.")]
     public void PlainCall_OnAConnectionThatWasSentAway_NamesTls(string words)
     {
         var cause = new HttpRequestException("the request failed", new IOException(words));
@@ -18,7 +18,7 @@ public sealed class TransportFailureTests
         RpcException told = TransportFailure.Describe(failure, new Uri("http://store:7400"), timeout: null);
 
         Assert.Equal(
-            $"store:7400: the connection failed, as it does when a server stops or speaks TLS alone: {words}",
+            $"store:7400: the connection failed: {words} (as when a server ends, or speaks TLS alone)",
             told.Status.Detail);
     }
 }

@@ -9,6 +9,8 @@ namespace Kv.Rpc.Client;
 /// </summary>
 internal static class TransportFailure
 {
+    private const string Failed = "the connection failed";
+
     /// <summary>
     /// The failure in our words, with its cause as inner exception; unchanged when the other side itself has ended the
     /// call.
@@ -55,16 +57,14 @@ internal static class TransportFailure
             // A server refuses a certificate after the handshake: what is met first then is a matter of luck.
             HttpRequestException or IOException or ObjectDisposedException when isTls =>
                 "the connection failed, as it does when a server wants a client's certificate that it trusts",
-            // The code with which a server turns plain text away is not told to a call that comes a moment later.
-            HttpRequestException when cause.GetBaseException().Message.Contains("shut", StringComparison.Ordinal) =>
-                "the connection failed, as it does when a server stops or speaks TLS alone",
-            HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException =>
-                "the connection failed",
+            HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException => Failed,
             _ => null,
         };
-        return what is null
-            ? failure
-            : Make(StatusCode.Unavailable, $"{address.Authority}: {what}: {cause.GetBaseException().Message}", cause);
+
+        // Whether a call hears the code with which a server turns plain text away is a matter of luck, too.
+        string hint = what == Failed && !isTls ? " (as when a server ends, or speaks TLS alone)" : "";
+        string detail = $"{address.Authority}: {what}: {cause.GetBaseException().Message}{hint}";
+        return what is null ? failure : Make(StatusCode.Unavailable, detail, cause);
     }
 
     private static bool IsToldToUseTls(Exception cause)
