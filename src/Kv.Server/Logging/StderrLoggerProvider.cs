@@ -2,10 +2,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>Loggers that write one line per event, as text or JSON.</summary>
+/// <summary>
+/// Loggers that write one line per event, as text or JSON. Once the server has said why it stopped, its other parts
+/// are heard no more: people and programs look for the reason in the last line.
+/// </summary>
 internal sealed class StderrLoggerProvider(LogOutput output, LogLevel least, bool asJson, TimeProvider wallClock)
     : ILoggerProvider
 {
+    private const string Server = "server";
+
+    private readonly Lock _lock = new();
+    private bool _hasStopped;
+
     public ILogger CreateLogger(string categoryName) => new LineLogger(this, categoryName);
 
     public void Dispose()
@@ -41,9 +49,19 @@ internal sealed class StderrLoggerProvider(LogOutput output, LogLevel least, boo
         LogLevel level, string category, EventId id, TState state, string message, Exception? exception)
     {
         DateTimeOffset at = wallClock.GetUtcNow();
-        output.Write(asJson
+        string line = asJson
             ? LogLine.Json(at, level, category, id, message, state as IEnumerable<KeyValuePair<string, object?>>,
                 exception)
-            : LogLine.Text(at, level, category, message, exception));
+            : LogLine.Text(at, level, category, message, exception);
+        lock (_lock)
+        {
+            if (category == Server || !_hasStopped)
+            {
+                output.Write(line);
+            }
+
+            _hasStopped |= category == Server && level == LogLevel.Critical
+                && message.StartsWith("stopped", StringComparison.Ordinal);
+        }
     }
 }
