@@ -108,9 +108,8 @@ internal sealed class Listeners(StoreTls? tls) : IAsyncDisposable
 
     private WebApplication BuildHttp(IPEndPoint point, int connectionsMax, ILoggerFactory loggers)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        WebApplicationBuilder builder = PortHost.NewBuilder();
         builder.Services.AddSingleton(loggers);
-        builder.WebHost.UseKestrelCore();
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.Services.AddConnectionLimits([new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System)]);
         builder.WebHost.ConfigureKestrel(kestrel =>

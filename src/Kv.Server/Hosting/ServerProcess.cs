@@ -179,7 +179,6 @@ internal sealed class ServerProcess : IDisposable
 
     private async Task ListenAsync(Listeners listeners, ServerMetrics metrics, MetricsCollector collector)
     {
-        using var signals = HostSignals.Ignore();
         var endpoints = new HttpEndpoints(_options, _folder.Display, _readiness, () => _serving, metrics, collector);
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);

@@ -34,7 +34,7 @@ internal sealed class GrpcListener : IAsyncDisposable
     public static async Task<GrpcListener> StartAsync(
         GrpcPort port, ILoggerFactory loggers, CancellationToken cancellationToken = default)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        WebApplicationBuilder builder = PortHost.NewBuilder();
         builder.Services.AddSingleton<ILoggerFactory>(new PortLoggers(loggers));
         builder.Services.AddGrpc(options =>
         {
@@ -43,7 +43,6 @@ internal sealed class GrpcListener : IAsyncDisposable
             options.CompressionProviders.Clear();
             options.CompressionProviders.Add(new BoundedGzip(port.ReceiveMessageBytesMax));
         });
-        builder.WebHost.UseKestrelCore();
         if (port.Tls is not null)
         {
             builder.WebHost.UseKestrelHttpsConfiguration();
