@@ -17,7 +17,8 @@ namespace Kv.Client.Testing;
 /// </summary>
 public sealed class KvTestCluster : IAsyncDisposable
 {
-    // Between the choice of a free port and its use another process may take it.
+    // Between the choice of a free port and its use another process may take it. And another cluster may still call
+    // the port for a store that it has lost: that ends the new one.
     private const int StartsMax = 5;
 
     private static readonly TimeSpan FoundingTimeout = TimeSpan.FromSeconds(30);
@@ -73,7 +74,7 @@ public sealed class KvTestCluster : IAsyncDisposable
                 await cluster.FoundAsync(cancellationToken);
                 return cluster;
             }
-            catch (Exception) when (start < StartsMax && stores.Exists(static store => store.Ended.IsFaulted))
+            catch (Exception) when (start < StartsMax && stores.Exists(static store => store.Ended.IsCompleted))
             {
                 await cluster.DisposeAsync();
             }
@@ -165,19 +166,30 @@ public sealed class KvTestCluster : IAsyncDisposable
         request.Founders.AddRange(_options.Select(static options => options.PeerAddress));
 
         // Whom a founder cannot reach at once, it tries again only a while later.
-        Task failed = Task.WhenAny(_stores.Select(static store => store.Ended)).Unwrap();
-        Task listening = Task.WhenAll(_stores.Select(static store => store.Listening));
-        await await Task.WhenAny(listening, failed).WaitAsync(cancellationToken);
+        await WhileAllRunAsync(Task.WhenAll(_stores.Select(static store => store.Listening)), cancellationToken);
         Task founded = admin.InitAsync(request, ended.Token).AsTask();
-        Task first = await Task.WhenAny(founded, failed);
-        if (first != founded)
+        try
+        {
+            await WhileAllRunAsync(founded, cancellationToken);
+        }
+        finally
         {
             await ended.CancelAsync();
+            await founded.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        await WhileAllRunAsync(Task.WhenAll(_stores.Select(static store => store.Serving)), cancellationToken);
+    }
+
+    /// <summary>Waits for a step of the start, and throws when a store ends first.</summary>
+    private async Task WhileAllRunAsync(Task step, CancellationToken cancellationToken)
+    {
+        Task first = await Task.WhenAny(_stores.Select(static store => store.Ended).Append(step))
+            .WaitAsync(cancellationToken);
         await first;
-        await founded;
-        Task serving = Task.WhenAll(_stores.Select(static store => store.Serving));
-        await await Task.WhenAny(serving, failed).WaitAsync(cancellationToken);
+        if (first != step)
+        {
+            throw new InvalidOperationException("a store ended while the cluster was starting; its log says why");
+        }
     }
 }
