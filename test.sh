@@ -111,15 +111,18 @@ start_tests() {
   runtime+=(DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0)
   # The simulator computes for minutes in one process: profiles pay there, and so do 64 MiB between collections.
   [ "$1" != Kv.Simulation.Tests ] || runtime=(DOTNET_GCgen0size=4000000)
-  env "${runtime[@]}" timeout --kill-after=20 "$timeout_seconds" \
-    "tests/$1/bin/Release/net10.0/$1" -noColor -noLogo -xml "$results/$1.xml" >"$results/$1.log" 2>&1 </dev/null
+  # The log names tests that take long, so that the end of a project that is stopped tells which one hung.
+  local exit_code=0 started=$SECONDS
+  env "${runtime[@]}" timeout --kill-after=20 "$timeout_seconds" "tests/$1/bin/Release/net10.0/$1" \
+    -noColor -noLogo -longRunning 120 -xml "$results/$1.xml" >"$results/$1.log" 2>&1 </dev/null || exit_code=$?
+  echo $((SECONDS - started)) >"$results/$1.seconds"
+  return "$exit_code"
 }
 
 run_project() {
-  local name=$1 file=$results/$1.xml log=$results/$1.log exit_code=0 started=$SECONDS
+  local name=$1 file=$results/$1.xml log=$results/$1.log exit_code=0
   local ran bad good left_out errors
   if [ "$name" = "$early" ]; then
-    started=$early_started
     wait "$early_process" || exit_code=$?
   else
     start_tests "$name" || exit_code=$?
@@ -153,7 +156,7 @@ run_project() {
   skipped=$((skipped + left_out))
   local verdict="ok    "
   [ $((bad + errors)) -eq 0 ] || verdict=FAILED
-  say "  $verdict  $name: $ran tests in $((SECONDS - started)) s: $good good, $bad bad, $left_out left out, $errors errors"
+  say "  $verdict  $name: $ran tests in $(<"$results/$name.seconds") s: $good good, $bad bad, $left_out left out, $errors errors"
   print_tests "$file" Fail
   print_tests "$file" Skip
   if [ "$errors" -ne 0 ]; then
@@ -178,7 +181,6 @@ early=
 case "$chosen" in
   *Kv.Engine.Tests*)
     early=Kv.Engine.Tests
-    early_started=$SECONDS
     start_tests "$early" &
     early_process=$!
     ;;
