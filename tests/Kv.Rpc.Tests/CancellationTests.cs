@@ -167,6 +167,34 @@ public sealed class CancellationTests
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
     }
 
+    /// <summary>As with a machine that is gone: a port whose queue is full drops what asks for a connection.</summary>
+    [Fact]
+    public async Task Connect_NobodyAnswers_IsUnavailable_AndNothingWasSent()
+    {
+        using Socket port = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        port.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        port.Listen(0);
+        using Socket waiting = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await waiting.ConnectAsync(port.LocalEndPoint!, Token);
+        using GrpcChannel channel = new(
+            new Uri($"http://{port.LocalEndPoint}"), new() { ConnectTimeout = TimeSpan.FromMilliseconds(200) });
+
+        RpcException ofCall = await Assert.ThrowsAsync<RpcException>(
+            async () => await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token));
+        using GrpcDuplexCall<EchoRequest, EchoResponse> call = channel.OpenDuplex(EchoMethods.Chat, Token);
+        RpcException ofStream = await Assert.ThrowsAsync<RpcException>(async () => await call.OpenAsync());
+
+        Assert.All([ofCall, ofStream], e =>
+        {
+            Assert.Equal(
+                (StatusCode.Unavailable, $"{port.LocalEndPoint}: cannot connect: no answer in time"),
+                (e.StatusCode, e.Detail));
+            Assert.Equal(
+                HttpRequestError.ConnectionError,
+                Assert.IsType<HttpRequestException>(e.InnerException).HttpRequestError);
+        });
+    }
+
     [Fact]
     public async Task Connect_ByName_TriesItsAddresses()
     {

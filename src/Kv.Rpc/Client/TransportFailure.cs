@@ -37,6 +37,14 @@ internal static class TransportFailure
                 string reset = $"{address.Authority} ended the call with HTTP/2 error 0x{protocol.ErrorCode:x}";
                 return Make(FromHttp2Error(protocol.ErrorCode), reset, cause);
             }
+
+            // The handler's timeout for a connection comes as a cancellation, though the caller has cancelled nothing.
+            if (e is TimeoutException && failure.StatusCode == StatusCode.Cancelled)
+            {
+                string silent = $"{address.Authority}: cannot connect: no answer in time";
+                var unsent = new HttpRequestException(HttpRequestError.ConnectionError, silent, cause);
+                return Make(StatusCode.Unavailable, silent, unsent);
+            }
         }
 
         bool isTls = address.Scheme == Uri.UriSchemeHttps;
