@@ -107,7 +107,9 @@ internal sealed class ServingStore : IAsyncDisposable
             Logger = loggers.CreateLogger("store"),
             SystemListener = binding,
             TransactionLeft = client.End,
-            FreeBytes = folder.FreeBytes,
+
+            // Memory has no free space to tell of: placement would take none for too little.
+            FreeBytes = options.Engine == EngineKind.Memory ? null : folder.FreeBytes,
         });
         var driver = new PlacementDriver(
             options.Placement,
