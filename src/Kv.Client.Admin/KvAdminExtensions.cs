@@ -15,6 +15,9 @@ public static class KvAdminExtensions
     /// <summary>Placement that moves more often than this during one split is in trouble.</summary>
     private const int MovesMax = 5;
 
+    /// <summary>A drain outlasts elections. So many failed calls in a row are no election.</summary>
+    private const int FailuresMax = 3;
+
     /// <summary>
     /// Waits until every store is up and has reported, and every region has a leader; also while no store can be
     /// reached. It ends by <paramref name="cancellationToken"/> alone.
@@ -84,7 +87,8 @@ public static class KvAdminExtensions
 
     /// <summary>
     /// Has a store give all its peers to others, and returns when it holds none: then it may be switched off. Called
-    /// again, it goes on where it was. Throws <see cref="KvException"/> when the peers have no place to go.
+    /// again, it goes on where it was. Throws <see cref="KvException"/> when the peers have no place to go, or when
+    /// placement cannot be asked three times in a row.
     /// </summary>
     /// <param name="admin">The cluster.</param>
     /// <param name="storeId">The store to empty.</param>
@@ -101,10 +105,11 @@ public static class KvAdminExtensions
         while (true)
         {
             // Asked again it answers how far it is.
-            DrainStoreResponse answer = await admin.DrainStoreAsync(
-                new DrainStoreRequest { StoreId = storeId }, cancellationToken).ConfigureAwait(false);
+            DrainStoreResponse answer = await DrainAsync(admin, storeId, cancellationToken).ConfigureAwait(false);
             progress?.Report(answer.Store);
-            if (answer.Store is { PeerCount: 0, Drain: { PeersLeft: 0 } })
+
+            // Blocked with no peers: placement does not know yet what the store holds.
+            if (answer.Store is { PeerCount: 0, Drain: { PeersLeft: 0, Blocked: "" } })
             {
                 return;
             }
@@ -119,6 +124,28 @@ public static class KvAdminExtensions
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private static async Task<DrainStoreResponse> DrainAsync(
+        KvAdmin admin, ulong storeId, CancellationToken cancellationToken)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await admin.DrainStoreAsync(new DrainStoreRequest { StoreId = storeId }, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (KvException e) when (attempt < FailuresMax && IsPassing(e))
+            {
+                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Placement's refusals have one code, and those that pass say so in their last words.</summary>
+    private static bool IsPassing(KvException failure) => failure is KvUnavailableException or KvTimeoutException
+        || (failure.InnerException is RpcException refusal
+            && refusal.Status.Detail.EndsWith("try again", StringComparison.Ordinal));
 
     private static async Task<RegionStatus> FindOrSplitAsync(
         KvAdmin admin, ByteString first, CancellationToken cancellationToken)

@@ -6,7 +6,7 @@ namespace Kv.Client.Extensions.Tests;
 /// What gets and puts leave to the garbage collector: a tenth more than written here fails. bench/Kv.Micro shows the
 /// same with times.
 /// </summary>
-[Collection(nameof(AllocationCollection))]
+[Collection(nameof(AloneCollection))]
 public sealed class AllocationTests(ITestOutputHelper output)
 {
     private const int Operations = 1_000;
@@ -69,7 +69,3 @@ public sealed class AllocationTests(ITestOutputHelper output)
         return (GC.GetTotalAllocatedBytes(precise: true) - before) / Operations;
     }
 }
-
-/// <summary>Alone in the process: what other tests allocate would count.</summary>
-[CollectionDefinition(nameof(AllocationCollection), DisableParallelization = true)]
-public sealed class AllocationCollection;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Grpc.Core;
 using Kv.Client.Admin;
 using Kv.Client.Testing;
 using Kv.Protocol.V1;
@@ -7,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Kv.Client.Extensions.Tests;
 
+[Collection(nameof(AloneCollection))]
 public sealed class KvAdminExtensionsTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
@@ -26,10 +28,59 @@ public sealed class KvAdminExtensionsTests
         Assert.Equal("orders/", made.Region.StartKey.ToStringUtf8());
         Assert.Equal(made.Region.Id, (await admin.SplitAsync("orders/", Ct)).Region.Id);
 
+        // Without surplus peers, one that has data must be made on another store.
+        RegionStatus? system;
+        while ((system = await FirstRegionAsync(admin)) is not { Region.Peers.Count: 3, Bytes: > 0 })
+        {
+            await Task.Delay(50, Ct);
+        }
+
+        ulong leaving = system.Region.Peers[0].StoreId;
         var left = new List<uint>();
-        await admin.EmptyStoreAsync(5, new Note(store => left.Add(store.PeerCount)), Ct);
+        await admin.EmptyStoreAsync(leaving, new Note(store => left.Add(store.PeerCount)), Ct);
         Assert.Equal(0u, left[^1]);
-        Assert.Equal(0u, (await admin.StoreListAsync(Ct)).Stores.Single(store => store.Store.Id == 5).PeerCount);
+        status = await admin.WaitUntilHealthyAsync(Ct);
+        Assert.Equal(0u, status.Stores.Single(store => store.Store.Id == leaving).PeerCount);
+    }
+
+    [Fact]
+    public async Task EmptyStore_PlacementDoesNotKnowItsPeersYet_GoesOnWaiting()
+    {
+        var calls = new ScriptedDrain(
+            Holds(2), new StoreStatus { Drain = new StoreDrain { Blocked = "placement has just taken over" } },
+            Holds(1), Holds(0));
+        await using var admin = new KvAdmin(calls);
+
+        await admin.EmptyStoreAsync(5, cancellationToken: Ct);
+
+        Assert.Equal(4, calls.Count);
+    }
+
+    [Fact]
+    public async Task EmptyStore_PlacementIsAwayNowAndThen_GoesOn()
+    {
+        var away = new KvUnavailableException("no placement");
+        var calls = new ScriptedDrain(
+            Refusal("it is not known whether the wish was recorded, try again"), away, Holds(1),
+            new KvTimeoutException("no answer"), away, Holds(0));
+        await using var admin = new KvAdmin(calls);
+
+        await admin.EmptyStoreAsync(5, cancellationToken: Ct);
+
+        Assert.Equal(6, calls.Count);
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 3)]
+    public async Task EmptyStore_IsRefusedOrPlacementStaysAway_Throws(bool isRefused, int expectedCalls)
+    {
+        KvException failure = isRefused ? Refusal("store 5 is not known") : new KvUnavailableException("no placement");
+        var calls = new ScriptedDrain(failure, failure, failure, Holds(0));
+        await using var admin = new KvAdmin(calls);
+
+        Assert.Same(failure, await Assert.ThrowsAnyAsync<KvException>(() => admin.EmptyStoreAsync(5, null, Ct)));
+        Assert.Equal(expectedCalls, calls.Count);
     }
 
     [Theory]
@@ -56,6 +107,31 @@ public sealed class KvAdminExtensionsTests
         KvException failure = await Assert.ThrowsAsync<KvException>(() => admin.SplitAsync("orders/", Ct));
 
         Assert.Equal(("not split", expectedSplits), (failure.Message, calls.Splits));
+    }
+
+    private static async Task<RegionStatus?> FirstRegionAsync(KvAdmin admin) =>
+        (await admin.RegionListAsync(new RegionListRequest(), Ct)).Regions.FirstOrDefault();
+
+    private static StoreStatus Holds(uint peers) =>
+        new() { PeerCount = peers, Drain = new StoreDrain { PeersLeft = peers } };
+
+    private static KvException Refusal(string text) =>
+        new(text, new RpcException(new Status(StatusCode.FailedPrecondition, text)));
+
+    /// <summary>Answers each call with the next store, or throws the next exception.</summary>
+    private sealed class ScriptedDrain(params object[] script) : IAdminCalls
+    {
+        public int Count { get; private set; }
+
+        public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
+            GrpcMethod<TRequest, TResponse> method, TRequest request, AdminRoute route,
+            CancellationToken cancellationToken)
+            where TRequest : class, IMessage<TRequest>
+            where TResponse : class, IMessage<TResponse> => script[Count++] is StoreStatus store
+            ? new((TResponse)(object)new DrainStoreResponse { Store = store })
+            : throw (Exception)script[Count - 1];
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
     /// <summary>A placement that moves takes no orders until it has been asked twice how it is.</summary>

@@ -3,6 +3,7 @@ using Kv.Client.Testing;
 namespace Kv.Client.Extensions.Tests;
 
 /// <summary>Real stores in the process of a test.</summary>
+[Collection(nameof(AloneCollection))]
 public sealed class KvTestClusterTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
