@@ -133,18 +133,19 @@ public sealed class KvTestCluster : IAsyncDisposable
             DrainTimeoutMs = 0,
         };
 
-        // A tenth of the usual times: the stores share one clock, and no network lies between them.
+        // Ticks and lease are a quarter of the usual: no network lies between the stores. With a tenth, ten clusters
+        // fill a slow machine with ticks and heartbeats, and elections time out before their votes arrive.
         return options with
         {
             Store = options.Store with
             {
-                TickMs = 10,
+                TickMs = 25,
                 ElectionTicks = 10,
                 HeartbeatTicks = 2,
-                LeaseMs = 80,
-                LeaseDriftMs = 10,
-                StoreHeartbeatMs = 50,
-                StoreSilenceMs = 300,
+                LeaseMs = 200,
+                LeaseDriftMs = 25,
+                StoreHeartbeatMs = 125,
+                StoreSilenceMs = 750,
             },
         };
     }
