@@ -71,6 +71,31 @@ public sealed class KvTestClusterTests
     }
 
     [Fact]
+    public async Task Stores_LeaveTheThreadPoolOfTheProgramAlone()
+    {
+        await using KvTestCluster cluster = await KvTestCluster.StartAsync(storeCount: 1, cancellationToken: Ct);
+        await cluster.Client.PutAsync("k", "v", Ct);
+
+        string[] threads = [.. Directory.GetDirectories("/proc/self/task").Select(NameOfThread)];
+
+        Assert.Contains("kv-raft", threads);
+        Assert.DoesNotContain("kv-pool", threads);
+    }
+
+    [Fact]
     public async Task EvenNumberOfStores_IsRefused() =>
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => KvTestCluster.StartAsync(2, cancellationToken: Ct));
+
+    private static string NameOfThread(string folder)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(folder, "comm")).Trim();
+        }
+        catch (IOException)
+        {
+            // It has ended meanwhile.
+            return "";
+        }
+    }
 }

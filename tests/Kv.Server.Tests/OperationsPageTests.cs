@@ -57,8 +57,8 @@ public class OperationsPageTests
             }
         };
         listener.Start();
-        using var metrics = new ServerMetrics(
-            static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch);
+        using var meters = new MetricsCollector();
+        _ = new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch);
         string page = string.Join('\n', Lines);
         string[] names = [.. text.ToString().Split('\n')
             .Where(static line => line.StartsWith("kv_", StringComparison.Ordinal))

@@ -17,7 +17,7 @@ public sealed class PortHostTests
     [Fact]
     public async Task HostOfAPort_DoesNotListenForSignals()
     {
-        await using WebApplication application = PortHost.NewBuilder().Build();
+        await using WebApplication application = PortHost.NewBuilder(meters: null).Build();
 
         Assert.IsNotType<ConsoleLifetime>(application.Services.GetRequiredService<IHostLifetime>());
     }

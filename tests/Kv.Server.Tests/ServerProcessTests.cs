@@ -50,6 +50,38 @@ public class ServerProcessTests
     }
 
     [Fact]
+    public async Task StoresOfOneProcess_TellTheirOwnMetrics()
+    {
+        using var folder = new TestFolder();
+        string[] addresses = TestPorts.Addresses(6);
+        await using var waiting = new RunningServer(
+            RunningServer.ReadOptions(folder["a"], addresses[..3], "--engine", "memory") with { WaitForInit = true });
+        await using var serving = new RunningServer(folder["b"], addresses[3..], "--engine", "memory");
+        await serving.PutAsync("a", "1");
+
+        foreach ((RunningServer server, RunningServer other, int ready) in
+            new[] { (waiting, serving, 0), (serving, waiting, 1) })
+        {
+            string metrics = "";
+            await server.UntilAsync(async () =>
+            {
+                metrics = (await server.HttpAsync("/metrics")).Body;
+                return null;
+            });
+            string[] lines = metrics.Split('\n');
+            Assert.Equal(
+                $"kv_ready {ready}",
+                Assert.Single(lines, line => line.StartsWith("kv_ready", StringComparison.Ordinal)));
+            Assert.Contains(lines, line => IsKestrelOf(server, line));
+            Assert.DoesNotContain(lines, line => IsKestrelOf(other, line));
+        }
+
+        static bool IsKestrelOf(RunningServer server, string line) =>
+            line.StartsWith("kestrel_active_connections", StringComparison.Ordinal)
+            && line.Contains($"server_port=\"{server.Options.ListenHttp.Port}\"", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task SplitsAndChangesOfPeers_AreCheckedByPlacement()
     {
         using var folder = new TestFolder();

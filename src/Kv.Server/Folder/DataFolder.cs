@@ -61,6 +61,9 @@ internal sealed class DataFolder : IDisposable
     /// <summary>The folder's path, or what stands for it in messages.</summary>
     public string Display => _options.Engine == EngineKind.Memory ? "memory" : _path;
 
+    /// <summary>If not, there is no free space to report: placement would find no room for peers in none.</summary>
+    public bool IsOnDisk => _reserve is not null;
+
     /// <summary>Opens or makes the folder. Throws <see cref="StartException"/> with one line.</summary>
     public static DataFolder Open(ServerOptions options, IFileSystem files)
     {

@@ -1,5 +1,6 @@
 // Owns the three ports, each with a Kestrel of its own and its share of the file handles: clients can use up their
 // connections without touching the stores'.
+using System.Diagnostics.Metrics;
 using System.Net;
 using Kv.Server.Http;
 using Kv.Server.Options;
@@ -12,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Hosting;
 
-internal sealed class Listeners(StoreTls? tls) : IAsyncDisposable
+internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDisposable
 {
     /// <summary>A message between stores: a batch of appends with room to spare.</summary>
     private const int PeerMessageBytesMax = 96 * 1024 * 1024;
@@ -31,6 +32,7 @@ internal sealed class Listeners(StoreTls? tls) : IAsyncDisposable
                 Name = "peer",
                 Services = services,
                 Switch = options.Switch,
+                Meters = meters,
                 Tls = tls?.PeerPort,
                 ReceiveMessageBytesMax = PeerMessageBytesMax,
                 ConnectionsMax = Share(options).Peer,
@@ -46,6 +48,7 @@ internal sealed class Listeners(StoreTls? tls) : IAsyncDisposable
                 Name = "client",
                 Services = services,
                 Switch = options.Switch,
+                Meters = meters,
                 HasReflection = true,
                 Tls = tls?.ClientPort,
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
@@ -108,7 +111,7 @@ internal sealed class Listeners(StoreTls? tls) : IAsyncDisposable
 
     private WebApplication BuildHttp(IPEndPoint point, int connectionsMax, ILoggerFactory loggers)
     {
-        WebApplicationBuilder builder = PortHost.NewBuilder();
+        WebApplicationBuilder builder = PortHost.NewBuilder(meters);
         builder.Services.AddSingleton(loggers);
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.Services.AddConnectionLimits([new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System)]);

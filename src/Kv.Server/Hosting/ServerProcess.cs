@@ -153,8 +153,8 @@ internal sealed class ServerProcess : IDisposable
     private async Task<int> RunAsync(CancellationToken stop)
     {
         using var collector = new MetricsCollector();
-        using var metrics = new ServerMetrics(() => _serving, _readiness, () => _tls?.ValidUntil);
-        var listeners = new Listeners(_tls);
+        var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
+        var listeners = new Listeners(_tls, collector);
         int? code = null;
         try
         {
@@ -249,12 +249,15 @@ internal sealed class ServerProcess : IDisposable
         IdentityRecord identity = _folder.Meta.LoadIdentity();
         FoundingRecord founding = _folder.Meta.Load();
         _beforeServing.Add(_founding);
-        _beforeServing.Add(new PoolPump(BootTimeProvider.Instance));
 
-        // The memory of a process that only hosts the store is not the store's to arrange.
-        if (_options.UsesHugePages && _options.Switch is null && HugePages.AreOffered())
+        // Threads and memory of a process that only hosts the store are not the store's to arrange.
+        if (_options.Switch is null)
         {
-            _beforeServing.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));
+            _beforeServing.Add(new PoolPump(BootTimeProvider.Instance));
+            if (_options.UsesHugePages && HugePages.AreOffered())
+            {
+                _beforeServing.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));
+            }
         }
 
         if (identity.RefusedAt == _options.PeerAddress)

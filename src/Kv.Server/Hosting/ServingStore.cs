@@ -107,9 +107,7 @@ internal sealed class ServingStore : IAsyncDisposable
             Logger = loggers.CreateLogger("store"),
             SystemListener = binding,
             TransactionLeft = client.End,
-
-            // Memory has no free space to tell of: placement would take none for too little.
-            FreeBytes = options.Engine == EngineKind.Memory ? null : folder.FreeBytes,
+            FreeBytes = folder.IsOnDisk ? folder.FreeBytes : null,
         });
         var driver = new PlacementDriver(
             options.Placement,

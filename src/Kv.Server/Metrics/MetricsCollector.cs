@@ -1,12 +1,13 @@
-// Owns the running values of all instruments of this process whose meter starts with "Kv." or is one of .NET's own
-// named here.
+// Owns the meters of one store, and the running values of their instruments and those of the whole process: of meters
+// whose name starts with "Kv." or is one of .NET's own named here.
 // Recording takes one lock per instrument; nothing on a store's hot path records per request.
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Listens to meters and renders what they hold.</summary>
-internal sealed class MetricsCollector : IDisposable
+/// <summary>Makes meters, listens to them and renders what they hold.</summary>
+internal sealed class MetricsCollector : IMeterFactory
 {
     /// <summary>
     /// Most series of one instrument; further label sets are dropped, so that labels cannot eat the memory.
@@ -21,14 +22,17 @@ internal sealed class MetricsCollector : IDisposable
     private readonly MeterListener _listener = new();
     private readonly Lock _lock = new();
     private readonly Dictionary<Instrument, Dictionary<string, Series>> _instruments = [];
+    private readonly ConcurrentQueue<Meter> _meters = new();
 
     public MetricsCollector()
     {
         _listener.InstrumentPublished = (instrument, listener) =>
         {
+            // Not those of other stores in the process: with all listening to all, a start costs their number cubed.
             string meter = instrument.Meter.Name;
-            if (meter.StartsWith("Kv.", StringComparison.Ordinal)
-                || RuntimeMeters.Contains(meter, StringComparer.Ordinal))
+            if ((instrument.Meter.Scope ?? this) == this
+                && (meter.StartsWith("Kv.", StringComparison.Ordinal)
+                    || RuntimeMeters.Contains(meter, StringComparer.Ordinal)))
             {
                 listener.EnableMeasurementEvents(instrument);
             }
@@ -41,6 +45,14 @@ internal sealed class MetricsCollector : IDisposable
         _listener.SetMeasurementEventCallback<double>((i, value, tags, _) => Record(i, value, tags));
         _listener.SetMeasurementEventCallback<decimal>((i, value, tags, _) => Record(i, (double)value, tags));
         _listener.Start();
+    }
+
+    /// <summary>A meter of this store, which ends with the collector.</summary>
+    public Meter Create(MeterOptions options)
+    {
+        var meter = new Meter(options.Name, options.Version, options.Tags, scope: this);
+        _meters.Enqueue(meter);
+        return meter;
     }
 
     public string Render()
@@ -73,7 +85,14 @@ internal sealed class MetricsCollector : IDisposable
         return text.ToString();
     }
 
-    public void Dispose() => _listener.Dispose();
+    public void Dispose()
+    {
+        _listener.Dispose();
+        while (_meters.TryDequeue(out Meter? meter))
+        {
+            meter.Dispose();
+        }
+    }
 
     private void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {

@@ -12,18 +12,20 @@ namespace Kv.Server.Metrics;
 /// <summary>
 /// The store's numbers as instruments. They show what was read at the last <see cref="RefreshAsync"/>.
 /// </summary>
-internal sealed class ServerMetrics : IDisposable
+internal sealed class ServerMetrics
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private static readonly Measurement<long>[] Nothing = [];
 
-    private readonly Meter _meter = new("Kv.Server");
+    private readonly Meter _meter;
     private readonly Func<ServingStore?> _serving;
     private volatile StoreStatus? _status;
 
-    public ServerMetrics(Func<ServingStore?> serving, Readiness readiness, Func<DateTimeOffset?> certificateUntil)
+    public ServerMetrics(
+        IMeterFactory meters, Func<ServingStore?> serving, Readiness readiness, Func<DateTimeOffset?> certificateUntil)
     {
+        _meter = meters.Create("Kv.Server");
         _serving = serving;
         _meter.CreateObservableGauge(
             "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while this store serves");
@@ -97,8 +99,6 @@ internal sealed class ServerMetrics : IDisposable
             _status = status;
         }
     }
-
-    public void Dispose() => _meter.Dispose();
 
     private void AddReads()
     {

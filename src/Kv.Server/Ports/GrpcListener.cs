@@ -34,7 +34,7 @@ internal sealed class GrpcListener : IAsyncDisposable
     public static async Task<GrpcListener> StartAsync(
         GrpcPort port, ILoggerFactory loggers, CancellationToken cancellationToken = default)
     {
-        WebApplicationBuilder builder = PortHost.NewBuilder();
+        WebApplicationBuilder builder = PortHost.NewBuilder(port.Meters);
         builder.Services.AddSingleton<ILoggerFactory>(new PortLoggers(loggers));
         builder.Services.AddGrpc(options =>
         {

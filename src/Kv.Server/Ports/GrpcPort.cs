@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Net;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -32,6 +33,9 @@ internal sealed record GrpcPort
 
     /// <summary>For tests, which take the network away; null in every other life.</summary>
     public HostSwitch? Switch { get; init; }
+
+    /// <summary>Makes the meters of its Kestrel; null = its host does.</summary>
+    public IMeterFactory? Meters { get; init; }
 
     /// <summary>Null is h2c: HTTP/2 in the clear, by prior knowledge.</summary>
     public PortTls? Tls { get; init; }

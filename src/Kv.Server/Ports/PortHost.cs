@@ -1,6 +1,7 @@
 // Owns who hears the signals that end the process: Program alone. Each port is a web host of its own, and by default
 // each of those listens for SIGTERM too and ends its streams at once. But over these the leaderships of this store are
 // handed over first, and its clients hear who leads now.
+using System.Diagnostics.Metrics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,11 +13,16 @@ namespace Kv.Server.Ports;
 internal static class PortHost
 {
     /// <summary>Of a host with Kestrel alone, which leaves signals alone: it stops when it is told to.</summary>
-    public static WebApplicationBuilder NewBuilder()
+    public static WebApplicationBuilder NewBuilder(IMeterFactory? meters)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton<IHostLifetime, ToldLifetime>();
         builder.WebHost.UseKestrelCore();
+        if (meters is not null)
+        {
+            builder.Services.AddSingleton(meters);
+        }
+
         return builder;
     }
 
