@@ -56,7 +56,7 @@ internal sealed class FinishedBackup
         }
         catch (NotSupportedException e)
         {
-            throw CtlException.Failure($"{folder} cannot be read: {e.Message}", e);
+            throw CtlException.Failure($"{folder} cannot be read: {name}: {e.Message}", e);
         }
         catch (Exception e) when (e is FormatException or StorageException)
         {

@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.Buffers.Text;
 using System.Globalization;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf.Collections;
@@ -82,14 +82,18 @@ internal static class ManifestJson
                 throw new FormatException("it is no manifest of a backup");
             }
 
+            bool isUnchanged = IsUnchanged(text.Span);
             if (format.GetInt32() is var version and > BackupFormat.Version)
             {
+                // A newer format may have another checksum.
                 throw new NotSupportedException(
-                    $"the backup has format {version}, and this kvctl knows {BackupFormat.Version}; use a newer kvctl");
+                    $"the backup has format {version}, and this kvctl knows {BackupFormat.Version}; use a newer kvctl"
+                    + (isUnchanged ? "" : ", unless the file is damaged: it does not match its checksum"));
             }
 
-            CheckUnchanged(text.Span);
-            return ReadAll(root);
+            return isUnchanged
+                ? ReadAll(root)
+                : throw new FormatException("it was changed: it does not match its checksum");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
@@ -123,15 +127,13 @@ internal static class ManifestJson
         json.WriteEndObject();
     }
 
-    private static void CheckUnchanged(ReadOnlySpan<byte> text)
+    /// <summary>The checksum is compared as text: one bit turns a letter of it into its capital.</summary>
+    private static bool IsUnchanged(ReadOnlySpan<byte> text)
     {
         int name = text.LastIndexOf(ChecksumName);
         int end = name < 0 ? -1 : name + ChecksumName.Length + "\":".Length;
-        if (end < 0 || end > text.Length || !Utf8Parser.TryParse(
-            text[end..].TrimStart(" \""u8), out uint checksum, out _, 'x') || checksum != Crc32C.Compute(text[..end]))
-        {
-            throw new FormatException("it was changed: it does not match its checksum");
-        }
+        return end >= 0 && end <= text.Length && text[end..].TrimStart(" \""u8).StartsWith(
+            Encoding.ASCII.GetBytes(Crc32C.Compute(text[..end]).ToString("x8", CultureInfo.InvariantCulture)));
     }
 
     private static BackupManifest ReadAll(JsonElement root)

@@ -54,6 +54,25 @@ public sealed class BackupVerifyTests : IDisposable
     }
 
     [Fact]
+    public void Manifest_WithAnyOneBitChanged_IsRefusedAsDamaged()
+    {
+        byte[] bytes = File.ReadAllBytes(Manifest);
+        Assert.Matches("\"manifest_checksum\": \"[0-9]*[a-f]", Encoding.UTF8.GetString(bytes));
+        for (int bit = 0; bit < bytes.Length * 8; bit++)
+        {
+            byte[] changed = [.. bytes];
+            changed[bit / 8] ^= (byte)(1 << (bit % 8));
+
+            Exception? refusal = Record.Exception(() => ManifestJson.Read(changed));
+
+            Assert.True(
+                refusal is FormatException || (refusal is NotSupportedException
+                    && refusal.Message.Contains("damaged", StringComparison.Ordinal)),
+                $"bit {bit % 8} of byte {bit / 8}: {refusal?.ToString() ?? "it is read"}");
+        }
+    }
+
+    [Fact]
     public async Task Verify_OfLostAndForeignFiles_SaysWhatIsWrong()
     {
         string first = Path.Combine(_folder, "region-000000.rows");
