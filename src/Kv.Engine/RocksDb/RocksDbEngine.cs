@@ -222,8 +222,20 @@ public sealed unsafe class RocksDbEngine : IEngine
     /// <remarks>
     /// RocksDB makes an ingested table durable at once but not the unsynced batches before it, which a power cut would
     /// then take from under it; so the WAL is synced first. A refused file leaves the engine as it was and usable.
+    /// RocksDB flushes what the table overlaps, and now and then asks to try again because that has not quite ended.
     /// </remarks>
     public void IngestTable(ColumnFamily family, string path)
+    {
+        if (TryAgain.Repeat(() => IngestOnce(family, path), Thread.Sleep) is { } error)
+        {
+            // RocksDB looks into its own tables to find a place for the new one.
+            using DatabaseHandle.Use use = Database.Enter();
+            throw use.Database.Damage.Explain(use.Database, error, "table ingest", path);
+        }
+    }
+
+    /// <summary>RocksDB's error; null = done.</summary>
+    private string? IngestOnce(ColumnFamily family, string path)
     {
         string copy = TableCopy.Make(path);
         SyncWal();
@@ -241,8 +253,7 @@ public sealed unsafe class RocksDbEngine : IEngine
             TableCopy.Remove(copy);
         }
 
-        // RocksDB looks into its own tables to find a place for the new one.
-        DamageLog.Check(turn.Database, error, "table ingest", path);
+        return error is null ? null : RocksDbError.Take(error);
     }
 
     public IReadOnlyList<TableDamage> DamagedTables => Options.Damage.Tables(Database);
