@@ -13,7 +13,8 @@ public sealed class KvAdminExtensionsTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    [Fact]
+    /// <summary>Its waits end by their token alone.</summary>
+    [Fact(Timeout = 300_000)]
     public async Task Cluster_IsWaitedFor_Split_AndEmptiedOfAStore()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(5, cancellationToken: Ct);
