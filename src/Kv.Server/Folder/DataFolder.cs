@@ -61,7 +61,7 @@ internal sealed class DataFolder : IDisposable
     /// <summary>The folder's path, or what stands for it in messages.</summary>
     public string Display => _options.Engine == EngineKind.Memory ? "memory" : _path;
 
-    /// <summary>If not, there is no free space to report: placement would find no room for peers in none.</summary>
+    /// <summary>False = in memory. It reports no free space then: placement would take 0 for a full disk.</summary>
     public bool IsOnDisk => _reserve is not null;
 
     /// <summary>Opens or makes the folder. Throws <see cref="StartException"/> with one line.</summary>

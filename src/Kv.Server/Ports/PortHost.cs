@@ -12,7 +12,7 @@ namespace Kv.Server.Ports;
 /// <summary>The web host of one port.</summary>
 internal static class PortHost
 {
-    /// <summary>Of a host with Kestrel alone, which leaves signals alone: it stops when it is told to.</summary>
+    /// <summary>Of a host that has only Kestrel and ignores signals: it stops when it is told to.</summary>
     public static WebApplicationBuilder NewBuilder(IMeterFactory? meters)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
