@@ -48,6 +48,9 @@ internal sealed class CachedRegion
     /// <summary>Term of the newest leader that a route named; 0 = not known.</summary>
     public ulong Term { get; set; }
 
+    /// <summary>The region's time, as far as its responses have shown it.</summary>
+    public RegionTimeEstimate Time { get; set; }
+
     /// <summary>Whether a lookup of it has been asked for and is not done yet.</summary>
     public bool RefreshWanted { get; set; }
 

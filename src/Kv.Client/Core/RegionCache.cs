@@ -129,6 +129,7 @@ internal sealed class RegionCache
             end++;
         }
 
+        region.Time = InheritedTime(first, end);
         for (int i = first; i < end; i++)
         {
             Forget(_ordered[i]);
@@ -144,6 +145,26 @@ internal sealed class RegionCache
 
         _ordered.Insert(LastStartingAtOrBelow(region.Start.Span) + 1, region);
         _byId[region.Id] = region;
+    }
+
+    /// <summary>
+    /// The time of the regions that a new one replaces. If it replaces none, another part of the same split has usually
+    /// replaced the parent already, and is its neighbour.
+    /// </summary>
+    private RegionTimeEstimate InheritedTime(int first, int end)
+    {
+        if (first == end)
+        {
+            (first, end) = (Math.Max(first - 1, 0), Math.Min(end + 1, _ordered.Count));
+        }
+
+        RegionTimeEstimate time = default;
+        for (int i = first; i < end; i++)
+        {
+            time = RegionTimeEstimate.Later(time, _ordered[i].Time);
+        }
+
+        return time;
     }
 
     private void Forget(CachedRegion region)

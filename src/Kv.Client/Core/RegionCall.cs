@@ -88,7 +88,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         if (_ticket is null)
         {
             _ticket = pump.Session.Issue();
-            _stamp = pump.Session.NewestRegionTime;
+            _stamp = (Region?.Time ?? default).Stamp(pump.Session.NewestRegionTime, pump.Now);
         }
 
         return pump.Session.Identify(_ticket, _stamp);

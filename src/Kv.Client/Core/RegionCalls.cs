@@ -84,6 +84,11 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             : response.ResultCase == Response.ResultOneofCase.Scan ? response.Scan.RegionError
             : response.ResultCase == Response.ResultOneofCase.MultiGet ? response.MultiGet.RegionError
             : null;
+        CachedRegion region = call.Region!;
+        region.Time = error?.StampTooOld is { } refused ? RegionTimeEstimate.Of(refused.RegionTime, pump.Now)
+            : response.ResultCase == Response.ResultOneofCase.Write
+                ? RegionTimeEstimate.Of(response.RegionTime, pump.Now)
+            : region.Time.AtLeast(response.RegionTime, pump.Now);
         if (error?.MaybeApplied == true)
         {
             call.MarkMaybeExecuted();

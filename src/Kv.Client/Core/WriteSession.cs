@@ -20,7 +20,8 @@ internal sealed class WriteSession
     }
 
     /// <summary>
-    /// Newest region time that any response carried, in microseconds; the stamp of writes sent from now on.
+    /// Newest region time that any response carried, in microseconds. New writes are stamped with it, except in a
+    /// region that lags far behind (<see cref="RegionTimeEstimate"/>).
     /// </summary>
     public ulong NewestRegionTime { get; private set; }
 
