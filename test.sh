@@ -1,195 +1,119 @@
 #!/usr/bin/env bash
-# One command: sets up, builds, runs the test projects one after the other (they measure time, and most machines that
-# run this have few cores; only the engine's run beside others), and ends with one plain line that sums their result
-# files: `N passed, N failed[, N skipped]`.
+# Sets up, builds and runs one tier of the tests. The last line is `N passed, N failed[, N skipped]`.
 #
-#   ./test.sh                               every test project
-#   ./test.sh Kv.Raft.Tests Kv.Base.Tests   only these, and only what they need is built
+#   ./test.sh [PROJECT...]          the default tier: deterministic tests, and a smoke set on real processes
+#   ./test.sh --long [PROJECT...]   the slow tests on real processes and the random tests, with a new seed
 #
-# TEST_TIMEOUT_SECONDS (default 1500) bounds each project. Results, and what the tests printed, are in artifacts/test-results.
+# KV_TEST_SEED repeats the seed of an earlier run. Each project's output and results are in artifacts/test-results.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/eng/environment.sh"
 
-timeout_seconds=${TEST_TIMEOUT_SECONDS:-1500}
 results=artifacts/test-results
+projects_at_once=3
+# Every test has a limit of its own. This one stops a project that hangs outside its tests.
+project_seconds=3600
 
-passed=0
-failed=0
-skipped=0
+tier=default
+filter=(-trait- Tier=Long -trait- Tier=Soak)
+if [ "${1:-}" = --long ]; then
+  shift
+  tier=long
+  filter=(-trait Tier=Long -trait Tier=Seeded -trait- Tier=Soak)
+  projects_at_once=1
+  export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
+fi
 
-# A project that has no code yet has nothing to run.
-has_code() {
-  [ -n "$(find "$1" -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
-}
+projects=("$@")
+targets=("${@/#/tests/}")
+if [ "$#" -eq 0 ]; then
+  # The two longest start first.
+  mapfile -t projects < <(printf '%s\n' Kv.Simulation.Tests Kv.Cluster.Tests tests/*.Tests | sed 's|^tests/||' |
+    awk '!seen[$0]++')
+  targets=(KvStore.sln)
+fi
+for project in "${projects[@]}"; do
+  [ -f "tests/$project/$project.csproj" ] || stop "'$project' is no test project; usage: ./test.sh [--long] [PROJECT...]"
+done
 
-# Prints the names of the projects to run; the real processes of Kv.Cluster.Tests come last.
-choose_projects() {
-  local folder name
-  if [ "$#" -gt 0 ]; then
-    for name in "$@"; do
-      [ -f "tests/$name/$name.csproj" ] || stop "there is no test project '$name' in tests/"
-      printf '%s\n' "$name"
-    done
-    return
-  fi
-
-  for folder in tests/*.Tests; do
-    name=$(basename "$folder")
-    if [ "$name" != Kv.Cluster.Tests ] && has_code "$folder"; then
-      printf '%s\n' "$name"
-    fi
-  done
-  if has_code tests/Kv.Cluster.Tests; then
-    printf '%s\n' Kv.Cluster.Tests
-  fi
-}
-
-build() {
-  local name
-  if [ "$#" -eq 0 ]; then
-    build_release KvStore.sln
-    return
-  fi
-  for name in "$@"; do
-    build_release "tests/$name"
+# Stores run in sessions of their own, so no signal to this script reaches them. They inherit this mark.
+export KV_TEST_RUN=$$-$SRANDOM
+kill_own_processes() {
+  local id
+  for id in $(env -u KV_TEST_RUN grep -lzx "KV_TEST_RUN=$KV_TEST_RUN" /proc/[0-9]*/environ 2>/dev/null); do
+    kill -KILL "${id//[^0-9]/}" 2>/dev/null || true
   done
 }
+trap kill_own_processes EXIT
 
-# The value of one attribute of the <assembly> element; a file that was cut short has none.
-assembly_attribute() {
-  sed -n 's/.*<assembly [^>]* '"$2"'="\([0-9]*\)".*/\1/p' "$1" | head -n 1
-}
-
-# Prints each test with the result $2 (Fail or Skip), with its message or reason and the first lines of its own output.
-print_tests() {
-  awk -v wanted="$2" '
-    function plain(text) {
-      gsub(/&quot;/, "\"", text); gsub(/&apos;/, "\047", text); gsub(/&lt;/, "<", text); gsub(/&gt;/, ">", text)
-      gsub(/&#x?[0-9A-Fa-f]+;/, " ", text); gsub(/&amp;/, "\\&", text)
-      return text
-    }
-    function body(text, element,   at) {
-      at = index(text, "<" element "><![CDATA[")
-      if (at == 0) { return "" }
-      text = substr(text, at + length(element) + 11)
-      at = index(text, "]]></" element ">")
-      return at == 0 ? text : substr(text, 1, at - 1)
-    }
-    function show(text, most,   lines, count, i) {
-      count = split(text, lines, "\n")
-      for (i = 1; i <= count && i <= most; i++) { print "      " lines[i] }
-      if (count > most) { print "      … " count - most " more lines in the result file" }
-    }
-    BEGIN { RS = "<test " }
-    NR > 1 && index($0, " result=\"" wanted "\"") > 0 {
-      match($0, /name="[^"]*"/)
-      name = substr($0, RSTART + 6, RLENGTH - 7)
-      print "    " (wanted == "Fail" ? "FAILED " : "skipped ") plain(name)
-      if (wanted == "Skip") { show(body($0, "reason"), 3) }
-      else { show(body($0, "message"), 20); show(body($0, "stack-trace"), 6); show(body($0, "output"), 20) }
-    }' "$1"
-}
-
-# What a project printed before it ended badly: how it began and how it ended.
-show_log() {
-  if [ "$(wc -l <"$1")" -le 40 ]; then
-    cut -c1-200 "$1"
-  else
-    head -n 20 "$1" | cut -c1-200
-    say "... (whole output: $1)"
-    tail -n 20 "$1" | cut -c1-200
-  fi | sed 's/^/      /'
-}
-
-# Killed with everything it started: timeout signals its whole process group.
-start_tests() {
+run_project() {
+  local project=$1 exit_code=0
   # Most processes of the tests live for seconds, and would spend half of that on profiles of their own code, and on
   # compiling again what has run 30 times: only what runs 512 times (0x200) is worth it. Mapping compiled code twice
   # costs them another twentieth, and a killed one would leave the sockets for debuggers in the temporary folder.
   local -a runtime=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=200)
   runtime+=(DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0)
   # The simulator computes for minutes in one process: profiles pay there, and so do 64 MiB between collections.
-  [ "$1" != Kv.Simulation.Tests ] || runtime=(DOTNET_GCgen0size=4000000)
-  # The log names tests that take long, so that the end of a project that is stopped tells which one hung.
-  local exit_code=0 started=$SECONDS
-  env "${runtime[@]}" timeout --kill-after=20 "$timeout_seconds" "tests/$1/bin/Release/net10.0/$1" \
-    -noColor -noLogo -longRunning 120 -xml "$results/$1.xml" >"$results/$1.log" 2>&1 </dev/null || exit_code=$?
-  echo $((SECONDS - started)) >"$results/$1.seconds"
-  return "$exit_code"
+  # Without a delay it leaves unoptimized code sooner.
+  [ "$project" != Kv.Simulation.Tests ] || runtime=(DOTNET_GCgen0size=4000000 DOTNET_TC_CallCountingDelayMs=0)
+  env "${runtime[@]}" timeout --kill-after=20 "$project_seconds" "tests/$project/bin/Release/net10.0/$project" \
+    -noColor -noLogo "${filter[@]}" -xml "$results/$project.xml" >"$results/$project.log" 2>"$results/$project.err" \
+    </dev/null || exit_code=$?
+  echo "$exit_code" >"$results/$project.exit"
+  grep -vE '^ +(Discovering|Discovered|Starting|Finished): |^=== TEST EXECUTION SUMMARY' "$results/$project.log" || true
 }
 
-run_project() {
-  local name=$1 file=$results/$1.xml log=$results/$1.log exit_code=0
-  local ran bad good left_out errors
-  if [ "$name" = "$early" ]; then
-    wait "$early_process" || exit_code=$?
-  else
-    start_tests "$name" || exit_code=$?
-  fi
+passed=0
+failed=0
+skipped=0
 
-  good=$(assembly_attribute "$file" passed 2>/dev/null || true)
-  bad=$(assembly_attribute "$file" failed 2>/dev/null || true)
-  left_out=$(assembly_attribute "$file" skipped 2>/dev/null || true)
-  errors=$(assembly_attribute "$file" errors 2>/dev/null || true)
-  ran=$((good + bad + left_out))
-  if [ "$ran" -eq 0 ]; then
-    failed=$((failed + 1))
-    if [ "$exit_code" -eq 124 ] || [ "$exit_code" -eq 137 ]; then
-      say "  FAILED  $name: stopped after $timeout_seconds s (TEST_TIMEOUT_SECONDS)"
-    elif [ -z "$good" ]; then
-      say "  FAILED  $name: wrote no results, exit code $exit_code"
-    else
-      say "  FAILED  $name: ran no test"
-    fi
-    show_log "$log"
-    return
+# Adds the runner's summary line to the sums. A project that crashed, or ran no test of the default tier, has failed.
+add_up() {
+  local project=$1 exit_code log total=0 failures=0 skips=0
+  local summary='Total: ([0-9]+)(, Errors: ([0-9]+), Failed: ([0-9]+), Skipped: ([0-9]+), Not Run: ([0-9]+))?'
+  exit_code=$(<"$results/$project.exit")
+  log=$(grep -E "^ +$project +Total: " "$results/$project.log" | tail -n 1 || true)
+  if [[ "$log" =~ $summary ]]; then
+    failures=$((BASH_REMATCH[3] + BASH_REMATCH[4]))
+    skips=$((BASH_REMATCH[5]))
+    total=$((BASH_REMATCH[1] - BASH_REMATCH[6]))
+    passed=$((passed + total - BASH_REMATCH[4] - skips))
   fi
-
-  if [ $((bad + errors)) -eq 0 ] && [ "$exit_code" -ne 0 ]; then
-    errors=1
-    say "  $name left with exit code $exit_code though no test failed"
+  if [ "$failures" -eq 0 ] && { [ "$exit_code" -ne 0 ] || [ "$total:$tier" = 0:default ]; }; then
+    say "$project failed: it reported $total tests and exited with code $exit_code"
+    tail -n 20 "$results/$project.err"
+    failures=1
   fi
-
-  passed=$((passed + good))
-  failed=$((failed + bad + errors))
-  skipped=$((skipped + left_out))
-  local verdict="ok    "
-  [ $((bad + errors)) -eq 0 ] || verdict=FAILED
-  say "  $verdict  $name: $ran tests in $(<"$results/$name.seconds") s: $good good, $bad bad, $left_out left out, $errors errors"
-  print_tests "$file" Fail
-  print_tests "$file" Skip
-  if [ "$errors" -ne 0 ]; then
-    show_log "$log"
-  fi
+  failed=$((failed + failures))
+  skipped=$((skipped + skips))
 }
-
-chosen=$(choose_projects "$@")
-[ -n "$chosen" ] || stop "no test project has any code"
 
 eng/setup.sh
-# Release: what is tested is what ships, and invariants stay on in it.
 say "building"
-build "$@"
+# Release: what is tested is what ships, and invariants stay on in it.
+for target in "${targets[@]}"; do
+  build_release "$target"
+done
+if [ "$tier" = long ]; then
+  for version in $(released_versions); do
+    eng/release.sh "$version"
+  done
+  say "KV_TEST_SEED=$KV_TEST_SEED"
+fi
 say "built after $SECONDS s"
 
 rm -rf "$results"
 mkdir -p "$results"
-
-# These tests wait for the disk most of the time, so they run beside the first others.
-early=
-case "$chosen" in
-  *Kv.Engine.Tests*)
-    early=Kv.Engine.Tests
-    start_tests "$early" &
-    early_process=$!
-    ;;
-esac
-for project in $chosen; do
-  run_project "$project"
+for project in "${projects[@]}"; do
+  [ "$(jobs -pr | wc -l)" -lt "$projects_at_once" ] || wait -n
+  run_project "$project" &
 done
+wait
 
-say "all done after $SECONDS s"
+for project in "${projects[@]}"; do
+  add_up "$project"
+done
+say "done after $SECONDS s"
 if [ "$skipped" -gt 0 ]; then
   say "$passed passed, $failed failed, $skipped skipped"
 else

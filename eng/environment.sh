@@ -26,7 +26,8 @@ build_release() {
   local target=$1 log=artifacts/build.log compiler=kvstore-$$ result=0
   shift
   mkdir -p artifacts
-  dotnet build "$target" -c Release --no-restore -v q --nologo \
+  # The compiler does not run long enough to gain from profiles of its own code.
+  DOTNET_TieredPGO=0 DOTNET_GCgen0size=10000000 dotnet build "$target" -c Release --no-restore -v q --nologo \
     -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler" "$@" >"$log" 2>&1 </dev/null || result=$?
   stop_compiler "$compiler" >>"$log" 2>&1 || true
   [ "$result" -eq 0 ] || {
@@ -40,6 +41,32 @@ stop_compiler() {
   local sdk
   sdk=$(dotnet --list-sdks | sed -n "s|^$(dotnet --version) \[\(.*\)\]\$|\1|p")/$(dotnet --version)
   dotnet "$sdk/Roslyn/bincore/VBCSCompiler.dll" -shutdown "-pipename:$1"
+}
+
+# The table of releases in CHANGELOG.md, as lines of "version commit", without the version in development.
+releases() {
+  awk -F ' *[|`]+ *' '/^\| [0-9.]+ \| `/ { print $2, $4 }' CHANGELOG.md
+}
+
+released_versions() {
+  releases | cut -d ' ' -f 1
+}
+
+# Prints the commit of a released version, or the argument itself if it is another commit.
+commit_of() {
+  local commit
+  commit=$(releases | awk -v version="$1" '$1 == version { print $2 }')
+  git cat-file -e "${commit:-$1}^{commit}" 2>/dev/null ||
+    stop "'$1' is no release in CHANGELOG.md and no commit of this clone; a shallow clone needs git fetch --unshallow"
+  say "${commit:-$1}"
+}
+
+# The files that match the patterns and changed since 0.2.0. Older files predate the formatter and shellcheck.
+changed_files() {
+  local since
+  since=$(commit_of 0.2.0) || exit 1
+  git diff --name-only --diff-filter=d "$since" -- "$@"
+  git ls-files --others --exclude-standard -- "$@"
 }
 
 # Says why on stderr and stops the script.

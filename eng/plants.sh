@@ -21,6 +21,11 @@ jobs=2
 bad=0
 wanted=()
 
+# A test that only runs out of time has not found a bug.
+export KV_TEST_LIMIT_SECONDS=86400
+# Most bugs are found within seconds of the start, before profiles of the code would pay.
+export DOTNET_TieredPGO=0 DOTNET_TC_CallCountingDelayMs=0 DOTNET_GCgen0size=4000000
+
 usage() {
   stop "usage: eng/plants.sh [--seeds N] [--jobs N] [SYMBOL...]"
 }
@@ -93,7 +98,7 @@ find_by_simulation() {
 
 # The chaos tests of changing memberships count their seeds from 100,001 on.
 find_by_raft_group() {
-  KV_RAFT_SEEDS=$seeds dotnet "$folder/Kv.Raft.Tests/bin/Kv.Raft.Tests/release/Kv.Raft.Tests.dll" -noColor -noLogo \
+  KV_TEST_SEEDS=$seeds dotnet "$folder/Kv.Raft.Tests/bin/Kv.Raft.Tests/release/Kv.Raft.Tests.dll" -noColor -noLogo \
     -method '*Chaos_ChangingMembership*' </dev/null 2>&1 |
     sed -n 's/.*InvalidOperationException : seed 1\([0-9]*\): /\1|/p' | head -n 1 | sed 's/^0*//' || true
 }

@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Builds kvserver and kvctl as they were at an earlier commit, for tests of old programs beside new ones:
+# Builds kvserver and kvctl of an earlier release, for tests of old programs beside new ones:
 #
-#   eng/release.sh COMMIT    in artifacts/releases/COMMIT; does nothing when they are there
+#   eng/release.sh VERSION   in artifacts/releases/VERSION; does nothing when they are there. A commit works too.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
-commit=${1:?a commit}
-target=$PWD/artifacts/releases/$commit
+version=${1:?a version or a commit}
+target=$PWD/artifacts/releases/$version
 if [ -x "$target/kvctl" ]; then
   exit 0
 fi
 
-git cat-file -e "$commit^{commit}" 2>/dev/null || stop "this clone has no commit $commit: fetch the whole history"
+commit=$(commit_of "$version")
 half=$target.half
 sources=$half/sources
 log=$PWD/artifacts/release.log
@@ -24,9 +24,9 @@ trap 'stop_compiler "$compiler" >/dev/null 2>&1 || true' EXIT
 for project in Kv.Server Kv.Ctl; do
   (cd "$sources" && dotnet build "src/$project" -c Release -p:RunAnalyzers=false -v q --nologo \
     -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler") >"$log" 2>&1 </dev/null ||
-    stop "$project does not build at $commit (whole output: $log)"
+    stop "$project does not build at $version (whole output: $log)"
   cp -r "$sources/src/$project/bin/Release/net10.0/." "$half/"
 done
 rm -rf "$sources"
 mv "$half" "$target"
-say "kvserver and kvctl of $commit are in $target, after $SECONDS s"
+say "kvserver and kvctl of $version are in $target, after $SECONDS s"

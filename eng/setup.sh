@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Gets a machine ready: checks the .NET SDK, installs the Debian packages that are missing, restores NuGet packages.
-# Does nothing, and needs no network, when everything is there.
+# Does nothing, and needs no network, when everything is there. The tools of the tests are optional: where they cannot
+# be installed their tests are skipped, except with CI=true.
 #
 #   eng/setup.sh             everything that building and testing needs
 #   eng/setup.sh --run-only  only what ./run.sh needs
@@ -49,7 +50,15 @@ missing_packages() {
     command -v grpc_python_plugin >/dev/null 2>&1 || echo protobuf-compiler-grpc
     command -v strace >/dev/null 2>&1 || echo strace
     command -v fish >/dev/null 2>&1 || echo fish
+    command -v shellcheck >/dev/null 2>&1 || echo shellcheck
   fi
+}
+
+report_missing() {
+  if [ "$purpose" != all ] || [ "${CI:-}" = true ]; then
+    stop "$1"
+  fi
+  say "$1. The tests that need them are skipped."
 }
 
 install_packages() {
@@ -59,11 +68,9 @@ install_packages() {
     return
   fi
 
-  if [ "$(id -u)" -ne 0 ]; then
-    stop "missing, and installing needs root: apt-get install ${missing[*]}"
-  fi
-  if [ ! -e /etc/debian_version ] || ! command -v apt-get >/dev/null 2>&1; then
-    stop "missing, and this is not Debian; install what these Debian packages hold: ${missing[*]}"
+  if [ "$(id -u)" -ne 0 ] || [ ! -e /etc/debian_version ]; then
+    report_missing "missing: ${missing[*]}. Install these Debian packages as root, or their equivalents"
+    return
   fi
 
   say "installing ${missing[*]}"
@@ -74,11 +81,12 @@ install_packages() {
       DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${missing[@]}"
   } >"$log" 2>&1 </dev/null || {
     tail -n 15 "$log" >&2
-    stop "apt-get could not install ${missing[*]} (whole output: $log)"
+    report_missing "apt-get could not install ${missing[*]} (whole output: $log)"
+    return
   }
 
   mapfile -t missing < <(missing_packages)
-  [ "${#missing[@]}" -eq 0 ] || stop "installed, yet still not found: ${missing[*]}"
+  [ "${#missing[@]}" -eq 0 ] || report_missing "installed, yet still not found: ${missing[*]}"
 }
 
 # NuGet finds out by itself, without a network, that nothing has to be fetched.
@@ -95,7 +103,7 @@ restore() {
   stop "NuGet packages of $1 could not be restored (whole output: $log)"
 }
 
-# What the foreign client of the tests is made of. Without Node.js its tests say why they are left out.
+# What the foreign client of the tests is made of. Without Node.js its tests are skipped.
 install_node_modules() {
   local folder=artifacts/js log=artifacts/npm.log
   if [ -d "$folder/node_modules/@grpc/grpc-js" ] || ! command -v npm >/dev/null 2>&1; then
@@ -106,7 +114,7 @@ install_node_modules() {
   # npm waits 10 seconds and then a minute before it tries again what a registry did not answer.
   npm ci --prefix "$folder" --ignore-scripts --no-audit --no-fund \
     --fetch-retries 5 --fetch-retry-mintimeout 500 --fetch-retry-maxtimeout 5000 >"$log" 2>&1 </dev/null ||
-    say "npm could not install what the JavaScript client of the tests needs, and its tests will be left out (whole output: $log)"
+    say "npm could not install what the JavaScript client of the tests needs, and its tests are skipped (whole output: $log)"
 }
 
 check_sdk
@@ -115,8 +123,6 @@ case "$purpose" in
   all)
     install_node_modules
     restore KvStore.sln
-    # Old programs that tests put beside new ones. A clone without history has none, and the tests say so.
-    eng/release.sh fa411ee >artifacts/release.log 2>&1 || true
     ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.

@@ -117,7 +117,7 @@ public sealed class MailboxTests
     /// of each sender, and no wake is lost (a lost one would leave the owner asleep with mail, and the test would time
     /// out).
     /// </summary>
-    [Fact(Timeout = 60_000)]
+    [Fact]
     public async Task TryPost_FromManyThreads_ArrivesOnceAndInOrder()
     {
         const int Senders = 4;
@@ -157,7 +157,7 @@ public sealed class MailboxTests
         Assert.Empty(mailbox.Drain());
     }
 
-    [Fact(Timeout = 60_000)]
+    [Fact]
     public async Task TryPost_FromManyThreadsToAFullMailbox_NeverPassesItsCapacity()
     {
         const int Capacity = 100;

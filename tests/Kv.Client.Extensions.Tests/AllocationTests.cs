@@ -17,7 +17,18 @@ public sealed class AllocationTests(ITestOutputHelper output)
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    [Theory]
+    /// <summary>The count covers the whole process, so timers that earlier tests left behind would add to it.</summary>
+    [Fact]
+    public async Task Client_InAProcessOfItsOwn_AllocatesNoMoreThanItDid()
+    {
+        (int exitCode, string text) = await OwnProcess.RunExplicitAsync(
+            $"{typeof(AllocationTests).FullName}.{nameof(Client_Alone_AllocatesNoMoreThanItDid)}");
+
+        Assert.True(exitCode == 0, text);
+        Assert.Contains("Total: 2, Errors: 0, Failed: 0, Skipped: 0", text, StringComparison.Ordinal);
+    }
+
+    [Theory(Explicit = true)]
     [InlineData("get", 2_060)]
     [InlineData("put", 3_290)]
     public async Task Client_Alone_AllocatesNoMoreThanItDid(string operation, long bytes)
@@ -26,7 +37,9 @@ public sealed class AllocationTests(ITestOutputHelper output)
         await CheckAsync("client", fake.Client, operation, bytes);
     }
 
+    /// <summary>A store also allocates per tick, so the figure depends on the machine's speed.</summary>
     [Theory]
+    [Soak]
     [InlineData("get", 7_760)]
     [InlineData("put", 13_500)]
     public async Task ClientAndStore_Together_AllocateNoMoreThanTheyDid(string operation, long bytes)

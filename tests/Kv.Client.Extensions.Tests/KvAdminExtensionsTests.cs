@@ -13,8 +13,7 @@ public sealed class KvAdminExtensionsTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    /// <summary>Its waits end by their token alone.</summary>
-    [Fact(Timeout = 300_000)]
+    [Fact]
     public async Task Cluster_IsWaitedFor_Split_AndEmptiedOfAStore()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(5, cancellationToken: Ct);

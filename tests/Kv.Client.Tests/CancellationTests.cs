@@ -60,8 +60,10 @@ public sealed class CancellationTests
         Task<DeleteRangeResult> range = client.DeleteRangeAsync("", "", aborted.Token).AsTask();
 
         // Two writes of each, one of them answered, before anybody cancels.
-        await WaitUntil(() => cluster.RequestCount >= 5 && client.OutstandingCount == 2);
-        await Task.Delay(50, Ct);
+        await Wait.UntilAsync(() => cluster.RequestCount >= 5 && client.OutstandingCount == 2);
+
+        // A store responds in order, so the responses to those writes have arrived once this read returns.
+        await client.GetAsync("a", cancellationToken: Ct);
         await aborted.CancelAsync();
 
         var batchError = await Assert.ThrowsAsync<KvOperationCanceledException>(() => batch);
@@ -97,15 +99,7 @@ public sealed class CancellationTests
         cluster.IsMute = true;
         int seen = cluster.RequestCount;
         Task<T> running = call().AsTask();
-        await WaitUntil(() => cluster.RequestCount > seen);
+        await Wait.UntilAsync(() => cluster.RequestCount > seen);
         return running;
-    }
-
-    private static async Task WaitUntil(Func<bool> holds)
-    {
-        while (!holds())
-        {
-            await Task.Delay(1, Ct);
-        }
     }
 }

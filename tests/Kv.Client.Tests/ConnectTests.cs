@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Kv.Client.Tests;
 
 /// <summary>Addresses as people give them, and clients whose cluster is not there yet, or no more.</summary>
@@ -38,12 +36,12 @@ public sealed class ConnectTests
     [InlineData(":7400", "':7400' has no port")]
     public async Task Seeds_ThatAreNone_AreRefusedAtOnceByName(string seeds, string why)
     {
-        long began = Stopwatch.GetTimestamp();
-        var error = await Assert.ThrowsAsync<KvInvalidRequestException>(() => KvClient.ConnectAsync(seeds));
+        Task<KvClient> connecting = KvClient.ConnectAsync(seeds);
 
+        Assert.True(connecting.IsFaulted, "the client tried to connect");
+        var error = await Assert.ThrowsAsync<KvInvalidRequestException>(() => connecting);
         Assert.Contains(why, error.Message);
         Assert.Contains("127.0.0.1:7400", error.Message);
-        Assert.True(Stopwatch.GetElapsedTime(began) < TimeSpan.FromSeconds(2));
     }
 
     [Fact]
@@ -77,20 +75,15 @@ public sealed class ConnectTests
         Assert.False(error.MaybeApplied);
 
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(1, port);
-        while (true)
+        string? value = null;
+        await Wait.UntilAsync(async () =>
         {
-            try
-            {
-                await client.PutAsync("k", "v", Ct);
-                break;
-            }
-            catch (KvUnavailableException)
-            {
-                // Still waiting before it tries the store again.
-            }
-        }
+            await client.PutAsync("k", "v", Ct);
+            value = await client.GetTextAsync("k", Ct);
+            return null;
+        });
 
-        Assert.Equal("v", await client.GetTextAsync("k", Ct));
+        Assert.Equal("v", value);
     }
 
     [Fact]

@@ -232,29 +232,22 @@ public sealed class KvClientLoopbackTests
     public async Task KilledStore_WritesGoOnAtItsSuccessor()
     {
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(3);
-        await using KvClient client = await cluster.ConnectAsync(new KvClientOptions { Seeds = [] });
+
+        // No attempt times out within the test's limit: the client has to react to the closed connection.
+        await using KvClient client = await cluster.ConnectAsync(new KvClientOptions
+        {
+            Seeds = [],
+            AttemptTimeout = TimeSpan.FromMinutes(10),
+            OperationTimeout = TimeSpan.FromMinutes(20),
+        });
         await client.PutAsync("apple", "1", Cancelled);
         await client.PutAsync("plum", "1", Cancelled);
         await cluster.KillAsync(storeId: 1, successor: 3);
 
-        Task writes = WriteAsync();
+        await client.PutAsync("apple", "2", Cancelled);
+        await client.PutAsync("plum", "2", Cancelled);
 
-        // 3 s in waits of the test's own: while the machine stands still they do not add up, as the clock does.
-        int waits = 0;
-        for (; !writes.IsCompleted; waits++)
-        {
-            await Task.Delay(100, Cancelled);
-        }
-
-        await writes;
-        Assert.True(waits < 30, $"took {waits} waits of 100 ms");
         Assert.Equal("2", await client.GetTextAsync("apple", cancellationToken: Cancelled));
-
-        async Task WriteAsync()
-        {
-            await client.PutAsync("apple", "2", Cancelled);
-            await client.PutAsync("plum", "2", Cancelled);
-        }
     }
 
     [Fact]

@@ -5,8 +5,8 @@ using Kv.Client.Tests.Model;
 namespace Kv.Client.Tests;
 
 /// <summary>
-/// The client against a cluster that splits, merges, moves, crashes and forgets, from a seed. KV_SEED takes another
-/// first seed.
+/// The client against a cluster that splits, merges, moves, crashes and forgets, from a seed. KV_TEST_SEED takes
+/// another first seed.
 /// </summary>
 public sealed class RandomClusterTests
 {
@@ -105,7 +105,7 @@ public sealed class RandomClusterTests
 
     private static Run Play(ulong seed, ModelOptions options)
     {
-        TestContext.Current.TestOutputHelper?.WriteLine($"KV_SEED={seed}");
+        TestContext.Current.TestOutputHelper?.WriteLine($"KV_TEST_SEED={seed}");
         var random = new DeterministicRandom(seed);
         var clock = new ManualClock();
         var cluster = new ModelCluster(options, random.Fork(), clock);
@@ -176,8 +176,7 @@ public sealed class RandomClusterTests
         Assert.InRange(int.Parse(counter.Value ?? "0"), applied, applied + undetermined);
     }
 
-    private static ulong FirstSeed() =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("KV_SEED"), out ulong seed) ? seed : 20_261_122;
+    private static ulong FirstSeed() => TestVariables.Seed();
 
     private sealed record Run(ModelCluster Cluster, Workload Workload);
 }

@@ -1,6 +1,7 @@
 namespace Kv.Cluster.Tests;
 
 /// <summary>What kvctl advises when the system region has no leader.</summary>
+[Long]
 public sealed class AdviceTests
 {
     [Fact]
@@ -10,7 +11,7 @@ public sealed class AdviceTests
 
         // Too short for an answer, unless the timer is late: then the next store is asked.
         int asked = 0;
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             string seed = cluster.Seeds[asked++ % cluster.Seeds.Count];
             KvctlResult hasty = await Kvctl.RunAsync([seed], "store", "list", "--timeout", "1ms");
@@ -20,7 +21,7 @@ public sealed class AdviceTests
 
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             KvctlResult result = await Kvctl.RunAsync([cluster.Seeds[0]], "store", "list", "--timeout", "2s");
             return result.ExitCode == 1

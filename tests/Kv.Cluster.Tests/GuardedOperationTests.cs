@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Kv.Base;
 using Kv.Client;
+using Kv.Cluster.Tests.Faults;
 
 namespace Kv.Cluster.Tests;
 
@@ -8,13 +10,13 @@ namespace Kv.Cluster.Tests;
 /// Counters under compare-and-put, sequences, and locks on three real stores, while each of them is killed at least
 /// once.
 /// </summary>
+[Long]
 public sealed class GuardedOperationTests(ITestOutputHelper output)
 {
     private const int Workers = 12;
 
     /// <summary>Least number of new holders of locks; <c>eng/soak.sh locks</c> asks for more.</summary>
-    private static int Handovers =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_HANDOVERS"), out int handovers) ? handovers : 100;
+    private static int Handovers => TestVariables.Number("KV_TEST_HANDOVERS", 100);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -32,15 +34,14 @@ public sealed class GuardedOperationTests(ITestOutputHelper output)
         Task[] working = [.. Enumerable.Range(0, Workers).Select(worker =>
             Task.Run(() => WorkAsync(client, keys[worker % keys.Length], counted, blocks, stop.Token), Token))];
 
-        var locks = new LockHandovers(client, seed: 1);
+        ulong seed = TestVariables.Seed();
+        var faults = new FaultDriver(cluster, new DeterministicRandom(seed));
+        var locks = new LockHandovers(client, seed);
         Task handingOn = locks.RunAsync(stop.Token);
         for (int kill = 0; kill < cluster.Stores.Count || locks.Count < Handovers; kill++)
         {
-            int store = kill % cluster.Stores.Count;
             await WaitForAsync(more: 200);
-            await cluster.KillAsync(store);
-            await WaitForAsync(more: 50);
-            cluster.Start(store);
+            await faults.KillOneAsync(kill % cluster.Stores.Count, whileDown: () => WaitForAsync(more: 50));
             await cluster.WaitReadyAsync();
         }
 
@@ -75,8 +76,7 @@ public sealed class GuardedOperationTests(ITestOutputHelper output)
         Task WaitForAsync(int more)
         {
             int until = counted.Count + blocks.Count + more;
-            return WaitUntil.TrueAsync(() =>
-                Task.FromResult(counted.Count + blocks.Count >= until ? null : "too few operations were done"));
+            return Wait.UntilAsync(() => counted.Count + blocks.Count >= until);
         }
     }
 

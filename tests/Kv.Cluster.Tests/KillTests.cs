@@ -1,29 +1,22 @@
-using System.Globalization;
 using Kv.Base;
 using Kv.Client;
+using Kv.Cluster.Tests.Faults;
 
 namespace Kv.Cluster.Tests;
 
 public sealed class KillTests(ITestOutputHelper output)
 {
     /// <summary>Number of kills; <c>eng/soak.sh kills</c> asks for more.</summary>
-    private static int Kills =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_KILLS"), CultureInfo.InvariantCulture, out int kills)
-            ? kills
-            : 15;
-
-    private static ulong Seed =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("KV_TEST_SEED"), CultureInfo.InvariantCulture, out ulong seed)
-            ? seed
-            : (ulong)Environment.TickCount64;
+    private static int Kills => TestVariables.Number("KV_TEST_KILLS", 15);
 
     [Fact]
+    [Long]
     public async Task RandomStores_KilledUnderLoad_NothingAcknowledgedIsLostAndNothingStaleIsRead()
     {
-        ulong seed = Seed;
-        output.WriteLine($"seed {seed} (KV_TEST_SEED), {Kills} kills (KV_TEST_KILLS)");
-        var random = new DeterministicRandom(seed);
+        ulong seed = TestVariables.Seed();
+        output.WriteLine($"{Kills} kills (KV_TEST_KILLS)");
         await using TestCluster cluster = await TestCluster.StartAsync();
+        var faults = new FaultDriver(cluster, new DeterministicRandom(seed));
         await using KvClient client = await cluster.ConnectAsync();
         var load = new VersionedLoad(client, keyCount: 24);
         using var stop = new CancellationTokenSource();
@@ -31,17 +24,12 @@ public sealed class KillTests(ITestOutputHelper output)
         for (int i = 0; i < Kills; i++)
         {
             // However long the last one took to come back: without a quorum for long, no write could succeed.
-            long before = load.Acknowledged;
-            await WaitUntil.TrueAsync(() => Task.FromResult(load.Acknowledged > before ? null : "no writes"));
-            int victim = random.Next(cluster.Stores.Count);
-            await Task.Delay(500 + random.Next(1_000), TestContext.Current.CancellationToken);
-            await cluster.KillAsync(victim);
-            await Task.Delay(random.Next(2_000), TestContext.Current.CancellationToken);
-            cluster.Start(victim);
+            await load.WaitForWritesAsync(100);
+            await faults.KillOneAsync();
             Assert.True(load.Problems.Count == 0, $"seed {seed}: {string.Join("; ", load.Problems.Take(5))}");
         }
 
-        await Task.Delay(2_000, TestContext.Current.CancellationToken);
+        await load.WaitForWritesAsync(100);
         await stop.CancelAsync();
         await running;
         await cluster.WaitReadyAsync();
@@ -52,9 +40,6 @@ public sealed class KillTests(ITestOutputHelper output)
             + $"longest time without an acknowledged write {load.LongestGapMs} ms");
 
         Assert.True(load.Problems.Count == 0, $"seed {seed}: {string.Join("; ", load.Problems.Take(5))}");
-        Assert.True(
-            load.Acknowledged > Kills * 100,
-            $"only {load.Acknowledged} writes were acknowledged: the run shows little");
         Assert.Equal(0, load.Failed);
     }
 
@@ -92,6 +77,7 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Soak]
     public async Task LeaderKilled_WritesResumeWithinThreeSeconds()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

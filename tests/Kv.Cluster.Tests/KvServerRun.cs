@@ -9,8 +9,6 @@ namespace Kv.Cluster.Tests;
 /// <summary>A kvserver with arguments of its own.</summary>
 internal sealed class KvServerRun : IAsyncDisposable
 {
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(60);
-
     private readonly Process _process;
     private readonly StringBuilder _said = new();
     private readonly Task _reading;
@@ -19,6 +17,7 @@ internal sealed class KvServerRun : IAsyncDisposable
     {
         _process = process;
         _reading = Task.WhenAll(ReadAsync(process.StandardError), ReadAsync(process.StandardOutput));
+        TestScope.Current.OnFailure($"kvserver, process {process.Id}", () => Said);
     }
 
     public int ProcessId => _process.Id;
@@ -83,16 +82,7 @@ internal sealed class KvServerRun : IAsyncDisposable
     /// </summary>
     public async Task RefusedAsync(int exitCode, params string[] parts)
     {
-        using var limit = new CancellationTokenSource(EndTimeout);
-        try
-        {
-            await _process.WaitForExitAsync(limit.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            Assert.Fail($"it still runs after {EndTimeout.TotalSeconds} s and said:\n{Said}");
-        }
-
+        await _process.WaitForExitAsync(TestContext.Current.CancellationToken);
         await _reading;
         string[] lines = Said.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.True(_process.ExitCode == exitCode, $"exit code {_process.ExitCode}, expected {exitCode}:\n{Said}");
@@ -101,13 +91,8 @@ internal sealed class KvServerRun : IAsyncDisposable
     }
 
     /// <summary>Waits until it has written <paramref name="text"/>.</summary>
-    public async Task SaysAsync(string text)
-    {
-        await WaitUntil.TrueAsync(
-            () => Task.FromResult<string?>(
-                Said.Contains(text, StringComparison.Ordinal) ? null : "not said yet: " + text),
-            () => $"it said:\n{Said}");
-    }
+    public Task SaysAsync(string text) =>
+        Wait.UntilAsync(() => Said.Contains(text, StringComparison.Ordinal), $"kvserver has not logged '{text}'");
 
     public async ValueTask DisposeAsync()
     {
@@ -126,7 +111,7 @@ internal sealed class KvServerRun : IAsyncDisposable
         start.RedirectStandardError = true;
         start.RedirectStandardOutput = true;
         start.UseShellExecute = false;
-        return new KvServerRun(Process.Start(start)!);
+        return new KvServerRun(TestScope.Start(start));
     }
 
     private async Task ReadAsync(StreamReader reader)

@@ -7,14 +7,9 @@ using Kv.Ctl.Data;
 
 namespace Kv.Cluster.Tests;
 
-/// <summary>Runs a command of kvctl and collects what it says. A run that does not end fails the test.</summary>
+/// <summary>Runs a command of kvctl and collects what it says.</summary>
 internal static class Kvctl
 {
-    /// <summary>A command that tells of its progress, as an import does, has the patience this often.</summary>
-    private const int RoundsMax = 5;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     public static Task<KvctlResult> RunAsync(IReadOnlyList<string> seeds, params string[] args) =>
         RunAsync(seeds, input: [], args);
 
@@ -41,23 +36,11 @@ internal static class Kvctl
             OpenData = ClientData.OpenAsync,
             OpenAdministration = static settings => new KvAdmin(settings.ToOptions()),
         };
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        Task<int> run = Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit.Token), limit.Token);
-        long toldBytes = 0;
-        for (int round = 1; !await new Deadline(Patience).IsMetByAsync(run); round++)
-        {
-            if (round == RoundsMax || errorBytes.Length == toldBytes)
-            {
-                await limit.CancelAsync();
-                break;
-            }
-
-            toldBytes = errorBytes.Length;
-        }
-
-        int exitCode = await run;
-        string told = utf8.GetString(errorBytes.ToArray());
-        Assert.False(limit.IsCancellationRequested, $"kvctl {string.Join(' ', args)} did not end: {told}");
-        return new KvctlResult(exitCode, bytes.ToArray(), told);
+        CancellationToken limit = TestContext.Current.CancellationToken;
+        const string Title = "kvctl is still running";
+        TestScope.Current.OnFailure(Title, () => $"{string.Join(' ', args)}\n{utf8.GetString(errorBytes.ToArray())}");
+        int exitCode = await Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit), limit);
+        TestScope.Current.OnFailure(Title, null);
+        return new KvctlResult(exitCode, bytes.ToArray(), utf8.GetString(errorBytes.ToArray()));
     }
 }

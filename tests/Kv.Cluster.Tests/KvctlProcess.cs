@@ -3,11 +3,9 @@ using System.Text;
 
 namespace Kv.Cluster.Tests;
 
-/// <summary>Runs the kvctl program and collects what it says. A run that does not end fails the test.</summary>
+/// <summary>Runs the kvctl program and collects what it says.</summary>
 internal static class KvctlProcess
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-
     public static Task<KvctlResult> RunAsync(IReadOnlyList<string> seeds, params string[] args) =>
         RunAsync(seeds, input: [], args);
 
@@ -47,20 +45,10 @@ internal static class KvctlProcess
         start.RedirectStandardError = true;
         start.Environment["KVCTL_SEEDS"] = string.Join(',', seeds);
         start.Environment["KVSERVER_PATH"] = Programs.KvServer;
-        return Process.Start(start)!;
+        return TestScope.Start(start);
     }
 
-    /// <param name="longer">Beyond the usual patience, for what has much to do.</param>
-    public static async Task WaitAsync(Process process, TimeSpan longer = default)
-    {
-        TimeSpan timeout = Timeout + longer;
-        await new Deadline(timeout).IsMetByAsync(process.WaitForExitAsync(TestContext.Current.CancellationToken));
-        if (!process.HasExited)
-        {
-            process.Kill();
-            throw new TimeoutException($"kvctl did not end within {timeout.TotalSeconds} s");
-        }
-    }
+    public static Task WaitAsync(Process process) => process.WaitForExitAsync(TestContext.Current.CancellationToken);
 
     private static async Task<byte[]> ReadAllAsync(Stream stream)
     {

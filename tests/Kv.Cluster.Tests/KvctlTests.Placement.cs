@@ -19,6 +19,7 @@ public sealed partial class KvctlTests
 
     /// <summary>Placement itself runs on the store that is to lead nothing, so that it moves as well.</summary>
     [Fact]
+    [Long]
     public async Task EvictLeaders_AndPause_HoldUntilTheyAreTakenBack()
     {
         await using KvAdmin admin = OpenAdmin();
@@ -38,14 +39,15 @@ public sealed partial class KvctlTests
             scheduler.GetProperty("begun").GetInt64());
 
         await DoNextAsync("scheduler-paused", "explain", "scheduler", LeaderScheduler);
-        await WaitUntil.TrueAsync(async () => await LedByAsync(store) is var led and not 0 ? $"it leads {led}" : null);
+        await Wait.UntilAsync(async () => await LedByAsync(store) is var led and not 0 ? $"it leads {led}" : null);
 
         await DoNextAsync("leaders-evicted", "explain", "store", $"{store}");
-        await WaitUntil.TrueAsync(async () => await LedByAsync(store) == 0 ? "it leads nothing" : null);
+        await Wait.UntilAsync(async () => await LedByAsync(store) == 0 ? "it leads nothing" : null);
         Assert.Equal(before, await WishesAsync(admin));
     }
 
     [Fact]
+    [Long]
     public async Task LabelsRulesAndSettings_MoveLeaders()
     {
         await using KvAdmin admin = OpenAdmin();
@@ -68,21 +70,22 @@ public sealed partial class KvctlTests
         Assert.NotEqual(0, await LedElsewhereAsync());
 
         await DoNextAsync("scheduler-off", "explain", "scheduler", LeaderScheduler);
-        await WaitUntil.TrueAsync(async () => await LedByAsync(store) is var led and not 5 ? $"it leads {led}" : null);
+        await Wait.UntilAsync(async () => await LedByAsync(store) is var led and not 5 ? $"it leads {led}" : null);
 
         // Placement hears of it from the stores.
-        await WaitUntil.TrueAsync(async () => await LedElsewhereAsync() is var led and > 0 ? $"{led} elsewhere" : null);
+        await Wait.UntilAsync(async () => await LedElsewhereAsync() is var led and > 0 ? $"{led} elsewhere" : null);
         await JsonAsync("config", "reset", "placement.leaderTransfersMax");
         await JsonAsync("placement", "rules", "set", "--clear", "require", "leaders-prefer");
         JsonElement rules = await JsonAsync("placement", "rules", "show");
         Assert.Empty(rules.GetProperty("leaders_prefer").EnumerateObject());
         await JsonAsync("store", "label", "--store", $"{store}", "disk=", "zone=");
         await LabelAllAsync(admin, ("disk", ""));
-        await WaitUntil.TrueAsync(async () => await LedByAsync(store) is var led and > 2 ? $"it leads {led}" : null);
+        await Wait.UntilAsync(async () => await LedByAsync(store) is var led and > 2 ? $"it leads {led}" : null);
         Assert.Equal(before, await WishesAsync(admin));
     }
 
     [Fact]
+    [Long]
     public async Task Operators_AreBegunListedAndCancelled()
     {
         await using KvAdmin admin = OpenAdmin();
@@ -94,7 +97,7 @@ public sealed partial class KvctlTests
 
         JsonElement begun = await JsonAsync("operator", "add", "remove-peer", "--region", id, "--store", store);
         Assert.True(begun.GetProperty("done").GetBoolean());
-        await WaitUntil.TrueAsync(async () => await RoleOnAsync(admin, id, store) is { } role ? $"it is {role}" : null);
+        await Wait.UntilAsync(async () => await RoleOnAsync(admin, id, store) is { } role ? $"it is {role}" : null);
 
         byte[] value = new byte[1024 * 1024];
         new Base.DeterministicRandom(3).Fill(value);
@@ -122,7 +125,7 @@ public sealed partial class KvctlTests
         Assert.Equal(JsonValueKind.Null, ended[done].GetProperty("failure").ValueKind);
 
         // Steps that are done stay done, and no other is taken: what it had made learns on, and gets no vote.
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             RegionShowResponse shown = await admin.RegionShowAsync(region.Region.Id, Token);
             PeerStatus learner = shown.Peers.Single(peer => $"{peer.Peer.StoreId}" == store);
@@ -135,6 +138,7 @@ public sealed partial class KvctlTests
     }
 
     [Fact]
+    [Long]
     public async Task StoreLimit_BoundsWhatIsMovedAtATime()
     {
         await using KvAdmin admin = OpenAdmin();
@@ -152,7 +156,7 @@ public sealed partial class KvctlTests
         // Placement makes them anew as soon as it may.
         await JsonAsync("store", "limit", "--store", store, "--peer-moves", "1");
         await JsonAsync("config", "set", "placement.peerMovesMax", "8");
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             int voters = (await UserRegionsAsync(admin)).Sum(static region =>
                 region.Region.Peers.Count(static peer => peer.Role == PeerRole.Voter));
@@ -177,6 +181,7 @@ public sealed partial class KvctlTests
     }
 
     [Fact]
+    [Long]
     public async Task Hot_NamesWhatIsAskedFor()
     {
         await using KvAdmin admin = OpenAdmin();
@@ -185,13 +190,13 @@ public sealed partial class KvctlTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         Task load = AskAsync(client, [0xf0, 0x68], stop.Token);
 
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             JsonElement first = (await JsonAsync("hot", "regions", "--limit", "1")).EnumerateArray().FirstOrDefault();
             return first.ValueKind == JsonValueKind.Object && first.GetProperty("id").GetRawText() == region
                 && first.GetProperty("reads_per_second").GetInt64() > 0 ? null : $"{first}";
         });
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             JsonElement first = (await JsonAsync("hot", "stores"))[0];
             ulong leader = (await admin.RegionShowAsync(ulong.Parse(region, CultureInfo.InvariantCulture), Token))
@@ -201,7 +206,7 @@ public sealed partial class KvctlTests
         });
 
         // A leader that took over just now has counted nothing yet.
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             JsonElement keys = (await JsonAsync("hot", "keys", region)).GetProperty("keys");
             return keys.GetArrayLength() > 0 && keys[0].GetProperty("key").GetString() == "0xf068" ? null : $"{keys}";
@@ -229,7 +234,7 @@ public sealed partial class KvctlTests
         [.. (await admin.RegionsAsync(Token)).Where(static region => !region.System)];
 
     /// <summary>Placement may not know yet who leads, or leaders may be moving.</summary>
-    private static Task AllLedAsync(KvAdmin admin) => WaitUntil.TrueAsync(async () =>
+    private static Task AllLedAsync(KvAdmin admin) => Wait.UntilAsync(async () =>
         (await UserRegionsAsync(admin)).Any(static one => one.LeaderStoreId == 0) ? "one has no known leader" : null);
 
     private static async Task<PeerRole?> RoleOnAsync(KvAdmin admin, string region, string store) =>
@@ -276,7 +281,7 @@ public sealed partial class KvctlTests
     private async Task DoNextAsync(string reason, params string[] explain)
     {
         JsonElement found = default;
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             JsonElement explained = await JsonAsync(explain);
             found = explained.GetProperty("explanations").EnumerateArray().FirstOrDefault(

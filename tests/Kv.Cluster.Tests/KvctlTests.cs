@@ -42,10 +42,10 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
         Assert.Matches("^token [1-9][0-9]*\n$", held.Output);
 
         (await RunAsync("put", "ends/lock", "mine")).Succeeded();
-        (await ProgramAsync("lock", "ends/lock", "--wait", "100ms", "--", "false")).FailedWith(5, "held by mine");
+        (await ProgramAsync("lock", "ends/lock", "--wait", "2s", "--", "false")).FailedWith(5, "held by mine");
         (await RunAsync("delete", "ends/lock")).Succeeded();
-        Task<KvctlResult> running = ProgramAsync("lock", "ends/lock", "--ttl", "600ms", "--", "sleep", "60");
-        await WaitUntil.TrueAsync(async () =>
+        Task<KvctlResult> running = ProgramAsync("lock", "ends/lock", "--ttl", "6s", "--", "sleep", "60");
+        await Wait.UntilAsync(async () =>
             (await RunAsync("exists", "ends/lock")).ExitCode == 0 ? null : "the lock was not taken");
         (await RunAsync("delete", "ends/lock")).Succeeded();
         (await running).FailedWith(1, "ends/lock was lost");
@@ -126,6 +126,7 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
     }
 
     [Fact]
+    [Long]
     public async Task Import_KilledAndResumed_PutsEveryLine()
     {
         const int Count = 20_000;
@@ -159,7 +160,7 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
                 continue;
             }
 
-            await KvctlProcess.WaitAsync(import, longer: TimeSpan.FromMinutes(4));
+            await KvctlProcess.WaitAsync(import);
             result = new KvctlResult(import.ExitCode, Encoding.UTF8.GetBytes(await output), await error);
         }
 
@@ -183,6 +184,7 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
     }
 
     [Fact]
+    [Long]
     public async Task Administration_ShowsStoresAndRegionsAndMovesALeader()
     {
         JsonElement status = await JsonAsync("cluster", "status");

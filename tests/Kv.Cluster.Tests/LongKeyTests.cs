@@ -4,6 +4,7 @@ using Kv.Protocol;
 namespace Kv.Cluster.Tests;
 
 /// <summary>Keys as long as they can be, past all checks on the way.</summary>
+[Long]
 public sealed class LongKeyTests(ThreeStores fixture) : IClassFixture<ThreeStores>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -8,6 +8,7 @@ namespace Kv.Cluster.Tests;
 
 /// <summary><c>kvctl playground</c>: real processes, started and stopped by signals.</summary>
 [Collection(nameof(Alone))]
+[Long]
 public sealed partial class PlaygroundTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kvplayground-").FullName;
@@ -48,7 +49,7 @@ public sealed partial class PlaygroundTests : IDisposable
             await StopAsync(playground, UnixSignal.Terminate);
         }
 
-        using LocalCluster cluster = LocalCluster.Open(_folder, null, Programs.KvServer, []);
+        using LocalCluster cluster = LocalCluster.Open(_folder, null, Programs.KvServer, []).OwnedByTest();
         string address = cluster.Stores[0].Addresses.Http;
         using var listener = new TcpListener(IPEndPoint.Parse(address));
         listener.Start();
@@ -74,7 +75,7 @@ public sealed partial class PlaygroundTests : IDisposable
         (await KvctlProcess.RunAsync([], "playground", "--data", _folder)).FailedWith(1, "store2", wiped, "is empty");
 
         // Without the playground's insistence on all of them, the other two go on.
-        using LocalCluster cluster = LocalCluster.Open(_folder, null, Programs.KvServer, []);
+        using LocalCluster cluster = LocalCluster.Open(_folder, null, Programs.KvServer, []).OwnedByTest();
         cluster.Stores[0].Start();
         cluster.Stores[2].Start();
         try

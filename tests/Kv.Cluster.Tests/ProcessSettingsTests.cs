@@ -3,6 +3,7 @@ using System.Globalization;
 namespace Kv.Cluster.Tests;
 
 /// <summary>What a store asks of the kernel, as the kernel shows it.</summary>
+[Long]
 public sealed class ProcessSettingsTests
 {
     private const int Normal = 0;

@@ -10,8 +10,9 @@ internal sealed class TestCluster : IAsyncDisposable
     private const int SignalStop = 19;
     private const int SignalContinue = 18;
 
+    private static readonly TimeSpan NoTimeout = Timeout.InfiniteTimeSpan;
+
     private readonly LocalCluster _cluster;
-    private readonly HashSet<int> _paused = [];
 
     private TestCluster(LocalCluster cluster) => _cluster = cluster;
 
@@ -20,6 +21,8 @@ internal sealed class TestCluster : IAsyncDisposable
     public IReadOnlyList<string> Seeds => _cluster.Seeds;
 
     public LocalCluster Cluster => _cluster;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Starts and founds a cluster whose user regions are cut evenly by the first byte of keys.</summary>
     public static async Task<TestCluster> StartAsync(int stores = 3, int regions = 4, params string[] arguments)
@@ -43,7 +46,7 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         string folder = Directory.CreateTempSubdirectory("kvcluster-").FullName;
         return new TestCluster(
-            LocalCluster.Open(folder, stores, Programs.KvServer, ["--log-level", "info", .. arguments]));
+            LocalCluster.Open(folder, stores, Programs.KvServer, ["--log-level", "info", .. arguments]).OwnedByTest());
     }
 
     /// <summary>Starts what does not run, and founds the cluster.</summary>
@@ -52,55 +55,27 @@ internal sealed class TestCluster : IAsyncDisposable
         _cluster.Start();
         IEnumerable<ReadOnlyMemory<byte>> splits = Enumerable.Range(1, regions - 1)
             .Select(i => (ReadOnlyMemory<byte>)new[] { (byte)(i * 256 / regions) });
-        await _cluster.FoundAsync(splits, TimeSpan.FromSeconds(60), CancellationToken.None);
+        await _cluster.FoundAsync(splits, NoTimeout, Token);
         await WaitReadyAsync();
     }
 
     public Task<KvClient> ConnectAsync(TimeSpan? timeout = null) => KvClient.ConnectAsync(
-        new KvClientOptions { Seeds = Seeds, OperationTimeout = timeout ?? TimeSpan.FromSeconds(15) },
+        new KvClientOptions { Seeds = Seeds, OperationTimeout = timeout ?? TimeSpan.FromMinutes(2) },
         CancellationToken.None);
 
     public Task KillAsync(int store) => Stores[store].KillAsync(CancellationToken.None);
 
     public void Start(int store) => Stores[store].Start();
 
-    public void Pause(int store)
-    {
-        _paused.Add(store);
-        Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalStop));
-    }
+    public void Pause(int store) => Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalStop));
 
-    public void Resume(int store)
-    {
-        _paused.Remove(store);
-        Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalContinue));
-    }
+    public void Resume(int store) => Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalContinue));
 
-    public Task WaitReadyAsync() => _cluster.WaitReadyAsync(TimeSpan.FromSeconds(60), CancellationToken.None);
+    public Task WaitReadyAsync() => _cluster.WaitReadyAsync(NoTimeout, Token);
 
     public async ValueTask DisposeAsync()
     {
-        bool failed = TestContext.Current.TestState?.Result == TestResult.Failed;
-        foreach (int store in _paused.ToArray())
-        {
-            Resume(store);
-        }
-
-        foreach (LocalStoreProcess store in Stores)
-        {
-            if (store.IsRunning)
-            {
-                await store.KillAsync(CancellationToken.None);
-            }
-
-            if (failed && File.Exists(store.LogPath))
-            {
-                string[] lines = await File.ReadAllLinesAsync(store.LogPath);
-                TestContext.Current.TestOutputHelper?.WriteLine(
-                    $"--- {store.Name}\n{string.Join('\n', lines[Math.Max(0, lines.Length - 30)..])}");
-            }
-        }
-
+        await _cluster.KillAndKeepLogsAsync();
         _cluster.Dispose();
         Directory.Delete(_cluster.Folder, recursive: true);
     }

@@ -42,6 +42,13 @@ internal sealed class VersionedLoad(KvClient client, int keyCount)
         Task.Run(() => ReadAsync(key, stop), CancellationToken.None),
     }));
 
+    /// <summary>Waits until <paramref name="count"/> more writes are acknowledged.</summary>
+    public Task WaitForWritesAsync(int count)
+    {
+        long target = Acknowledged + count;
+        return Wait.UntilAsync(() => Acknowledged >= target, $"{count} more writes are not acknowledged");
+    }
+
     /// <summary>Reads every key once and judges it.</summary>
     public async Task VerifyAsync()
     {

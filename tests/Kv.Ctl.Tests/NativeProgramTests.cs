@@ -8,6 +8,7 @@ namespace Kv.Ctl.Tests;
 /// The program that eng/publish.sh makes, against a real store: what compiles ahead of time may still miss something
 /// when it runs. Only that script runs it, since publishing takes minutes.
 /// </summary>
+[Soak]
 public sealed class NativeProgramTests : IAsyncLifetime
 {
     /// <summary>From start to end, on two cores; with the .NET runtime it takes some ten times as long.</summary>
@@ -19,7 +20,8 @@ public sealed class NativeProgramTests : IAsyncLifetime
     private Process? _playground;
     private string _seed = "";
 
-    private static string? Program => Environment.GetEnvironmentVariable("KV_TEST_KVCTL");
+    private static string Program => Environment.GetEnvironmentVariable("KV_TEST_KVCTL")
+        ?? throw new InvalidOperationException("KV_TEST_KVCTL is not set: run eng/publish.sh test");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -27,11 +29,6 @@ public sealed class NativeProgramTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        if (Program is null)
-        {
-            return;
-        }
-
         _playground = Start("playground", "--stores", "1", "--data", Data);
         long start = Stopwatch.GetTimestamp();
         while (_seed.Length == 0 || (await RunAsync("get", "k")).ExitCode == 1)
@@ -61,7 +58,6 @@ public sealed class NativeProgramTests : IAsyncLifetime
     [Fact]
     public async Task Program_DoesWhatKvctlDoes()
     {
-        Assert.SkipWhen(Program is null, "KV_TEST_KVCTL names no program: eng/publish.sh test makes one");
         await AssertPrintsAsync("key\tk\n", "put", "k", "text:0x7aé");
         await AssertPrintsAsync(
             """{"key":"k","value":"0x7aé","value_encoding":"text"}""" + "\n", "get", "k", "-o", "json");
@@ -125,13 +121,13 @@ public sealed class NativeProgramTests : IAsyncLifetime
 
     private Process Start(params string[] args)
     {
-        var start = new ProcessStartInfo(Program!, args)
+        var start = new ProcessStartInfo(Program, args)
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
         start.Environment["KVCTL_SEEDS"] = _seed;
-        return Process.Start(start)!;
+        return TestScope.Start(start);
     }
 
     private sealed record CtlOutput(int ExitCode, string Output, string Error)

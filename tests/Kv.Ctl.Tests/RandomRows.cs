@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Kv.Base;
 
@@ -9,18 +8,6 @@ internal static class RandomRows
 {
     private static readonly string[] Starts = [
         "", "", "0x", "b64:", "text:", "-", "--", "@", " ", "\t", "{", "\"", "\\", "/?"];
-
-    /// <summary>KV_TEST_SEED, or one drawn anew; printed either way.</summary>
-    public static ulong Seed()
-    {
-        string? given = Environment.GetEnvironmentVariable("KV_TEST_SEED");
-        ulong seed = given is null
-            ? (ulong)Random.Shared.NextInt64()
-            : ulong.Parse(given, CultureInfo.InvariantCulture);
-        TestContext.Current.SendDiagnosticMessage("KV_TEST_SEED={0}", seed);
-        TestContext.Current.TestOutputHelper?.WriteLine($"KV_TEST_SEED={seed}");
-        return seed;
-    }
 
     public static byte[] Bytes(DeterministicRandom random, int lengthMax)
     {

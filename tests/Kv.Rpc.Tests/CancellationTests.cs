@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
@@ -87,18 +86,16 @@ public sealed class CancellationTests
         using var stalled = new StalledContent();
         Task<HttpResponseMessage> first = connection.SendAsync(Request(server, stalled, "7S"), Token);
         await stalled.Begun.WaitAsync(Patience, Token);
-        Stopwatch watch = Stopwatch.StartNew();
-        while (watch.Elapsed < TimeSpan.FromSeconds(6.5))
+        while (!first.IsCompleted)
         {
             using var content = new ByteArrayContent(RawRequest.Frame(new EchoRequest()));
-            using HttpResponseMessage answer = await connection.SendAsync(Request(server, content, "5S"), Token);
+            using HttpResponseMessage answer = await connection.SendAsync(Request(server, content, "1M"), Token);
             await answer.Content.ReadAsByteArrayAsync(Token);
             Assert.Equal("0", answer.TrailingHeaders.GetValues("grpc-status").Single());
-            Assert.False(first.IsCompleted);
             await Task.Delay(250, Token);
         }
 
-        using HttpResponseMessage late = await first.WaitAsync(Patience, Token);
+        using HttpResponseMessage late = await first;
         Assert.Equal("4", late.Headers.GetValues("grpc-status").Single());
     }
 
@@ -144,12 +141,12 @@ public sealed class CancellationTests
         using var call = server.Channel().OpenDuplex(EchoMethods.Chat, Token);
         await call.WriteAsync(new EchoRequest());
         Assert.NotNull(await call.ReadAsync());
-        Stopwatch watch = Stopwatch.StartNew();
         Task stopping = server.StopAsync(Token);
         RpcException e = await Assert.ThrowsAsync<RpcException>(async () => await call.ReadAsync());
-        Assert.Equal(StatusCode.Unavailable, e.StatusCode);
-        await stopping.WaitAsync(Patience, Token);
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(10), $"stopping took {watch.Elapsed}");
+
+        // A connection that is aborted after the host's shutdown timeout would end without this status.
+        Assert.Equal((StatusCode.Unavailable, "the server is stopping"), (e.StatusCode, e.Detail));
+        await stopping;
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Net.Sockets;
-using Grpc.Core;
 using Kv.Rpc.Client;
 using Kv.Rpc.Tests.Proto;
 using Kv.Server.Ports;
@@ -39,8 +38,11 @@ public sealed class ConnectionLimitTests
         }
 
         GrpcChannel channel = server.Channel();
-        await Eventually(async () =>
-            await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token));
+        await Wait.UntilAsync(async () =>
+        {
+            await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token);
+            return null;
+        });
     }
 
     [Fact]
@@ -78,9 +80,7 @@ public sealed class ConnectionLimitTests
             socket.Dispose();
         }
 
-        await Eventually(() => values["kv.connections"] == 0
-            ? Task.CompletedTask
-            : throw new IOException($"{values["kv.connections"]} connections are counted still"));
+        await Wait.UntilAsync(() => values["kv.connections"] == 0);
     }
 
     private static async Task<Socket[]> ConnectAsync(IPEndPoint to, int count)
@@ -112,26 +112,8 @@ public sealed class ConnectionLimitTests
 
             Interlocked.Increment(ref closed);
         })];
-        await Eventually(() => Volatile.Read(ref closed) >= expected
-            ? Task.CompletedTask
-            : throw new IOException($"{closed} of {expected} connections were closed"));
+        await Wait.UntilAsync(() => Volatile.Read(ref closed) >= expected);
         await Task.WhenAny(Task.WhenAll(reads), Task.Delay(200, Token));
         return Volatile.Read(ref closed);
-    }
-
-    private static async Task Eventually(Func<Task> what)
-    {
-        for (int i = 0; ; i++)
-        {
-            try
-            {
-                await what();
-                return;
-            }
-            catch (Exception e) when (e is IOException or RpcException && i < 400)
-            {
-                await Task.Delay(50, Token);
-            }
-        }
     }
 }

@@ -46,7 +46,7 @@ public abstract class ForeignClientPeers : IAsyncLifetime
     internal async Task<Answer> CallAsync(
         string kind, string method, JsonObject[] requests, Action<JsonObject>? adjust = null)
     {
-        Assert.SkipWhen(_peer is null, Missing ?? "");
+        OptionalTool.Require(_peer is not null, Missing);
         JsonObject command = new()
         {
             ["target"] = Server.EndPoint.ToString(),

@@ -64,12 +64,7 @@ public abstract class ForeignClientTests(ForeignClientPeers peers)
         JsonObject request = new() { ["count"] = 2, ["hang"] = true };
         Answer answer = await peers.CallAsync("unary_stream", "Repeat", [request], c => c["cancel_after"] = 2);
         Assert.Equal("CANCELLED", answer.Code);
-        for (int i = 0; i < 400 && peers.Server.Echo.CallsCancelled == before; i++)
-        {
-            await Task.Delay(25, TestContext.Current.CancellationToken);
-        }
-
-        Assert.True(peers.Server.Echo.CallsCancelled > before);
+        await Wait.UntilAsync(() => peers.Server.Echo.CallsCancelled > before);
     }
 
     [Fact]

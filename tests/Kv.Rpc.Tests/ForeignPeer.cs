@@ -122,6 +122,6 @@ internal sealed class ForeignPeer : IDisposable
         info.Environment["GRPC_VERBOSITY"] = "NONE";
         info.Environment["PYTHONDONTWRITEBYTECODE"] = "1";
         info.Environment["NODE_PATH"] = JsPackages;
-        return Process.Start(info) ?? throw new InvalidOperationException($"{program} did not start");
+        return TestScope.Start(info);
     }
 }

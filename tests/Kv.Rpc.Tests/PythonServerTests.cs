@@ -84,18 +84,12 @@ public sealed class PythonServerTests(PythonServerTests.Peer peer) : IClassFixtu
         await UntilAsync("dispose", state: 2);
     }
 
-    private async Task UntilAsync(string text, int state)
+    private Task UntilAsync(string text, int state) => Wait.UntilAsync(async () =>
     {
-        int seen = -1;
-        for (int i = 0; i < 400 && seen != state; i++)
-        {
-            EchoRequest question = new() { Text = $"state of {text}" };
-            seen = (await peer.Channel.CallUnaryAsync(EchoMethods.Say, question, cancellationToken: Token)).Index;
-            await Task.Delay(seen == state ? 0 : 25, Token);
-        }
-
-        Assert.Equal(state, seen);
-    }
+        EchoRequest question = new() { Text = $"state of {text}" };
+        int seen = (await peer.Channel.CallUnaryAsync(EchoMethods.Say, question, cancellationToken: Token)).Index;
+        return seen == state ? null : $"the state is {seen}, not {state}";
+    });
 
     private async Task<RpcException> FailAsync(EchoRequest request) => await Assert.ThrowsAsync<RpcException>(
         async () => await peer.Channel.CallUnaryAsync(EchoMethods.Say, request, cancellationToken: Token));
@@ -110,7 +104,7 @@ public sealed class PythonServerTests(PythonServerTests.Peer peer) : IClassFixtu
         {
             get
             {
-                Assert.SkipWhen(_channel is null, ForeignPeer.PythonMissing ?? "");
+                OptionalTool.Require(_channel is not null, ForeignPeer.PythonMissing);
                 return _channel;
             }
         }

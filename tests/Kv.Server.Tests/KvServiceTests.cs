@@ -326,7 +326,7 @@ public sealed class KvServiceTests : IAsyncLifetime
         Assert.Equal(2_400, await reading);
     }
 
-    [Fact(Timeout = 60_000)]
+    [Fact]
     public async Task Pipeline_WithOneRequestUnderWayAllowed_AnswersOneAfterTheOther()
     {
         using var channel = new GrpcChannel(_oneAtATime!);
@@ -449,16 +449,8 @@ public sealed class KvServiceTests : IAsyncLifetime
 
     private async Task<(Request Request, IResponseSink Sink)> HeldAsync()
     {
-        for (int tries = 0; tries < 2_000; tries++)
-        {
-            if (_door.Held.TryDequeue(out (Request, IResponseSink) item))
-            {
-                return item;
-            }
-
-            await Task.Delay(5, Token);
-        }
-
-        throw new TimeoutException("no request reached the door");
+        (Request, IResponseSink) item = default;
+        await Wait.UntilAsync(() => _door.Held.TryDequeue(out item));
+        return item;
     }
 }

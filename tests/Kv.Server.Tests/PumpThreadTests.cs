@@ -71,10 +71,10 @@ public class PumpThreadTests
         var parker = new Parker();
         parker.Unpark();
         parker.Unpark();
+
+        // Without the permit this would outlast the test's limit.
+        parker.Park(3_600_000);
         Instant began = Instant.Now(BootTimeProvider.Instance);
-        parker.Park(60_000);
-        Assert.InRange(Instant.Now(BootTimeProvider.Instance).MsSince(began), 0, 20_000);
-        began = Instant.Now(BootTimeProvider.Instance);
         parker.Park(50);
         Assert.True(Instant.Now(BootTimeProvider.Instance).MsSince(began) >= 49);
     }
@@ -113,6 +113,7 @@ public class PumpThreadTests
     [Fact]
     public void BootClock_NeverGoesBack_AndRunsAtTheSystemsPace()
     {
+        long before = Environment.TickCount64;
         Instant first = Instant.Now(BootTimeProvider.Instance);
         Instant last = first;
         long start = Environment.TickCount64;
@@ -123,7 +124,8 @@ public class PumpThreadTests
             last = now;
         }
 
-        Assert.InRange(Instant.Now(BootTimeProvider.Instance).MsSince(first), 80, 5_000);
+        long passedMs = Instant.Now(BootTimeProvider.Instance).MsSince(first);
+        Assert.InRange(passedMs, 80, Environment.TickCount64 - before + 20);
     }
 
     private sealed class CountingPump : Pump

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Grpc.Core;
 using Kv.Engine.RocksDb;
 using Kv.Protocol.V1;
 using Kv.Rpc;
@@ -89,7 +88,7 @@ internal sealed class RunningServer : IAsyncDisposable
     public static void SkipWithoutRocksDb()
     {
         bool loaded = RocksDbLibrary.TryLoad(out string? reason);
-        Assert.SkipWhen(!loaded, reason ?? "librocksdb is missing");
+        OptionalTool.Require(loaded, reason);
     }
 
     /// <summary>Puts until it is taken: leaders must be elected first.</summary>
@@ -135,36 +134,17 @@ internal sealed class RunningServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks until the answer is null; the last answer is told when patience ends, or why the server ended.
+    /// Asks until the answer is null. Fails at once, with the server's log, if the server has exited.
     /// </summary>
-    public async Task UntilAsync(Func<Task<string?>> ask)
+    public Task UntilAsync(Func<Task<string?>> ask) => Wait.UntilAsync(async () =>
     {
-        string? last = null;
-        for (DateTime end = DateTime.UtcNow + Patience; DateTime.UtcNow < end;)
+        if (Running.IsCompleted)
         {
-            if (Running.IsCompleted)
-            {
-                Assert.Fail($"the server ended with {await Running}\n{Said}");
-            }
-
-            try
-            {
-                last = await ask();
-                if (last is null)
-                {
-                    return;
-                }
-            }
-            catch (Exception e) when (e is RpcException or HttpRequestException)
-            {
-                last = e.Message;
-            }
-
-            await Task.Delay(50, Token);
+            Assert.Fail($"the server ended with {await Running}\n{Said}");
         }
 
-        Assert.Fail($"{last}\n{Said}");
-    }
+        return await ask() is { } missing ? $"{missing}\n{Said}" : null;
+    });
 
     public async Task<int> StopAsync()
     {

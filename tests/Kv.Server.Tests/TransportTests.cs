@@ -58,7 +58,6 @@ public class TransportTests
         await using Receiver again = await Receiver.StartAsync(port);
         for (ulong i = 2; again.Taken.IsEmpty; i++)
         {
-            Assert.True(i < 1_000, "the peer was not reached again");
             transport.TrySend(new StoreId(2), Lane.Control, Envelope(i));
             await Task.Delay(20, Token);
         }
@@ -87,7 +86,6 @@ public class TransportTests
         Assert.Empty(peer.Taken);
         for (ulong life = 2; peer.Taken.IsEmpty; life++)
         {
-            Assert.True(life < 1_000, "the peer was not reached again");
             Tell(transport, info, life, itCalls);
             await Task.Delay(10, Token);
             transport.TrySend(new StoreId(2), Lane.Control, Envelope(life));
@@ -95,7 +93,7 @@ public class TransportTests
     }
 
     /// <summary>Far more than a connection holds back before it is flushed.</summary>
-    [Fact(Timeout = 60_000)]
+    [Fact]
     public async Task EnvelopesThatComeFasterThanTheyAreSent_DoNotEndTheLane()
     {
         await using var peer = await Receiver.StartAsync(port: 0);
@@ -308,17 +306,9 @@ public class TransportTests
 
         public async Task<(StoreId From, Incarnation Incarnation, ulong Number)> TakeAsync()
         {
-            for (int tries = 0; tries < 2_000; tries++)
-            {
-                if (Taken.TryDequeue(out (StoreId, Incarnation, ulong) item))
-                {
-                    return item;
-                }
-
-                await Task.Delay(5, Token);
-            }
-
-            throw new TimeoutException("no envelope arrived");
+            (StoreId, Incarnation, ulong) item = default;
+            await Wait.UntilAsync(() => Taken.TryDequeue(out item));
+            return item;
         }
 
         public async ValueTask DisposeAsync()

@@ -10,7 +10,7 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     private const int SliceSeeds = 300;
     private const int TwiceSeeds = 20;
 
-    [Fact]
+    [Fact(Timeout = 1_500_000)]
     public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike()
     {
         var settings = new RunSettings { Seed = 1, Count = SliceSeeds, Shrink = false };
@@ -26,7 +26,7 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
         Assert.True(runner.Sum.MedianCompleted >= 1_000, $"median of {runner.Sum.MedianCompleted} operations");
     }
 
-    [Fact]
+    [Fact(Timeout = 600_000)]
     public void Seeds_RunTwice_GiveTheSameTraceHash()
     {
         var settings = new RunSettings { Seed = 7_001, Count = TwiceSeeds, Twice = true, Shrink = false };
@@ -36,6 +36,14 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
 
         Assert.True(exitCode == 0, text.ToString());
     }
+
+    /// <summary>Worlds whose wall clocks are over an hour apart, and whose region times therefore are too.</summary>
+    [Theory]
+    [InlineData(4_004_646)]
+    [InlineData(5_002_154)]
+    [InlineData(5_009_641)]
+    public void Seeds_WithWallClocksFarApart_LeaveNoWriteUndeterminedAfterTheHealing(ulong seed) =>
+        Assert.Empty(new SimCluster(new RunSettings().OptionsOf(seed)).Run().Problems);
 
     /// <summary>One read of a good history is changed to a stale one: both checkers must name it.</summary>
     [Fact]

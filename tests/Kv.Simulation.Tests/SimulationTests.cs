@@ -64,7 +64,7 @@ public sealed class SimulationTests
     /// Once law: every second answer to a write is lost and leaders crash, so that more than half of all writes are
     /// sent twice or more. Each takes effect once, counted by session and sequence inside every store's apply loop.
     /// </summary>
-    [Fact]
+    [Fact(Timeout = 600_000)]
     public void Cluster_EverySecondReplyDroppedAndLeadersCrash_EachWriteAppliedOnce()
     {
         SimReport report = new SimCluster(new SimOptions
@@ -93,6 +93,30 @@ public sealed class SimulationTests
         Assert.True(
             report.Undetermined <= report.Begun / 1_000,
             $"{report.Undetermined} of {report.Begun} undetermined: {string.Join("; ", report.Errors.Take(5))}");
+    }
+
+    /// <summary>
+    /// Region times are hours apart and responses are lost. Only a client's first writes to a lagging region
+    /// may end undetermined, when their rejection is lost; from then on it knows that region's time.
+    /// </summary>
+    [Fact]
+    public void Cluster_WallClocksFarApartAndRepliesLost_WritesAreNotUndetermined()
+    {
+        SimReport[] reports =
+        [
+            .. Enumerable.Range(61, 6).Select(static seed => new SimCluster(new SimOptions
+            {
+                Seed = (ulong)seed,
+                FaultSeconds = 15,
+                WallOffsetMinutes = 600,
+                Faults = new SortedSet<FaultKind> { FaultKind.ReplyLost, FaultKind.ConnectionReset },
+                Rates = NetworkRates.Usual with { ReplyLost = 0.05, Reset = 0.02 },
+                Load = new LoadOptions { ThreadsPerClient = 3, WriteShare = 1 },
+            }).Run()),
+        ];
+
+        Assert.All(reports, static report => Assert.Empty(report.Problems));
+        Assert.InRange(reports.Sum(static report => report.Undetermined), 0, 10);
     }
 
     /// <summary>

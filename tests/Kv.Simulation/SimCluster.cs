@@ -470,6 +470,8 @@ public sealed partial class SimCluster
             DiskFault = ReportDiskFault(),
             Problems = _problems,
             ByKind = CountByKind(),
+            LongestMs = _book.Operations.GroupBy(static o => o.Name, static o => o.EndedAt.MsSince(o.CalledAt))
+                .ToDictionary(static kind => kind.Key, static kind => kind.Max()),
             Errors = [.. _book.Operations.Where(o => o.Outcome is SimOutcome.Undetermined or SimOutcome.Failed)
                 .Select(o => $"{o.CalledAt.Nanoseconds / 1e6:F1} to {o.EndedAt.Nanoseconds / 1e6:F1} ms: {o.Error}")],
             Schedule = _driver?.Schedule ?? [],

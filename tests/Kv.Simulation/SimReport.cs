@@ -65,6 +65,9 @@ public sealed record SimReport
     /// <summary>Operations by what they were and how they ended; refused = a condition did not hold.</summary>
     public required IReadOnlyDictionary<string, long> ByKind { get; init; }
 
+    /// <summary>Simulated time of the slowest operation of each kind, from call to end.</summary>
+    public required IReadOnlyDictionary<string, long> LongestMs { get; init; }
+
     /// <summary>What operations that did not succeed were told.</summary>
     public required IReadOnlyList<string> Errors { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Kv.Tidy.Tests.Rules;
 
 namespace Kv.Tidy.Tests;
@@ -61,7 +62,13 @@ public sealed class RepositoryTests
     public void SafetyFiles_OpenWithAComment() => AssertNone(Tree.CSharp.SelectMany(HeaderRule.Check));
 
     [Fact]
-    public void Files_NameNoMachineAndNobody() => AssertNone(Tree.Files.SelectMany(PrivacyRule.Check));
+    public void Files_NameNoPathOfAMachine() => AssertNone(Tree.Files.SelectMany(PrivacyRule.Check));
+
+    /// <summary>A process that is started in another way survives a test that exceeds its time limit.</summary>
+    [Fact]
+    public void Tests_StartProcessesInTheirScope() => Assert.Empty(
+        Tree.CSharp.Where(file => file.Path.Contains(".Tests/", StringComparison.Ordinal)
+            && Regex.IsMatch(file.Text, @"\bProcess\.Start\(")).Select(file => file.Path));
 
     [Fact]
     public void Scripts_StopAtTheFirstFailure() =>

@@ -240,18 +240,15 @@ public sealed class RuleTests
     }
 
     [Theory]
-    [InlineData("// see /wo", "rk/notes")]
-    [InlineData("/* sub", "agent */")]
-    [InlineData("the C", "EO said")]
     [InlineData("cd /ho", "me/somebody/src")]
     [InlineData("NUGET_PACKAGES=/ro", "ot/.nuget")]
-    public void Privacy_ForeignWordOrMachinePath_IsFound(string first, string rest) =>
+    public void Privacy_MachinePath_IsFound(string first, string rest) =>
         Assert.Single(PrivacyRule.Check(new SourceFile("docs/a.md", $"fine\n{first}{rest}\n")));
 
     [Fact]
-    public void Privacy_WordsThatOnlyLookAlike_AreLeftAlone()
+    public void Privacy_PathsThatOnlyLookAlike_AreLeftAlone()
     {
-        const string Text = "framework/work, /var/lib/kvstore, $HOME/.nuget, root/\n";
+        const string Text = "docs/home/a, /var/lib/kvstore, $HOME/.nuget, root/\n";
         Assert.Empty(PrivacyRule.Check(new SourceFile("docs/a.md", Text)));
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Kv.Client.Admin;
 using Kv.Protocol.V1;
@@ -100,12 +99,12 @@ public sealed class KvAdminTests
     [Fact]
     public async Task Survey_OfAStoreThatIsGone_IsNotTriedAgain()
     {
-        await using var admin = new KvAdmin([Nobody], Patience);
-        var watch = Stopwatch.StartNew();
+        await using var admin = new KvAdmin([Nobody], Patience, _clock);
 
         await Assert.ThrowsAsync<KvUnavailableException>(() => admin.UnsafeSurveyAsync(Token).AsTask());
 
-        Assert.True(watch.Elapsed < Patience / 2, $"took {watch.Elapsed}");
+        // The clock advances only when the caller backs off before a retry.
+        Assert.Equal(0, _clock.GetTimestamp());
     }
 
     [Fact]

@@ -5,15 +5,18 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Tests.Released;
 
 /// <summary>
-/// The wire as it was first released, kept beside this file as it was then, is part of the wire of now: clients in any
+/// The wire of each release, kept beside this file as it was then, is part of the wire of now: clients in any
 /// language go on working. Calls, fields and values may be added; none changes its number, name, type or place.
 /// </summary>
 public sealed partial class ReleasedWireTests
 {
     [Theory]
-    [InlineData("kv.proto", 70)]
-    [InlineData("common.proto", 60)]
-    [InlineData("admin.proto", 200)]
+    [InlineData("0.1.0/kv.proto", 70)]
+    [InlineData("0.1.0/common.proto", 60)]
+    [InlineData("0.1.0/admin.proto", 200)]
+    [InlineData("0.2.0/kv.proto", 70)]
+    [InlineData("0.2.0/common.proto", 60)]
+    [InlineData("0.2.0/admin.proto", 200)]
     public void ReleasedWire_IsPartOfTheWireOfNow(string file, int countMin)
     {
         string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Released", file));

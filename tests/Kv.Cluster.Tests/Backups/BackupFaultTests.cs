@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using Kv.Base;
 using Kv.Client.Admin;
-using Kv.Cluster.Tests.Histories;
+using Kv.Cluster.Tests.Faults;
 using Kv.Cluster.Tests.Regions;
 
 namespace Kv.Cluster.Tests.Backups;
 
 /// <summary>Backups and restores while everything breaks, kvctl included.</summary>
+[Long]
 public sealed class BackupFaultTests(ITestOutputHelper output) : IDisposable
 {
     private const int Regions = 12;
@@ -21,8 +22,7 @@ public sealed class BackupFaultTests(ITestOutputHelper output) : IDisposable
     public async Task BackupAndRestore_WhileStoresDieAndRegionsChange_AreRightInTheEnd()
     {
         string folder = Path.Combine(_folder, "b");
-        ulong seed = (ulong)Environment.TickCount64;
-        output.WriteLine($"seed {seed}");
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         await using (TestCluster cluster = await TestCluster.StartAsync(regions: Regions))
         await using (await Transfers.StartAsync(cluster, writers: 8))
@@ -57,7 +57,7 @@ public sealed class BackupFaultTests(ITestOutputHelper output) : IDisposable
                     process.Kill();
                 }
 
-                await KvctlProcess.WaitAsync(process, longer: TimeSpan.FromMinutes(2));
+                await KvctlProcess.WaitAsync(process);
                 output.WriteLine($"{args[0]}, run {run}: exit code {process.ExitCode} {await error}");
                 if (process.ExitCode == 0)
                 {
@@ -78,7 +78,7 @@ public sealed class BackupFaultTests(ITestOutputHelper output) : IDisposable
     {
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
         var regions = new RegionChanger(cluster, admin, random.Fork());
-        var faults = new HistoryFaults(cluster, random.Fork());
+        var faults = new FaultDriver(cluster, random.Fork());
         while (!stop.IsCancellationRequested)
         {
             await regions.ChangeAsync(wanted: random.Next(Regions / 2, 2 * Regions));

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf.Collections;
+using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Backup;
 using Kv.Engine.Files;
@@ -21,31 +22,38 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kvbackup-").FullName;
 
-    /// <summary><c>eng/soak.sh backup-size</c> asks for more.</summary>
-    private static int MiB => int.Parse(
-        Environment.GetEnvironmentVariable("KV_TEST_BACKUP_MB") ?? "20", CultureInfo.InvariantCulture);
-
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task RestoreAndBackup_OfMuchData_NeedLittleMemory()
+    [Long]
+    public Task RestoreAndBackup_OfManyRegions_KeepEveryRow() => RestoreAndBackUpAsync(mebi: 20);
+
+    /// <summary>The data has to be far larger than the bound, or keeping all of it in memory would pass.</summary>
+    [Fact]
+    [Soak]
+    public async Task RestoreAndBackup_OfMuchData_NeedLittleMemory() => Assert.InRange(
+        await RestoreAndBackUpAsync(TestVariables.Number("KV_TEST_BACKUP_MB", 10_240)), 1, MemoryMiBMax);
+
+    /// <summary>Returns kvctl's peak memory in MiB.</summary>
+    private async Task<long> RestoreAndBackUpAsync(int mebi)
     {
         string made = Path.Combine(_folder, "made");
         string copied = Path.Combine(_folder, "copied");
-        MakeBackup(made);
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: MiB > 1024 ? 1 : 3, regions: 1);
+        MakeBackup(made, mebi);
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: mebi > 1024 ? 1 : 3, regions: 1);
 
-        await RunAsync(cluster, "restore", made);
+        long restorePeak = await RunAsync(cluster, mebi, "restore", made);
         BackupManifest expected = FinishedBackup.Open(new ReadOnlyFileSystem(), made).Manifest;
         Directory.Delete(made, recursive: true);
-        await RunAsync(cluster, "backup", copied, "--rate", "0");
+        long backupPeak = await RunAsync(cluster, mebi, "backup", copied, "--rate", "0");
 
         BackupManifest found = FinishedBackup.Open(new ReadOnlyFileSystem(), copied).Manifest;
         Assert.Equal((expected.RowCount, expected.Bytes), (found.RowCount, found.Bytes));
+        return Math.Max(restorePeak, backupPeak);
     }
 
     /// <summary>Random values, so that nothing is gained by packing them.</summary>
-    private static void MakeBackup(string folder)
+    private static void MakeBackup(string folder, int mebi)
     {
         var manifest = new BackupManifest
         {
@@ -58,7 +66,8 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
             Regions = [],
         };
         using var writer = BackupWriter.Begin(new PosixFileSystem(), folder, manifest);
-        int regions = Math.Max(RegionsMin, MiB / RegionMiB);
+        int regions = Math.Max(RegionsMin, mebi / RegionMiB);
+        var random = new DeterministicRandom(TestVariables.Seed());
         var finished = new List<BackupRegion>();
         for (int region = 0; region < regions; region++)
         {
@@ -70,10 +79,10 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
                 Revision = 1,
                 Time = manifest.Time,
             });
-            for (int row = 0; row < MiB * 1_048_576L / regions / (ValueBytes + 8); row++)
+            for (int row = 0; row < mebi * 1_048_576L / regions / (ValueBytes + 8); row++)
             {
                 byte[] value = new byte[ValueBytes];
-                Random.Shared.NextBytes(value);
+                random.Fill(value);
                 file.Add(new KvViewRow { Key = Key(region, row), Value = value, Revision = 1 });
             }
 
@@ -86,7 +95,7 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
     private static byte[] Key(int region, int row) =>
         [.. BitConverter.GetBytes(region).Reverse(), .. BitConverter.GetBytes(row).Reverse()];
 
-    private async Task RunAsync(TestCluster cluster, params string[] args)
+    private async Task<long> RunAsync(TestCluster cluster, int mebi, params string[] args)
     {
         long begun = Stopwatch.GetTimestamp();
         using Process process = KvctlProcess.Start(cluster.Seeds, args);
@@ -101,9 +110,9 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
         double seconds = Stopwatch.GetElapsedTime(begun).TotalSeconds;
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{args[0]} of {MiB} MiB: {seconds:0.0} s, {MiB / seconds:0.0} MiB/s, kvctl had {peak / 1_048_576} MiB"));
+            $"{args[0]} of {mebi} MiB: {seconds:0.0} s, {mebi / seconds:0.0} MiB/s, kvctl had {peak / 1_048_576} MiB"));
         output.WriteLine(await error);
         Assert.True(process.ExitCode == 0, await error);
-        Assert.InRange(peak / 1_048_576, 0, MemoryMiBMax);
+        return peak / 1_048_576;
     }
 }

@@ -1,11 +1,13 @@
 using System.Diagnostics;
-using System.Globalization;
+using System.Text;
 using Kv.Client;
 using Kv.Ctl.Backup;
+using Kv.Engine.Files;
 
 namespace Kv.Cluster.Tests.Backups;
 
 /// <summary>Backups of real clusters under load, and what comes of them in other clusters.</summary>
+[Long]
 public sealed class BackupTests(ITestOutputHelper output) : IDisposable
 {
     private const int Regions = 12;
@@ -13,8 +15,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("kvbackup-").FullName;
 
     /// <summary><c>eng/soak.sh backup</c> asks for more.</summary>
-    private static int Backups => int.Parse(
-        Environment.GetEnvironmentVariable("KV_TEST_BACKUPS") ?? "2", CultureInfo.InvariantCulture);
+    private static int Backups => TestVariables.Number("KV_TEST_BACKUPS", 2);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -55,6 +56,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
     {
         string folder = Path.Combine(_folder, "b");
         ulong revision;
+        TimeSpan shortLife;
         await using (TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2))
         {
             await using KvClient client = await cluster.ConnectAsync();
@@ -65,13 +67,10 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
             await using KvLock held = await client.LockAsync("lock", TimeSpan.FromMinutes(10), Token);
             (await Kvctl.RunAsync(cluster.Seeds, "config", "set", "placement.peerMovesMax", "17")).Succeeded();
             (await Kvctl.RunAsync(cluster.Seeds, "placement", "rules", "set", "--spread-by", "rack")).Succeeded();
-
-            // Last, so that it still lives when the backup begins.
-            await client.PutAsync("gone", "3", new PutOptions { TimeToLive = TimeSpan.FromSeconds(5) }, Token);
-            (await Kvctl.RunAsync(cluster.Seeds, "backup", folder)).Succeeded();
+            shortLife = await BackUpWithExpiringKeyAsync(cluster, client, "gone", folder);
         }
 
-        await Task.Delay(TimeSpan.FromSeconds(5), Token);
+        await Task.Delay(shortLife, Token);
         await using TestCluster other = await TestCluster.StartAsync(stores: 1, regions: 1);
         KvctlResult restored = (await Kvctl.RunAsync(other.Seeds, "restore", folder, "-o", "json")).Succeeded();
 
@@ -118,5 +117,24 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         (await Kvctl.RunAsync(cluster.Seeds, "backup", folder + "2")).FailedWith(1, "only a part", $"{other.Backup}");
         KvctlResult status = (await Kvctl.RunAsync(cluster.Seeds, "cluster", "status", "-o", "json")).Succeeded();
         Assert.Contains("\"half_restored\": true", status.Output, StringComparison.Ordinal);
+    }
+
+    /// <summary>Doubles the key's TTL until the key is still alive when the backup begins. Returns that TTL.</summary>
+    private static async Task<TimeSpan> BackUpWithExpiringKeyAsync(
+        TestCluster cluster, KvClient client, string key, string folder)
+    {
+        for (var life = TimeSpan.FromSeconds(2); ; life *= 2)
+        {
+            await client.PutAsync(key, "3", new PutOptions { TimeToLive = life }, Token);
+            (await Kvctl.RunAsync(cluster.Seeds, "backup", folder)).Succeeded();
+            var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+            if (backup.Manifest.Regions.SelectMany(backup.ReadBlocks).SelectMany(static block => block)
+                .Any(row => Encoding.UTF8.GetString(row.Key.Span) == key))
+            {
+                return life;
+            }
+
+            Directory.Delete(folder, recursive: true);
+        }
     }
 }

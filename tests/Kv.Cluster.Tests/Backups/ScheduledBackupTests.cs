@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Kv.Cluster.Tests.Backups;
 
 /// <summary>The script that docs/operations.md has cron and systemd run.</summary>
+[Long]
 public sealed class ScheduledBackupTests
 {
     [Fact]
@@ -22,6 +23,7 @@ public sealed class ScheduledBackupTests
         await RunAsync(cluster, backups, "1", metric);
         string first = Assert.Single(Directory.GetDirectories(backups), path => path != foreign);
         await Task.Delay(1_100, TestContext.Current.CancellationToken);
+        long before = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         await RunAsync(cluster, backups, "1", metric);
 
         string second = Assert.Single(Directory.GetDirectories(backups), path => path != foreign);
@@ -29,7 +31,7 @@ public sealed class ScheduledBackupTests
         Assert.True(File.Exists(Path.Combine(second, "manifest.json")));
         string[] words = (await File.ReadAllTextAsync(metric, TestContext.Current.CancellationToken)).Split();
         Assert.Equal("kv_backup_finished_seconds", words[0]);
-        Assert.InRange(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - long.Parse(words[1]), 0, 60);
+        Assert.InRange(long.Parse(words[1]), before, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
     }
 
     private static async Task RunAsync(TestCluster cluster, params string[] args)
@@ -41,7 +43,7 @@ public sealed class ScheduledBackupTests
         start.Environment["PATH"] = $"{Path.GetDirectoryName(Programs.KvCtl)}:{start.Environment["PATH"]}";
         start.Environment["KVCTL_SEEDS"] = string.Join(',', cluster.Seeds);
         start.Environment["KVBACKUP_OPTIONS"] = "--rate 100 --concurrency 2";
-        using Process process = Process.Start(start)!;
+        using Process process = TestScope.Start(start);
         Task<string> output = process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
         string error = await process.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         await KvctlProcess.WaitAsync(process);

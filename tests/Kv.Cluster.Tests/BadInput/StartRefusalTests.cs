@@ -135,7 +135,7 @@ public sealed class StartRefusalTests : IDisposable
 
     private static void SkipWithoutMounts()
     {
-        using Process? probe = Process.Start(new ProcessStartInfo("/bin/sh")
+        using Process? probe = TestScope.Start(new ProcessStartInfo("/bin/sh")
         {
             ArgumentList = { "-c", "unshare -m true 2>/dev/null" },
         });

@@ -4,7 +4,7 @@ using System.Globalization;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Cluster.Tests.Histories;
+using Kv.Cluster.Tests.Faults;
 using Kv.Cluster.Tests.Regions;
 
 namespace Kv.Cluster.Tests.Bank;
@@ -34,17 +34,28 @@ public sealed class BankTests(ITestOutputHelper output)
     private int _failed;
 
     /// <summary><c>eng/soak.sh bank</c> asks for more.</summary>
-    private static int Seconds => (int)Variable("KV_TEST_BANK", 12);
+    private static int Seconds => TestVariables.Number("KV_TEST_BANK", 12);
 
     private static int Clients => Seconds > 60 ? 32 : 8;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Transfers_WhileStoresDieAndRegionsChange_KeepTheSum()
+    [Long]
+    public Task Transfers_WhileStoresDieAndRegionsChange_KeepTheSum() => TransferUnderFaultsAsync();
+
+    [Fact]
+    [Soak]
+    public async Task Transfers_AfterTheFaults_AreNotKeptWaiting() =>
+        Assert.InRange(await TransferUnderFaultsAsync(), 0, StuckMs - 1);
+
+    /// <summary>
+    /// Checks every sum and receipt, and returns the milliseconds of the slowest transaction afterwards.
+    /// </summary>
+    private async Task<long> TransferUnderFaultsAsync()
     {
-        ulong seed = Variable("KV_TEST_SEED", (ulong)Environment.TickCount64);
-        output.WriteLine($"seed {seed} (KV_TEST_SEED), {Seconds} s (KV_TEST_BANK), {Clients} clients");
+        ulong seed = TestVariables.Seed();
+        output.WriteLine($"{Seconds} s (KV_TEST_BANK), {Clients} clients");
         var random = new DeterministicRandom(seed);
         await using TestCluster cluster = await TestCluster.StartAsync(regions: Regions);
         await using KvClient first = await cluster.ConnectAsync();
@@ -61,15 +72,13 @@ public sealed class BankTests(ITestOutputHelper output)
         Task changes = ChangeRegionsAsync(cluster, random.Fork(), stop.Token);
         Task[] running = [.. Enumerable.Range(0, Clients).Select(
             number => WorkAsync(cluster, number, random.Fork(), stop.Token))];
-        var faults = new HistoryFaults(cluster, random.Fork());
+        var faults = new FaultDriver(cluster, random.Fork());
         long begun = Stopwatch.GetTimestamp();
-        var deadline = new Deadline(TimeSpan.FromSeconds((2 * Seconds) + 60));
+        TestScope.Current.OnFailure(
+            "progress", () => $"{_acknowledged.Count} transfers, {_sums} sums, {_failed} failed");
         while (Stopwatch.GetElapsedTime(begun).TotalSeconds < Seconds || _acknowledged.Count < TransfersMin
             || _sums == 0)
         {
-            Assert.False(
-                deadline.HasPassed,
-                $"too little was done: {_acknowledged.Count} transfers, {_sums} sums, {_failed} failed");
             await faults.NextAsync();
         }
 
@@ -85,13 +94,8 @@ public sealed class BankTests(ITestOutputHelper output)
             + $"transaction took {slowestMs} ms");
 
         Assert.True(_problems.IsEmpty, $"seed {seed}: {string.Join('\n', _problems.Take(10))}");
-        Assert.True(slowestMs < StuckMs, $"seed {seed}: a transaction took {slowestMs} ms after the faults");
+        return slowestMs;
     }
-
-    private static ulong Variable(string name, ulong otherwise) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out ulong number)
-            ? number
-            : otherwise;
 
     /// <summary>Spread over the whole key space.</summary>
     private static byte[] Account(int number) => [(byte)(number * 256 / Accounts), (byte)'a', (byte)number];

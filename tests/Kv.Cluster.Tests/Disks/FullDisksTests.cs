@@ -16,14 +16,30 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
 
     private static readonly TimeSpan WithRoom = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long the cluster took to react to each change of the free space.</summary>
+    private readonly List<TimeSpan> _reactions = [];
+
+    private long _reads;
+
     [Fact]
+    [Soak]
+    public async Task FreeSpaceChanges_TheClusterReactsWithinTenSeconds()
+    {
+        await F7_ThreeVolumesFilledByImport_ReadsGoOn_WritesAreRefusedByName_AndGoOnWithRoom();
+        await F7_OneVolumeIsFull_WritersGoOn_AndItsStoreStartsAgain();
+
+        Assert.All(_reactions, static took => Assert.InRange(took, TimeSpan.Zero, WithRoom));
+    }
+
+    [Fact]
+    [Long]
     public async Task F7_ThreeVolumesFilledByImport_ReadsGoOn_WritesAreRefusedByName_AndGoOnWithRoom()
     {
         await using SmallDisks disks = await SmallDisks.StartAsync(VolumeMebi, VolumeMebi, VolumeMebi);
         TestCluster cluster = disks.Cluster;
         await using KvClient client = await cluster.ConnectAsync();
         using var stop = new CancellationTokenSource();
-        Task<(long Reads, long Longest)> reads = ReadAsync(client, stop.Token);
+        Task<long> reads = ReadAsync(client, stop.Token);
         string file = Path.Combine(cluster.Cluster.Folder, "rows.jsonl");
         ImportRows.Write(file, first: 0, Rows);
 
@@ -35,7 +51,7 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
 
         // Deleting makes room, and is taken by full stores.
         (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--all", "--yes")).Succeeded();
-        output.WriteLine($"after the delete: {await SmallDisks.UntilWrittenAsync(client, WithRoom)}");
+        await ReactsAsync("writes resume after the delete", async () => !await IsRefusedAsync(client));
 
         await FillAsync(disks, file);
         foreach (Tmpfs volume in disks.Volumes)
@@ -43,11 +59,13 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
             await volume.ResizeAsync(3 * VolumeMebi);
         }
 
-        output.WriteLine($"after the volumes grew: {await SmallDisks.UntilWrittenAsync(client, WithRoom)}");
+        await ReactsAsync("writes resume after the volumes grew", async () => !await IsRefusedAsync(client));
 
         // Somebody else takes everything that is left, to the last byte.
         FileStream[] foreign = [.. disks.Volumes.Select(static volume => volume.Fill("foreign"))];
-        await Waiting.UntilAsync(() => IsRefusedAsync(client), WithRoom, "writes are refused");
+        await ReactsAsync("writes are refused", () => IsRefusedAsync(client));
+        long readsBefore = Interlocked.Read(ref _reads);
+        await Wait.UntilAsync(() => Interlocked.Read(ref _reads) > readsBefore + 100 || reads.IsCompleted);
         await Task.Delay(3_000, TestContext.Current.CancellationToken);
         disks.RequireAllRun();
         foreach (FileStream one in foreign)
@@ -56,16 +74,15 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
             await one.DisposeAsync();
         }
 
-        output.WriteLine($"after a foreign file went: {await SmallDisks.UntilWrittenAsync(client, WithRoom)}");
+        await ReactsAsync("writes resume after a foreign file went", async () => !await IsRefusedAsync(client));
         disks.RequireAllRun();
         await stop.CancelAsync();
-        (long done, long longest) = await reads;
-        output.WriteLine($"{done} reads, the longest {longest} ms");
-        Assert.True(done > 1_000);
+        output.WriteLine($"the longest read took {await reads} ms, of {_reads}");
     }
 
     /// <summary>The other two take all writes; the full one lags, starts again as it is, and catches up.</summary>
     [Fact]
+    [Long]
     public async Task F7_OneVolumeIsFull_WritersGoOn_AndItsStoreStartsAgain()
     {
         await using SmallDisks disks = await SmallDisks.StartAsync(VolumeMebi, RoomyMebi, RoomyMebi);
@@ -73,13 +90,11 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await using KvClient client = await cluster.ConnectAsync();
         string file = Path.Combine(cluster.Cluster.Folder, "rows.jsonl");
         ImportRows.Write(file, first: 0, Rows);
-        long start = Environment.TickCount64;
         KvctlResult import = await Kvctl.RunAsync(cluster.Seeds, "import", file);
-        var importTime = TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
         output.WriteLine($"{import.Error}; {disks.FreeBytes(0) >> 20} MiB free on store 1");
         import.Succeeded();
         disks.RequireAllRun();
-        await Waiting.UntilAsync(() => HasTroubleAsync(cluster, "full"), WithRoom, "store list calls the store full");
+        await ReactsAsync("store list calls the store full", () => HasTroubleAsync(cluster, "full"));
 
         // Somebody takes what is left, and then it has to start.
         FileStream foreign = disks.Volumes[0].Fill("foreign");
@@ -93,17 +108,20 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         foreign.SetLength(0);
         await foreign.DisposeAsync();
         await disks.Volumes[0].ResizeAsync(RoomyMebi);
-        await Waiting.UntilAsync(
-            async () => !await HasTroubleAsync(cluster, "full"), WithRoom, "the store has room again");
+        await ReactsAsync("the store has room again", async () => !await HasTroubleAsync(cluster, "full"));
 
-        // It has to take in most of the import, which is as much work as it was for the others.
-        await WaitUntil.TrueAsync(
-            () => WhatLagsAsync(cluster),
-            more: () => string.Join('\n', cluster.Stores.SelectMany(static store => store.LogLines(4 * 1024))),
-            longer: importTime);
+        await Wait.UntilAsync(() => WhatLagsAsync(cluster));
         (int count, _) = await ImportRows.CountAsync(client, 0, Rows);
         Assert.Equal(Rows, count);
         disks.RequireAllRun();
+    }
+
+    private async Task ReactsAsync(string what, Func<Task<bool>> hasHappened)
+    {
+        long start = Environment.TickCount64;
+        await Wait.UntilAsync(async () => await hasHappened() ? null : $"not yet: {what}");
+        _reactions.Add(TimeSpan.FromMilliseconds(Environment.TickCount64 - start));
+        output.WriteLine($"{what}: {_reactions[^1]}");
     }
 
     private static async Task<bool> HasTroubleAsync(TestCluster cluster, string trouble)
@@ -157,34 +175,28 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         return int.Parse(AcknowledgedLines().Match(import.Error).Groups[1].ValueSpan, CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Whether a write is rejected because the disks are full. Any other error fails the test.</summary>
     private static async Task<bool> IsRefusedAsync(KvClient client)
     {
-        try
-        {
-            await client.PutAsync("probe"u8.ToArray(), "x"u8.ToArray(), CancellationToken.None);
-            return false;
-        }
-        catch (KvDiskFullException)
-        {
-            return true;
-        }
+        Exception? error = await Record.ExceptionAsync(async () => await client.PutAsync("probe", "x"));
+        Assert.True(error is null or KvDiskFullException, $"{error}");
+        return error is not null;
     }
 
-    /// <summary>Reads all the time; whatever a read throws fails the test.</summary>
-    private static async Task<(long Reads, long Longest)> ReadAsync(KvClient client, CancellationToken stop)
+    /// <summary>Reads all the time; any error fails the test. Returns the longest read in milliseconds.</summary>
+    private async Task<long> ReadAsync(KvClient client, CancellationToken stop)
     {
-        long reads = 0;
         long longest = 0;
         while (!stop.IsCancellationRequested)
         {
             long start = Environment.TickCount64;
-            await client.GetTextAsync(ImportRows.KeyOf((int)(reads % 1_000)), null, CancellationToken.None);
+            await client.GetTextAsync(ImportRows.KeyOf((int)(_reads % 1_000)), null, CancellationToken.None);
             longest = Math.Max(longest, Environment.TickCount64 - start);
-            reads++;
+            Interlocked.Increment(ref _reads);
             await Task.Delay(2, CancellationToken.None);
         }
 
-        return (reads, longest);
+        return longest;
     }
 
     [GeneratedRegex(@"after (\d+) acknowledged lines")]

@@ -1,5 +1,4 @@
 // Owns a cluster whose stores each have a small file system of their own, in memory: its mounts go with it.
-using Kv.Client;
 using Kv.Cluster.Tests.Faults;
 using Kv.Ctl.Playground;
 
@@ -42,28 +41,6 @@ internal sealed class SmallDisks : IAsyncDisposable
 
     /// <summary>Free bytes on the volume of a store.</summary>
     public long FreeBytes(int store) => new DriveInfo(Cluster.Stores[store].DataFolder).AvailableFreeSpace;
-
-    /// <summary>Writes until a write is taken; how long that took.</summary>
-    public static async Task<TimeSpan> UntilWrittenAsync(KvClient client, TimeSpan patience)
-    {
-        long start = Environment.TickCount64;
-        await Waiting.UntilAsync(
-            async () =>
-            {
-                try
-                {
-                    await client.PutAsync("probe"u8.ToArray(), "x"u8.ToArray(), CancellationToken.None);
-                    return true;
-                }
-                catch (KvDiskFullException)
-                {
-                    return false;
-                }
-            },
-            patience,
-            "a write is taken again");
-        return TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
-    }
 
     public void RequireAllRun()
     {

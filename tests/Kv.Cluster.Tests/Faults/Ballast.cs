@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Client;
 
 namespace Kv.Cluster.Tests.Faults;
@@ -19,11 +20,12 @@ internal sealed class Ballast(KvClient client)
     /// <summary>Writes until cancelled; failures are the judged load's to judge.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
+        var random = new DeterministicRandom(TestVariables.Seed());
         for (int i = 0; !stop.IsCancellationRequested; i++)
         {
             byte[] key = [(byte)(i * 37), (byte)'b', (byte)(i % KeyCount)];
             byte[] value = new byte[i % OversizedEvery == 0 ? Math.Max(ValueBytes, OversizedBytes) : ValueBytes];
-            Random.Shared.NextBytes(value);
+            random.Fill(value);
             try
             {
                 await client.PutAsync(key, value, CancellationToken.None);

@@ -8,6 +8,7 @@ namespace Kv.Cluster.Tests.Faults;
 /// The disk of one real store fails at every place where the code touches it. The places are listed from the code; a
 /// new one fails these tests until it has a case, and one that no case crosses fails them too.
 /// </summary>
+[Long]
 public sealed class DiskFaultTests(ITestOutputHelper output)
 {
     private const string Variable = "KV_FAULTS";
@@ -16,8 +17,6 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
 
     /// <summary>Small enough that rotation and purge happen within seconds.</summary>
     private static readonly string[] SmallLog = ["--set", "log.segmentBytes=65536", "--set", "log.bytesTarget=1048576"];
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>Every site with every error; <c>eng/soak.sh faults</c> asks for it.</summary>
     private static bool Whole => Environment.GetEnvironmentVariable("KV_TEST_FAULTS") == "all";
@@ -37,15 +36,13 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
         {
             long began = Environment.TickCount64;
             StoreEnd end = await FailAsync(victim, fault, crossed);
-            long before = load.Acknowledged;
-            await WaitForAsync(
-                () => load.Acknowledged >= before + 50, $"{fault}: 50 more writes through the other two stores");
+            await load.WaitForWritesAsync(50);
             output.WriteLine($"{fault}: {Environment.TickCount64 - began} ms, {end.Stopped}");
             Assert.True(load.Problems.Count == 0, $"{fault}: {string.Join("; ", load.Problems.Take(5))}");
         }
 
         await FailInNewFolderAsync(crossed);
-        victim.Variables.Clear();
+        victim.Variables.Remove(Variable);
         cluster.Start(1);
         await cluster.WaitReadyAsync();
         await stop.CancelAsync();
@@ -74,16 +71,14 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
         await using KvClient client = await cluster.ConnectAsync();
         KvStoreInfo self = (await client.StoresAsync(TestContext.Current.CancellationToken))
             .Single(store => store.ClientAddress == victim.Addresses.Client);
-        await Waiting.UntilAsync(
-            async () => (await client.RegionsAsync()).Any(region => region.LeaderStoreId == self.Id),
-            Patience,
-            $"{victim.Name} leads a region");
+        await Wait.UntilAsync(async () => (await client.RegionsAsync()).Any(region => region.LeaderStoreId == self.Id)
+            ? null
+            : $"{victim.Name} leads no region");
         var load = new VersionedLoad(client, keyCount: 8);
         Task running = load.RunAsync(stop.Token);
-        StoreEnd end = await StoreEnd.WaitAsync(victim, Patience, "leader");
-        long before = load.Acknowledged;
-        await WaitForAsync(() => load.Acknowledged >= before + 500, "500 more writes through the other two stores");
-        victim.Variables.Clear();
+        StoreEnd end = await StoreEnd.WaitAsync(victim);
+        await load.WaitForWritesAsync(500);
+        victim.Variables.Remove(Variable);
         victim.Start();
         await cluster.WaitReadyAsync();
         await stop.CancelAsync();
@@ -117,9 +112,9 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
             await WaitForServingAsync(store);
             await using KvClient client = await ConnectSoonAsync(cluster);
             (int acknowledged, KvException? failure) = await WriteUntilErrorAsync(client, key);
-            StoreEnd end = await StoreEnd.WaitAsync(store, Patience, site);
+            StoreEnd end = await StoreEnd.WaitAsync(store);
             output.WriteLine($"{site} {error}: {acknowledged} acknowledged, then {failure?.Message}; {end.Stopped}");
-            store.Variables.Clear();
+            store.Variables.Remove(Variable);
             cluster.Start(0);
             await WaitForServingAsync(store);
             await using KvClient later = await cluster.ConnectAsync();
@@ -138,7 +133,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
     private static async Task<KvClient> ConnectSoonAsync(TestCluster cluster)
     {
         KvClient? client = null;
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             client = await cluster.ConnectAsync(TimeSpan.FromSeconds(3));
             return null;
@@ -172,7 +167,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
     {
         store.Variables[Variable] = fault.Armed;
         store.Start();
-        StoreEnd end = await StoreEnd.WaitAsync(store, Patience, fault.ToString());
+        StoreEnd end = await StoreEnd.WaitAsync(store);
         foreach ((string site, long count) in end.Crossings)
         {
             crossed[site] = crossed.GetValueOrDefault(site) + count;
@@ -191,7 +186,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
             await FailAsync(store, new FaultCase(FaultCase.OnlyInNewFolder, error, 0, AtStart: true), crossed);
 
             // Nothing was promised: the folder is as good as new.
-            store.Variables.Clear();
+            store.Variables.Remove(Variable);
             await cluster.FoundAsync(regions: 1);
         }
     }
@@ -208,10 +203,6 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
         Assert.True(end.LateCallCount == 0, $"{fault}: {end.LateCallCount} calls to a file that had failed");
     }
 
-    private static Task WaitForServingAsync(LocalStoreProcess store) => WaitForAsync(
-        () => store.LogLines(64 * 1024).Any(line => line.EndsWith(": serving", StringComparison.Ordinal)),
-        $"{store.Name} serves");
-
-    private static Task WaitForAsync(Func<bool> condition, string what) =>
-        Waiting.UntilAsync(condition, Patience, what);
+    private static Task WaitForServingAsync(LocalStoreProcess store) => Wait.UntilAsync(
+        () => store.LogLines(64 * 1024).Any(line => line.EndsWith(": serving", StringComparison.Ordinal)));
 }

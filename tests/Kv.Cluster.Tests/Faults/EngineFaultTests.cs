@@ -7,13 +7,12 @@ namespace Kv.Cluster.Tests.Faults;
 /// Failures below the programs, made by the kernel: a full file system under the engine alone, and system calls that
 /// fail in a running store, for RocksDB's files and for the raft log's.
 /// </summary>
+[Long]
 public sealed class EngineFaultTests(ITestOutputHelper output)
 {
     private const int ExitDataFolder = 3;
     private const int ExitDiskFailed = 5;
     private const int TmpfsMebi = 24;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     [Fact]
     public async Task Engine_ItsFileSystemIsFull_StoreLivesOn_AndStartsOnlyWithRoom()
@@ -29,21 +28,16 @@ public sealed class EngineFaultTests(ITestOutputHelper output)
         var ballast = new Ballast(client) { ValueBytes = 256 * 1024, Pause = TimeSpan.FromMilliseconds(1) };
         Task running = Task.WhenAll(load.RunAsync(stop.Token), ballast.RunAsync(stop.Token));
 
-        await Waiting.UntilAsync(
-            () => victim.LogLines(1 << 20).Any(
-                static line => line.Contains("the disk is full", StringComparison.Ordinal)),
-            Patience,
-            "the store says that its disk is full");
-        long before = load.Acknowledged;
-        await Waiting.UntilAsync(
-            () => load.Acknowledged >= before + 200, Patience, "200 more writes through the other two stores");
+        await Wait.UntilAsync(() => victim.LogLines(1 << 20).Any(
+                static line => line.Contains("the disk is full", StringComparison.Ordinal)));
+        await load.WaitForWritesAsync(200);
         Assert.True(victim.IsRunning, string.Join('\n', victim.LogLines(1 << 14)));
 
         // The reserve lies on the folder's volume and not on this one: without any space the store refuses to start.
         await cluster.KillAsync(1);
         await using FileStream other = disk.Fill("other");
         victim.Start();
-        StoreEnd again = await StoreEnd.WaitAsync(victim, Patience, "start on a full engine");
+        StoreEnd again = await StoreEnd.WaitAsync(victim);
         output.WriteLine(again.Stopped);
 
         await stop.CancelAsync();
@@ -69,26 +63,24 @@ public sealed class EngineFaultTests(ITestOutputHelper output)
     public async Task Store_SystemCallsOfOneFileFail_ItStopsByNameAndTheOthersGoOn(
         string folder, string calls, string error, string site, string words)
     {
-        Assert.SkipWhen(SyscallFaults.Missing is not null, SyscallFaults.Missing ?? "");
+        OptionalTool.Require(SyscallFaults.Missing is null, SyscallFaults.Missing);
         await using TestCluster cluster = await TestCluster.StartAsync();
         await using KvClient client = await cluster.ConnectAsync();
         var load = new VersionedLoad(client, keyCount: 12);
         using var stop = new CancellationTokenSource();
         Task running = load.RunAsync(stop.Token);
         LocalStoreProcess victim = cluster.Stores[2];
-        await Waiting.UntilAsync(() => load.Acknowledged > 200, Patience, "the load runs");
+        await Wait.UntilAsync(() => load.Acknowledged > 200);
         string file = Directory.GetFiles(Path.Combine(victim.DataFolder, folder), "*.log").Order(StringComparer.Ordinal)
             .Last();
         StoreEnd end;
         using (SyscallFaults.Attach(victim.ProcessId, file, calls, error))
         {
-            end = await StoreEnd.WaitAsync(victim, Patience, $"{calls} {error}");
+            end = await StoreEnd.WaitAsync(victim);
         }
 
         output.WriteLine(end.Stopped);
-        long before = load.Acknowledged;
-        await Waiting.UntilAsync(
-            () => load.Acknowledged >= before + 50, Patience, "50 more writes through the other two stores");
+        await load.WaitForWritesAsync(50);
         cluster.Start(2);
         await cluster.WaitReadyAsync();
         await stop.CancelAsync();

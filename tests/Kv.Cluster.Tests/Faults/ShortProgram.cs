@@ -12,8 +12,8 @@ internal static class ShortProgram
     {
         try
         {
-            using Process process = Process.Start(
-                new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
+            using Process process = TestScope.Start(
+                new ProcessStartInfo(program, arguments) { RedirectStandardError = true });
             string errors = await process.StandardError.ReadToEndAsync(CancellationToken.None);
             await process.WaitForExitAsync(CancellationToken.None);
             return (process.ExitCode, errors.Trim());

@@ -41,15 +41,11 @@ internal sealed partial class StoreEnd
     /// <summary>Writes, allocations and syncs tried on files that had failed; null = not told.</summary>
     public long? LateCallCount { get; }
 
-    /// <summary>Waits for the end and reads the log. Fails when the process still runs after the time.</summary>
-    public static async Task<StoreEnd> WaitAsync(LocalStoreProcess store, TimeSpan timeout, string what)
+    /// <summary>Waits for the process to exit and reads the log.</summary>
+    public static async Task<StoreEnd> WaitAsync(LocalStoreProcess store)
     {
-        bool ended = await store.WaitAsync(timeout);
-        IReadOnlyList<string> lines = store.LogLines(LogBytesMax);
-        Assert.True(
-            ended,
-            $"{what}: {store.Name} still runs after {timeout.TotalSeconds} s; it said:\n{string.Join('\n', lines)}");
-        return new StoreEnd(store.ExitCode!.Value, lines);
+        await store.WaitForExitAsync(TestContext.Current.CancellationToken);
+        return new StoreEnd(store.ExitCode!.Value, store.LogLines(LogBytesMax));
     }
 
     [GeneratedRegex(@"([a-z.]+)=(\d+)")]

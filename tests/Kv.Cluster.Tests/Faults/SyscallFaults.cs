@@ -47,5 +47,5 @@ internal sealed class SyscallFaults : IDisposable
     }
 
     private static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("strace", arguments) { RedirectStandardError = true })!;
+        TestScope.Start(new ProcessStartInfo("strace", arguments) { RedirectStandardError = true });
 }

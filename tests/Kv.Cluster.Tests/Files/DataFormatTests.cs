@@ -1,12 +1,10 @@
-using System.Formats.Tar;
-using System.IO.Compression;
-using System.Reflection;
+using System.Text.RegularExpressions;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Files;
 
 /// <summary>Data folders of earlier versions open, whole.</summary>
-public sealed class DataFormatTests : IDisposable
+public sealed partial class DataFormatTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
@@ -19,10 +17,11 @@ public sealed class DataFormatTests : IDisposable
     /// stores were ended by <c>kill -9</c>, one was stopped.
     /// </summary>
     [Theory]
-    [InlineData("data-format-1.tar.gz")]
-    [InlineData("data-format-2.tar.gz")]
-    [InlineData("data-format-3.tar.gz")]
-    public async Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture)
+    [InlineData("data-format-1.tar.gz", 100)]
+    [InlineData("data-format-2.tar.gz", 100)]
+    [InlineData("data-format-3.tar.gz", 100)]
+    [InlineData("data-0.2.0.tar.gz", 105, "--sequences")]
+    public async Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture, int nextOrder, params string[] flags)
     {
         await ExtractAsync(fixture);
         string data = _folder["pg"];
@@ -35,25 +34,22 @@ public sealed class DataFormatTests : IDisposable
         LocalClusterFile.Save(layoutPath, layout);
         string peers = string.Join(',', layout.Stores.Select(static store => store.Peer));
         using LocalCluster cluster = LocalCluster.Open(
-            data, null, Programs.KvServer, ["--join", peers, "--set", "cluster.founding=auto"]);
+            data, null, Programs.KvServer, ["--join", peers, "--set", "cluster.founding=auto"]).OwnedByTest();
         try
         {
             cluster.Start();
-            await cluster.WaitReadyAsync(TimeSpan.FromSeconds(60), Token);
+            await cluster.WaitReadyAsync(Timeout.InfiniteTimeSpan, Token);
 
-            string exported = (await Kvctl.RunAsync(cluster.Seeds, "export", "-")).Succeeded().Output;
+            string exported = (await Kvctl.RunAsync(cluster.Seeds, ["export", "-", .. flags])).Succeeded().Output;
             Assert.True(expected == exported, $"{exported.Length} characters were exported, not {expected.Length}");
             Assert.Equal(
-                "next\t100\n",
+                $"next\t{nextOrder}\n",
                 (await Kvctl.RunAsync(cluster.Seeds, "sequence", "get", "orders")).Succeeded().Output);
-            Assert.Empty(await cluster.StopAsync(TimeSpan.FromSeconds(30)));
+            Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
         }
         finally
         {
-            foreach (LocalStoreProcess store in cluster.Stores.Where(static store => store.IsRunning))
-            {
-                await store.KillAsync(CancellationToken.None);
-            }
+            await cluster.KillAndKeepLogsAsync();
         }
 
         foreach (LocalStoreProcess store in cluster.Stores)
@@ -62,13 +58,27 @@ public sealed class DataFormatTests : IDisposable
         }
     }
 
-    private async Task ExtractAsync(string fixture)
+    /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
+    [Fact]
+    public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence()
     {
-        string root = typeof(Programs).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-            .First(static item => item.Key == "RepositoryRoot").Value!;
-        await using FileStream packed = File.OpenRead(
-            Path.Combine(root, "tests", "Kv.Cluster.Tests", "Fixtures", fixture));
-        await using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
-        await TarFile.ExtractToDirectoryAsync(unpacked, _folder.Path, overwriteFiles: false, Token);
+        await ExtractAsync("data-0.2.0.tar.gz");
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
+
+        string[] expected = await File.ReadAllLinesAsync(_folder["expected.jsonl"], Token);
+        string[] restored = (await Kvctl.RunAsync(cluster.Seeds, "export", "-", "--sequences")).Succeeded().Output
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));
     }
+
+    /// <summary>A restore delays each expiry by the time that the write took.</summary>
+    private static string WithoutTimeOfDay(string row) => Expiry().Replace(row, "$1");
+
+    [GeneratedRegex("""("expires":"[^"T]*)[^"]*""")]
+    private static partial Regex Expiry();
+
+    private Task ExtractAsync(string fixture) => Archive.ExtractAsync(
+        Path.Combine(Programs.RepositoryRoot, "tests", "Kv.Cluster.Tests", "Fixtures", fixture), _folder.Path);
 }

@@ -7,6 +7,7 @@ using Kv.Ctl.Playground;
 namespace Kv.Cluster.Tests.Files;
 
 /// <summary>A store under a low limit of open files (<c>ulimit -n</c>), and what it says about ports.</summary>
+[Long]
 public sealed class HandleLimitTests : IDisposable
 {
     // How every gRPC client begins.
@@ -103,7 +104,7 @@ public sealed class HandleLimitTests : IDisposable
     private async Task ReadyAsync()
     {
         using var http = new HttpClient();
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             try
             {
@@ -131,7 +132,7 @@ public sealed class HandleLimitTests : IDisposable
             UseShellExecute = false,
         };
         start.Environment.Remove(GarbageBudgetOfTests.Variable);
-        return Process.Start(start)!;
+        return TestScope.Start(start);
     }
 
     /// <summary>What is refused is closed by the store, and counts as connected here all the same.</summary>

@@ -8,46 +8,49 @@ namespace Kv.Cluster.Tests.Folders;
 /// <summary>
 /// One changed byte in a table of the engine. A scan once ended there, answered 9,881 of 13,998 keys and said nothing.
 /// </summary>
+[Long]
 public sealed class DamagedTableTests(ITestOutputHelper output)
 {
     private const int Rows = 13_998;
-    private const int Places = 3;
 
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
+    /// <summary>Places in the table file: the data blocks.</summary>
+    private static readonly double[] InData = [1 / 6.0, 0.4, 0.5, 5 / 6.0];
+
+    /// <summary>The filters and the index, their directory, and the footer.</summary>
+    private static readonly double[] AfterData = [0.985, 0.998, 0.9995, 1];
 
     /// <summary>Nobody can bring it back: what is damaged is an error by name, and never an end of the data.</summary>
     [Fact]
     public async Task OneStoreAlone_ScanNeverSucceedsWithKeysMissing()
     {
         using var folder = new TemporaryFolder();
-        await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
+        await using TestCluster cluster = await TestCluster.StartAsync(1, 2);
         LocalStoreProcess store = cluster.Stores[0];
-        await ImportAsync(cluster);
+        string[] rows = await ImportAsync(cluster);
 
         // A start makes tables of what the engine's log holds.
         await cluster.KillAsync(0);
-        cluster.Start(0);
-        await cluster.WaitReadyAsync();
-        Assert.Equal((0, Rows), await ScanAsync(cluster, "before any damage"));
+        await StartAsync(store);
+        Assert.True(await ScansWholeAsync(cluster, rows, "before any damage"));
         await cluster.KillAsync(0);
         string whole = await FolderFiles.CopyAsync(store.DataFolder, folder["whole"]);
-        int told = 0;
-        for (int i = 0; i < Places; i++)
+        foreach (double place in InData.Concat(AfterData))
         {
-            string table = new DirectoryInfo(Path.Combine(store.DataFolder, "engine")).GetFiles("*.sst")
-                .MaxBy(static file => file.Length)!.FullName;
-            ChangeByte(table, place: (i + 0.5) / Places);
-            cluster.Start(0);
-            await cluster.WaitReadyAsync();
-            (int exitCode, int rows) = await ScanAsync(cluster, $"byte {i} of {Places} changed");
+            await StartAsync(store);
+            ChangeByte(
+                new DirectoryInfo(Path.Combine(store.DataFolder, "engine")).GetFiles("*.sst")
+                    .MaxBy(static file => file.Length)!.FullName,
+                place);
+            await ScansWholeAsync(cluster, rows, $"{place:P2}, under the running store");
 
-            Assert.True(exitCode != 0 || rows == Rows, $"exit code 0 with {rows} of {Rows} keys");
-            told += exitCode == 0 ? 0 : 1;
+            // Nothing is cached after a restart, so the scan has to meet a corrupt data block.
+            await cluster.KillAsync(0);
+            await StartAsync(store);
+            bool isWhole = await ScansWholeAsync(cluster, rows, $"{place:P2}, after a restart");
+            Assert.False(isWhole && InData.Contains(place), $"the changed byte at {place:P2} went unnoticed");
             await cluster.KillAsync(0);
             await FolderFiles.ReplaceAsync(store.DataFolder, whole);
         }
-
-        Assert.True(told >= Places - 1, $"only {told} of {Places} changed bytes were in anybody's way");
     }
 
     [Fact]
@@ -61,7 +64,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
                 static file => file.Length)!.FullName,
             place: 0.4);
 
-        StoreVerdict verdict = await judged.ComeBackAsync(TimeSpan.FromSeconds(40));
+        StoreVerdict verdict = await judged.ComeBackAsync();
         output.WriteLine(verdict.ToString());
         Assert.Equal(StoreFate.Healed, verdict.Fate);
         Assert.Empty(judged.Keys.Problems);
@@ -83,7 +86,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
                 static file => file.Name)!.FullName,
             place: 0.01);
 
-        StoreVerdict verdict = await judged.ComeBackAsync(TimeSpan.FromSeconds(40));
+        StoreVerdict verdict = await judged.ComeBackAsync();
         output.WriteLine(verdict.ToString());
         output.WriteLine(string.Join("\n", judged.Store.LogLines(16 * 1024)));
         Assert.Equal(StoreFate.Healed, verdict.Fate);
@@ -96,35 +99,59 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
 
     private static void ChangeByte(string path, double place)
     {
-        using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite);
-        file.Position = (long)(file.Length * place);
+        using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        file.Position = (long)((file.Length - 1) * place);
         int value = file.ReadByte();
         file.Position--;
         file.WriteByte((byte)(value ^ 0x10));
     }
 
-    private static async Task ImportAsync(TestCluster cluster)
+    /// <summary>Waits until the store serves or has exited.</summary>
+    private static Task StartAsync(LocalStoreProcess store)
+    {
+        store.Start();
+        return Wait.UntilAsync(() => !store.IsRunning
+            || store.LogLines(64 * 1024).Any(static line => line.EndsWith(": serving", StringComparison.Ordinal)));
+    }
+
+    /// <summary>Returns the rows as a scan prints them.</summary>
+    private static async Task<string[]> ImportAsync(TestCluster cluster)
     {
         var random = new DeterministicRandom(1);
         byte[] value = new byte[100];
-        var rows = new StringBuilder();
+        string[] rows = new string[Rows];
+        var lines = new StringBuilder();
         for (int i = 0; i < Rows; i++)
         {
             random.Fill(value);
             string text = Convert.ToHexString(value);
-            rows.Append(CultureInfo.InvariantCulture, $$"""{"key":"k{{i:d6}}","value":"{{text}}"}""").Append('\n');
+            rows[i] = $"k{i:d6}\t{text}";
+            lines.Append(CultureInfo.InvariantCulture, $$"""{"key":"k{{i:d6}}","value":"{{text}}"}""").Append('\n');
         }
 
-        (await Kvctl.RunAsync(cluster.Seeds, Encoding.UTF8.GetBytes(rows.ToString()), "import", "-"))
+        (await Kvctl.RunAsync(cluster.Seeds, Encoding.UTF8.GetBytes(lines.ToString()), "import", "-"))
             .Succeeded();
+        return rows;
     }
 
-    private async Task<(int ExitCode, int Rows)> ScanAsync(TestCluster cluster, string when)
+    /// <summary>
+    /// True if a scan prints every row; false if the scan, or the store as it exits, reports the corruption. Scans that
+    /// fail for another reason are repeated.
+    /// </summary>
+    private async Task<bool> ScansWholeAsync(TestCluster cluster, string[] rows, string when)
     {
-        KvctlResult scan = await Kvctl.RunAsync(
-            cluster.Seeds, "scan", "--keys-only", "--limit", "1000000", "--timeout", "2s");
-        int rows = scan.Output.Split('\n').Count(static line => line.Contains("k0", StringComparison.Ordinal));
-        output.WriteLine($"{when}: exit code {scan.ExitCode}, {rows} keys; {scan.Error.Trim()}");
-        return (scan.ExitCode, rows);
+        LocalStoreProcess store = cluster.Stores[0];
+        bool isWhole = false;
+        await Wait.UntilAsync(async () =>
+        {
+            KvctlResult scan = await Kvctl.RunAsync(cluster.Seeds, "scan", "--limit", "0", "--timeout", "3s");
+            string[] printed = scan.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            string why = store.IsRunning ? scan.Error : store.LastLogLine();
+            output.WriteLine($"{when}: exit code {scan.ExitCode}, {printed.Length} rows; {why.Trim()}");
+            isWhole = scan.ExitCode == 0;
+            Assert.Equal(isWhole ? rows : rows.Take(printed.Length), printed);
+            return isWhole || why.Contains("damage", StringComparison.Ordinal) ? null : why;
+        });
+        return isWhole;
     }
 }

@@ -19,7 +19,7 @@ internal static class FolderContent
         await using (var admin = new KvAdmin(
             [.. stores.Select(static store => store.Addresses.Client)], TimeSpan.FromSeconds(5)))
         {
-            await WaitUntil.TrueAsync(() => WhyAwakeAsync(stores, admin));
+            await Wait.UntilAsync(() => WhyAwakeAsync(stores, admin));
         }
 
         foreach (LocalStoreProcess store in stores)

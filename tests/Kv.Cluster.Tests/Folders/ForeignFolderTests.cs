@@ -1,6 +1,7 @@
 namespace Kv.Cluster.Tests.Folders;
 
 /// <summary>Volumes are mixed up: a copy of another store's whole folder lies in the place of a store's own.</summary>
+[Long]
 public sealed class ForeignFolderTests
 {
     private const int Refused = 6;

@@ -66,7 +66,7 @@ internal sealed class JudgedCluster : IAsyncDisposable
         TestCluster cluster = await TestCluster.StartAsync(3, regions, Arguments());
         try
         {
-            KvClient client = await cluster.ConnectAsync(TimeSpan.FromSeconds(20));
+            KvClient client = await cluster.ConnectAsync();
             var judged = new JudgedCluster(cluster, client, new JudgedKeys(keys, valueBytes));
             await judged.Keys.FillAsync(client);
             return judged;
@@ -85,19 +85,21 @@ internal sealed class JudgedCluster : IAsyncDisposable
     public async Task RestartAsync()
     {
         await KillAsync();
-        StoreVerdict verdict = await ComeBackAsync(TimeSpan.FromSeconds(40));
+        StoreVerdict verdict = await ComeBackAsync();
         Assert.True(verdict.Fate == StoreFate.Healed, verdict.ToString());
     }
 
     /// <summary>
     /// Waits for the victim, which a service manager starts again when it ends. Whatever is read meanwhile is judged.
+    /// Without <paramref name="patience"/> it waits until the test's limit.
     /// </summary>
-    public async Task<StoreVerdict> ComeBackAsync(TimeSpan patience)
+    public async Task<StoreVerdict> ComeBackAsync(TimeSpan? patience = null)
     {
         long began = Environment.TickCount64;
         int starts = 0;
         string missing = "";
-        for (var deadline = new Deadline(patience); !deadline.HasPassed;)
+        TestScope.Current.OnFailure("last state of the harmed store", () => missing);
+        for (Deadline? deadline = patience is { } time ? new(time) : null; deadline?.HasPassed != true;)
         {
             if (!Store.IsRunning)
             {
@@ -131,15 +133,15 @@ internal sealed class JudgedCluster : IAsyncDisposable
     }
 
     /// <summary>What an operator does with a store that refuses its folder: a new one takes its place.</summary>
-    public async Task<StoreVerdict> ReplaceAsync(TimeSpan patience)
+    public async Task<StoreVerdict> ReplaceAsync()
     {
         await KillAsync();
         Directory.Delete(Folder, recursive: true);
         LocalStoreProcess old = Cluster.Stores[Victim];
         _successor?.Dispose();
         _successor = new LocalStoreProcess(
-            old.Name, Cluster.Cluster.Folder, old.Addresses, Programs.KvServer, JoinArguments(Cluster));
-        return await ComeBackAsync(patience);
+            old.Name, Cluster.Cluster.Folder, old.Addresses, Programs.KvServer, JoinArguments(Cluster)).OwnedByTest();
+        return await ComeBackAsync();
     }
 
     public async ValueTask DisposeAsync()

@@ -9,13 +9,12 @@ namespace Kv.Cluster.Tests.Folders;
 /// Folders that are older than they were, in whole or in part, by what operators and machines do every day. Each of
 /// these lost acknowledged writes once.
 /// </summary>
+[Long]
 public sealed class OldFolderTests(ITestOutputHelper output)
 {
     private const int Refused = 6;
     private const int FolderRefused = 3;
     private const int LastKeys = 5;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(40);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -49,10 +48,64 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         // It stays refused, and as a new store it serves again.
         judged.Store.Start();
         await AssertRefusedAsync(judged.Store);
-        StoreVerdict replaced = await judged.ReplaceAsync(Patience);
+        StoreVerdict replaced = await judged.ReplaceAsync();
         output.WriteLine($"replaced: {replaced}");
         Assert.Equal(StoreFate.Healed, replaced.Fate);
         Assert.Empty(judged.Keys.Problems);
+    }
+
+    /// <summary>
+    /// First another store reports it; then it is recorded in the copy, and no other store is needed.
+    /// </summary>
+    [Fact]
+    public async Task OlderCopyOfACleanlyStoppedStore_IsRefusedAtEveryStart()
+    {
+        using var folder = new TemporaryFolder();
+        await using TestCluster cluster = await TestCluster.StartAsync(regions: 1);
+        await using KvClient client = await cluster.ConnectAsync();
+        LocalStoreProcess store = cluster.Stores[0];
+        await client.PutAsync("key", "old", Token);
+        await StopAsync(store);
+        string copy = await FolderFiles.CopyAsync(store.DataFolder, folder["copy"]);
+        store.Start();
+        await RememberedAsync(cluster.Stores[1], starts: 2);
+        await client.PutAsync("key", "new", Token);
+        await StopAsync(store);
+        await FolderFiles.ReplaceAsync(store.DataFolder, copy);
+
+        store.Start();
+        string first = await AssertRefusedAsync(store);
+        store.Start();
+
+        Assert.Equal(first, await AssertRefusedAsync(store));
+        Assert.Equal("new", await client.GetTextAsync("key", Token));
+    }
+
+    /// <summary>Copies of all folders, made while no store runs, are the cluster as it was.</summary>
+    [Fact]
+    public async Task ColdCopyOfAllFolders_GoesOnFromThere()
+    {
+        using var copies = new TemporaryFolder();
+        await using TestCluster cluster = await TestCluster.StartAsync(regions: 2);
+        async Task RestartAsync(Func<LocalStoreProcess, Task> whileStopped)
+        {
+            await Task.WhenAll(cluster.Stores.Select(StopAsync));
+            await Task.WhenAll(cluster.Stores.Select(whileStopped));
+            cluster.Cluster.Start();
+            await cluster.WaitReadyAsync();
+        }
+
+        async Task<string> RunAsync(params string[] args) =>
+            (await Kvctl.RunAsync(cluster.Seeds, args)).Succeeded().Output;
+
+        await RunAsync("put", "key", "old");
+        await RestartAsync(store => FolderFiles.CopyAsync(store.DataFolder, copies[store.Name]));
+        await RunAsync("put", "key", "new");
+        await RestartAsync(store => FolderFiles.ReplaceAsync(store.DataFolder, copies[store.Name]));
+
+        Assert.Equal("old\n", await RunAsync("get", "key"));
+        await RunAsync("put", "key", "newer");
+        Assert.Equal("newer\n", await RunAsync("get", "key"));
     }
 
     /// <summary>
@@ -90,7 +143,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         TestCluster cluster = judged.Cluster;
         using var fourth = new LocalStoreProcess(
             "store4", cluster.Cluster.Folder, KvServerRun.FreeAddresses(), Programs.KvServer,
-            JudgedCluster.JoinArguments(cluster));
+            JudgedCluster.JoinArguments(cluster)).OwnedByTest();
         fourth.Start();
         try
         {
@@ -146,7 +199,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
     private static async Task PrepareAsync(JudgedCluster judged, KvAdmin admin, LocalStoreProcess fourth)
     {
         ulong id = 0;
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             id = (await StoreStatusPage.ReadAsync(fourth.Addresses)).StoreId;
             return id != 0 && (await admin.StoreListAsync(Token)).Stores.Count(
@@ -163,7 +216,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         await MoveAsync(admin, region, third, id);
     }
 
-    private static Task MoveAsync(KvAdmin admin, ulong region, ulong from, ulong to) => WaitUntil.TrueAsync(async () =>
+    private static Task MoveAsync(KvAdmin admin, ulong region, ulong from, ulong to) => Wait.UntilAsync(async () =>
     {
         RegionStatus now = (await admin.RegionsAsync(Token)).Single(one => one.Region.Id == region);
         ulong[] stores = [.. now.Region.Peers.Select(static peer => peer.StoreId)];
@@ -191,7 +244,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
     private static async Task RememberedAsync(LocalStoreProcess witness, int starts)
     {
         string heard = $"is heard, incarnation {starts}";
-        await WaitUntil.TrueAsync(() => Task.FromResult(
+        await Wait.UntilAsync(() => Task.FromResult(
             witness.LogLines(1 << 20).Any(line => line.Contains(heard, StringComparison.Ordinal))
                 ? null : "no store " + heard));
         await Task.Delay(1_500, Token);
@@ -223,7 +276,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         }
     }
 
-    private static Task WholeAsync(KvAdmin admin, LocalStoreProcess harmed) => WaitUntil.TrueAsync(async () =>
+    private static Task WholeAsync(KvAdmin admin, LocalStoreProcess harmed) => Wait.UntilAsync(async () =>
     {
         Assert.True(harmed.IsRunning, $"{harmed.Name} has ended: {harmed.LastLogLine()}");
         using var http = new HttpClient();
@@ -247,14 +300,21 @@ public sealed class OldFolderTests(ITestOutputHelper output)
             && region.Region.Peers.All(static peer => peer.Role == PeerRole.Voter)) ? null : string.Join("; ", regions);
     });
 
-    private static async Task AssertRefusedAsync(LocalStoreProcess store)
+    private static async Task StopAsync(LocalStoreProcess store)
     {
-        Assert.True(
-            await store.WaitAsync(Patience),
-            $"{store.Name} runs on an older copy of its folder:\n{string.Join('\n', store.LogLines(16 * 1024))}");
+        store.Terminate();
+        await store.WaitForExitAsync(Token);
+        Assert.Equal(0, store.ExitCode);
+    }
+
+    /// <summary>Returns the store's last log line without its time.</summary>
+    private static async Task<string> AssertRefusedAsync(LocalStoreProcess store)
+    {
+        await Wait.UntilAsync(() => !store.IsRunning, $"{store.Name} runs on an older copy of its folder");
         string said = store.LastLogLine();
         Assert.True(store.ExitCode == Refused, $"exit code {store.ExitCode}: {said}");
         Assert.Contains("this folder is an older copy of store ", said, StringComparison.Ordinal);
         Assert.Contains("Put the newest folder back, or start with --join", said, StringComparison.Ordinal);
+        return said[said.IndexOf("stopped: ", StringComparison.Ordinal)..];
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Playground;
@@ -9,6 +8,7 @@ namespace Kv.Cluster.Tests.Folders;
 /// Power cuts on a real file system: what ext4 had on the disk at one moment is all that is left. The stores start on
 /// it, and nothing that was acknowledged is lost.
 /// </summary>
+[Long]
 public sealed class PowerCutTests(ITestOutputHelper output)
 {
     private const int DiskMebi = 256;
@@ -24,15 +24,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
     private const int LoadMsMax = 300;
 
     /// <summary>In both tests; <c>eng/soak.sh power</c> asks for more.</summary>
-    private static int Cuts =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_POWER"), CultureInfo.InvariantCulture, out int cuts)
-            ? cuts
-            : 5;
-
-    private static ulong Seed =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("KV_TEST_SEED"), CultureInfo.InvariantCulture, out ulong seed)
-            ? seed
-            : (ulong)Environment.TickCount64;
+    private static int Cuts => TestVariables.Number("KV_TEST_POWER", 5);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -41,11 +33,11 @@ public sealed class PowerCutTests(ITestOutputHelper output)
     [InlineData(3)]
     public async Task PowerGoesUnderALoad_AllStart_AndNothingAcknowledgedIsLost(int stores)
     {
-        ulong seed = Seed;
+        ulong seed = TestVariables.Seed();
         int ofThree = Math.Max(1, Cuts / CutsOfThreeStoresPart);
         int cuts = stores == 1 ? Math.Max(1, Cuts - ofThree) : ofThree;
         int clusters = cuts > CutsOfOneCluster ? 2 : 1;
-        output.WriteLine($"seed {seed} (KV_TEST_SEED), {cuts} of {Cuts} cuts (KV_TEST_POWER)");
+        output.WriteLine($"{cuts} of {Cuts} cuts (KV_TEST_POWER)");
         await Task.WhenAll(Enumerable.Range(0, clusters).Select(i => CutAsync(
             $"seed {seed}, cluster {i}",
             stores,
@@ -73,7 +65,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
                 int only = random.Next(2 * stores);
                 int[] victims = only < stores ? [only] : [.. Enumerable.Range(0, stores)];
                 await disks.CutAsync(cluster, victims);
-                await WaitUntil.TrueAsync(() => Task.FromResult(WhyNotServing(cluster)));
+                await Wait.UntilAsync(() => Task.FromResult(WhyNotServing(cluster)));
                 await keys.VerifyAsync(client, Token);
                 Assert.True(
                     keys.Problems.Count == 0,

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Base;
 
 namespace Kv.Cluster.Tests.Folders;
@@ -17,35 +16,37 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     /// <summary>Of what a store said that neither healed nor named a file.</summary>
     private const int SaidBytes = 8 << 10;
 
-    /// <summary>
-    /// A few hundred places are a round or two, in which one bit where a store keeps its name would decide the share.
-    /// </summary>
-    private const int PlacesOfAShareMin = 1_000;
-
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
-    /// <summary>Damaged places; <c>eng/soak.sh damage</c> asks for more.</summary>
-    private static int Places => Number("KV_TEST_DAMAGE", 200);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task BitsFlipAndSectorsAreLost_NoAnswerIsWrong_NoWriteIsLost_AndTheStoreHeals()
+    [Long]
+    public Task BitsFlipAndSectorsAreLost_NoAnswerIsWrong_AndNoWriteIsLost() => HealedShareAsync(places: 200);
+
+    /// <summary>
+    /// A share needs thousands of places: a few hundred are a round or two, which one bit in the store's identity would
+    /// decide.
+    /// </summary>
+    [Fact]
+    [Soak]
+    public async Task BitsFlipAndSectorsAreLost_TheStoreHealsWithoutAnOperator() =>
+        Assert.InRange(await HealedShareAsync(TestVariables.Number("KV_TEST_DAMAGE", 10_000)), HealedMin, 1);
+
+    private async Task<double> HealedShareAsync(int places)
     {
-        ulong seed = (ulong)Number("KV_TEST_SEED", Environment.TickCount & int.MaxValue);
-        int clusters = Places > PlacesOfOneCluster ? 2 : 1;
-        output.WriteLine($"seed {seed} (KV_TEST_SEED), {Places} places (KV_TEST_DAMAGE)");
+        ulong seed = TestVariables.Seed();
+        int clusters = places > PlacesOfOneCluster ? 2 : 1;
         (int Done, int Healed)[] results = await Task.WhenAll(Enumerable.Range(0, clusters).Select(
             i => DamageAsync(
                 $"seed {seed}, cluster {i}",
-                (Places + i) / clusters,
+                (places + i) / clusters,
                 new DeterministicRandom(seed + (ulong)i))));
 
         int done = results.Sum(static result => result.Done);
         int healed = results.Sum(static result => result.Healed);
         output.WriteLine($"{healed} of {done} healed without an operator");
-        Assert.True(
-            done < PlacesOfAShareMin || healed >= HealedMin * done, $"seed {seed}: only {healed} of {done} healed");
+        return (double)healed / done;
     }
 
     /// <summary>Damages one cluster until so many places counted; how many those were, and how many healed.</summary>
@@ -97,7 +98,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             if (fatal.Count == 0)
             {
                 output.WriteLine(string.Join('\n', cluster.Store.LogLines(SaidBytes)));
-                StoreVerdict replaced = await cluster.ReplaceAsync(Patience);
+                StoreVerdict replaced = await cluster.ReplaceAsync();
                 Assert.True(replaced.Fate == StoreFate.Healed, $"{name}: not replaced: {replaced}");
                 return 0;
             }
@@ -139,9 +140,4 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
         return [.. hit.Where(static place => place.IsThere)];
     }
-
-    private static int Number(string variable, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int number)
-            ? number
-            : otherwise;
 }

@@ -17,8 +17,8 @@ public sealed class PythonClientTests(ITestOutputHelper output)
     [Fact]
     public async Task PythonGrpc_GoodAndBadCalls_GoodOnesWorkBadOnesAreNamedAndTheClusterLives()
     {
-        Assert.SkipWhen(
-            Python.Value is null, "no python3 here can import grpc and google.protobuf (Debian: python3-grpcio)");
+        OptionalTool.Require(
+            Python.Value is not null, "no python3 here can import grpc and google.protobuf (Debian: python3-grpcio)");
         await using TestCluster cluster = await TestCluster.StartAsync();
         IReadOnlyDictionary<string, Answer> answers = await RunAsync(cluster);
 
@@ -153,7 +153,7 @@ public sealed class PythonClientTests(ITestOutputHelper output)
         info.Environment["no_proxy"] = "*";
         info.Environment["GRPC_VERBOSITY"] = "NONE";
         info.Environment["PYTHONDONTWRITEBYTECODE"] = "1";
-        return Process.Start(info)!;
+        return TestScope.Start(info);
     }
 
     private sealed record Answer(string Code, string Text);

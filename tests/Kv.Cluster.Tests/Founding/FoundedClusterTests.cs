@@ -7,6 +7,7 @@ using Kv.Protocol.V1;
 namespace Kv.Cluster.Tests.Founding;
 
 /// <summary>What a founded cluster of real processes takes in and what it turns away, by name.</summary>
+[Long]
 public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<ThreeStores>
 {
     private const int DataFolderRefused = 3;
@@ -172,7 +173,7 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
             id = (await StoreStatusPage.ReadAsync(addresses)).StoreId;
             Assert.True(id > 3, $"it got the id {id}");
             string line = $"{id}\t";
-            await WaitUntil.TrueAsync(async () =>
+            await Wait.UntilAsync(async () =>
             {
                 KvctlResult result = await Kvctl.RunAsync(Cluster.Seeds, "store", "list", "-o", "plain");
                 string list = result.Succeeded().Output;
@@ -217,7 +218,7 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
         await LivesAsync();
     }
 
-    private static Task TellsAsync(LocalStoreProcess store, string text) => WaitUntil.TrueAsync(async () =>
+    private static Task TellsAsync(LocalStoreProcess store, string text) => Wait.UntilAsync(async () =>
     {
         string log = await File.ReadAllTextAsync(store.LogPath, Token);
         return log.Contains(text, StringComparison.Ordinal) ? null : $"{store.LogPath} does not tell yet: {text}";

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Kv.Base;
@@ -13,6 +12,7 @@ namespace Kv.Cluster.Tests.Founding;
 /// <summary>
 /// System region law on real processes: whatever happens while a cluster is founded, exactly one comes out.
 /// </summary>
+[Long]
 public sealed partial class InitTests(ITestOutputHelper output)
 {
     private const int RegionCount = 8;
@@ -22,22 +22,14 @@ public sealed partial class InitTests(ITestOutputHelper output)
         ["planned cluster", "prepared as", "is founded", "committed as", ": serving"];
 
     /// <summary>Number of foundings; <c>eng/soak.sh founding</c> asks for more.</summary>
-    private static int Rounds =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_FOUNDINGS"), CultureInfo.InvariantCulture, out int n)
-            ? n
-            : 6;
-
-    private static ulong Seed =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("KV_TEST_SEED"), CultureInfo.InvariantCulture, out ulong seed)
-            ? seed
-            : (ulong)Environment.TickCount64;
+    private static int Rounds => TestVariables.Number("KV_TEST_FOUNDINGS", 6);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Stores_StartedInAnyOrder_InitSentManyTimesToAll_OneClusterComesOut()
     {
-        ulong seed = Seed;
+        ulong seed = TestVariables.Seed();
         output.WriteLine($"seed {seed} (KV_TEST_SEED)");
         var random = new DeterministicRandom(seed);
         await using TestCluster cluster = TestCluster.Prepare(3);
@@ -70,7 +62,7 @@ public sealed partial class InitTests(ITestOutputHelper output)
     [Fact]
     public async Task Founders_KilledWhileInitRuns_OneClusterComesOut()
     {
-        ulong seed = Seed;
+        ulong seed = TestVariables.Seed();
         output.WriteLine($"seed {seed} (KV_TEST_SEED)");
         var random = new DeterministicRandom(seed);
         var reached = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -115,7 +107,7 @@ public sealed partial class InitTests(ITestOutputHelper output)
     {
         await using var admin = new KvAdmin([cluster.Stores[store].Addresses.Client], TimeSpan.FromSeconds(5));
         InitResponse? answer = null;
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             answer = await admin.InitAsync(Wish(cluster.Stores), Token);
             return null;
@@ -165,7 +157,7 @@ public sealed partial class InitTests(ITestOutputHelper output)
     {
         foreach (LocalStoreProcess store in cluster.Stores)
         {
-            await WaitUntil.TrueAsync(async () =>
+            await Wait.UntilAsync(async () =>
             {
                 StoreStatusPage page = await StoreStatusPage.ReadAsync(store.Addresses);
                 return page.State.StartsWith("waiting for init", StringComparison.Ordinal) ? null : page.State;

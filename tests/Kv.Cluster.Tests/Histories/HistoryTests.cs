@@ -3,6 +3,7 @@ using System.Globalization;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Cluster.Tests.Faults;
 using Kv.Cluster.Tests.Regions;
 using Kv.Testing.History;
 
@@ -24,8 +25,6 @@ public sealed class HistoryTests(ITestOutputHelper output)
     /// </summary>
     private const int WindowOperations = 500;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     /// <summary>
     /// Clients differ in what they do when a store says nothing: wait as by default; ask the same store again and again
     /// with new operations that soon give up, so that a store that wakes is asked first and many outcomes stay unknown;
@@ -35,19 +34,20 @@ public sealed class HistoryTests(ITestOutputHelper output)
         [(10_000, 1_500), (500, 30_000), (2_500, 300), (500, 30_000)];
 
     /// <summary>Operations with an answer; <c>eng/soak.sh history</c> asks for more.</summary>
-    private static int Operations => (int)Variable("KV_TEST_HISTORY", 3_000);
+    private static int Operations => TestVariables.Number("KV_TEST_HISTORY", 3_000);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Timeout = 600_000)]
+    [Seeded]
     public async Task ClientsOnSharedKeys_StoresKilledAndPaused_HistoryIsLinearizable()
     {
-        ulong seed = Variable("KV_TEST_SEED", (ulong)Environment.TickCount64);
-        output.WriteLine($"seed {seed} (KV_TEST_SEED), {Operations} operations (KV_TEST_HISTORY)");
+        ulong seed = TestVariables.Seed();
+        output.WriteLine($"{Operations} operations (KV_TEST_HISTORY)");
         var random = new DeterministicRandom(seed);
         var history = new SharedHistory();
         await using TestCluster cluster = await TestCluster.StartAsync(regions: Regions);
-        var faults = new HistoryFaults(cluster, random.Fork());
+        var faults = new FaultDriver(cluster, random.Fork());
         string path = Path.Combine(
             Directory.CreateDirectory(Programs.ResultsFolder).FullName,
             string.Create(CultureInfo.InvariantCulture, $"history-{seed}.txt"));
@@ -68,20 +68,13 @@ public sealed class HistoryTests(ITestOutputHelper output)
         LinearizabilityVerdict verdict = Judge(path, history.Operations().Count);
         Assert.True(history.Problems().Count == 0, $"seed {seed}: {string.Join('\n', history.Problems().Take(10))}");
         Assert.True(verdict.IsLinearizable, $"seed {seed}: {verdict}");
-        Assert.Empty(history.KindsWithoutAnswer());
-        Assert.True(history.Sum(CallEnd.Unknown) > 0, "no outcome was unknown: the run shows little");
     }
-
-    private static ulong Variable(string name, ulong otherwise) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out ulong number)
-            ? number
-            : otherwise;
 
     private static string Seconds(long ticks) =>
         Stopwatch.GetElapsedTime(0, ticks).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
 
     private async Task RunAsync(
-        TestCluster cluster, HistoryFaults faults, SharedHistory history, DeterministicRandom random)
+        TestCluster cluster, FaultDriver faults, SharedHistory history, DeterministicRandom random)
     {
         var clients = new List<HistoryClient>();
         try
@@ -150,27 +143,19 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Goes on until there are enough answers and, for each thousand of them, a kill and half a pause beyond the lease.
+    /// Continues until the history is worth judging: enough responses, some of every kind of operation, a write of
+    /// unknown outcome and, for each thousand responses, a kill and half a pause beyond the lease.
     /// </summary>
-    private static async Task BreakAsync(HistoryFaults faults, SharedHistory history, Task ended)
+    private static async Task BreakAsync(FaultDriver faults, SharedHistory history, Task ended)
     {
-        long answered = 0;
-        long since = Stopwatch.GetTimestamp();
         int kills = Math.Max(3, Operations / 1_000);
         int pauses = Math.Max(2, Operations / 2_000);
-        while (history.Answered < Operations || faults.Kills < kills || faults.LongPauses < pauses)
+        TestScope.Current.OnFailure("operations so far", history.Table);
+        while (history.Answered < Operations || faults.Kills < kills || faults.LongPauses < pauses
+            || history.KindsWithoutAnswer().Any() || history.Sum(CallEnd.Unknown) == 0)
         {
             await faults.NextAsync();
             Assert.False(ended.IsCompleted, "a client ended early");
-            if (history.Answered > answered)
-            {
-                answered = history.Answered;
-                since = Stopwatch.GetTimestamp();
-            }
-
-            Assert.True(
-                Stopwatch.GetElapsedTime(since) < Patience,
-                $"no answer for {Patience.TotalSeconds} s\n{history.Table()}");
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Protocol.V1;
@@ -9,7 +8,6 @@ namespace Kv.Cluster.Tests.Idle;
 /// <summary>
 /// Sleep law on real processes: many regions that nobody asks for cost next to nothing, and wake at once.
 /// </summary>
-[Collection(nameof(Alone))]
 public sealed class IdleRegionsTests(ITestOutputHelper output)
 {
     private const int FailoverMs = 3_000;
@@ -25,11 +23,21 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    [Fact]
+    [Long]
+    public async Task TwoHundredRegions_FallAsleep_AndAllWakeWhenTheirStoreIsKilled()
+    {
+        await using TestCluster cluster = TestCluster.Prepare(3);
+        await FoundAsleepAsync(cluster, regions: 200);
+        await FailOverAsync(cluster);
+    }
+
     /// <summary>
     /// The same work takes four times the CPU time on one machine as on another. So the regions are weighed against a
     /// cluster of one region in the same seconds, and what a store costs by itself is counted in wake-ups.
     /// </summary>
     [Fact]
+    [Soak]
     public Task TwoHundredRegions_Quiet_CostLittle_AndWakeWithinThreeSeconds() =>
         RunAsync(regions: 200, quiet: TimeSpan.FromSeconds(3), span: TimeSpan.FromSeconds(15), (many, one) =>
         {
@@ -40,25 +48,17 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         });
 
     [Fact]
-    public Task ThousandRegions_Quiet_CostLessThanThreeCpuSecondsAMinute_AndWakeWithinThreeSeconds()
-    {
-        Assert.SkipUnless(
-            Environment.GetEnvironmentVariable("KV_TEST_LONG") == "1",
-            "takes minutes: set KV_TEST_LONG=1, or run eng/soak.sh idle");
-        return RunLongAsync(regions: 1_000, cpuSecondsMax: 3);
-    }
+    [Soak]
+    public Task ThousandRegions_Quiet_CostLessThanThreeCpuSecondsAMinute_AndWakeWithinThreeSeconds() =>
+        RunLongAsync(regions: 1_000, cpuSecondsMax: 3);
 
     /// <summary>
-    /// As many regions as <c>eng/soak.sh idle N</c> asks for, within 3 % of one core over all stores.
+    /// As many regions as <c>eng/soak.sh idle-many N</c> asks for, within 3 % of one core over all stores.
     /// </summary>
     [Fact]
-    public Task ManyRegions_Quiet_CostThreePercentOfACore_AndAreServedSoonAfterARestart()
-    {
-        _ = int.TryParse(
-            Environment.GetEnvironmentVariable("KV_TEST_IDLE_REGIONS"), CultureInfo.InvariantCulture, out int regions);
-        Assert.SkipUnless(regions > 0, "takes minutes: run eng/soak.sh idle 10000");
-        return RunLongAsync(regions, cpuSecondsMax: 1.8);
-    }
+    [Soak]
+    public Task ManyRegions_Quiet_CostThreePercentOfACore_AndAreServedSoonAfterARestart() =>
+        RunLongAsync(TestVariables.Number("KV_TEST_IDLE_REGIONS", 10_000), cpuSecondsMax: 1.8);
 
     private Task RunLongAsync(int regions, double cpuSecondsMax) =>
         RunAsync(regions, quiet: TimeSpan.FromSeconds(60), span: TimeSpan.FromSeconds(60), (many, _) =>
@@ -82,7 +82,12 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
             judge(many, one);
         }
 
-        await FailOverAsync(cluster);
+        Failover took = await FailOverAsync(cluster);
+        Assert.InRange(took.WritesMs, long.MinValue, (took.Regions > 1_000 ? FailoverOfManyMs : FailoverMs) - 1);
+        Assert.InRange(took.RestartMs, long.MinValue, RestartMs - 1);
+
+        // Placement moves them by the dozen: one a second would take minutes.
+        Assert.InRange(took.EvenMs, long.MinValue, EvenMs - 1);
     }
 
     private async Task FoundAsleepAsync(TestCluster cluster, int regions)
@@ -103,8 +108,8 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
             + $"{Environment.TickCount64 - began} ms");
     }
 
-    /// <summary>Kills the store that leads most while all sleep; every region it led takes a write in time.</summary>
-    private async Task FailOverAsync(TestCluster cluster)
+    /// <summary>Kills the store that leads most while all sleep; every region it led takes a write.</summary>
+    private async Task<Failover> FailOverAsync(TestCluster cluster)
     {
         await using KvClient client = await cluster.ConnectAsync();
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
@@ -125,11 +130,9 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
             + $"{took[took.Length / 2]} ms (half), {took[^1]} ms (last); the machine kept a ready thread waiting for "
             + $"{stalledMs} ms of it");
 
-        int failoverMs = led.Length > 1_000 ? FailoverOfManyMs : FailoverMs;
-        Assert.True(took[^1] < failoverMs + stalledMs, $"the last write took {took[^1]} ms, stalls {stalledMs} ms");
         long restarted = Environment.TickCount64;
         cluster.Start(victim);
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             // Nobody listens on its port at first.
             try
@@ -146,17 +149,17 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         });
         long back = Environment.TickCount64;
         output.WriteLine($"the store had all its regions again {back - restarted} ms after its restart");
-        Assert.True(back - restarted < RestartMs + stalls.StalledMs - stalledMs, $"ready after {back - restarted} ms");
+        long restartMs = back - restarted - (stalls.StalledMs - stalledMs);
         await WaitAsleepAsync(cluster);
         long evenMs = Environment.TickCount64 - back;
         output.WriteLine($"leaders even and all asleep again {evenMs} ms after the store was back");
-
-        // Placement moves them by the dozen: one a second would take minutes.
-        Assert.True(evenMs < EvenMs + stalls.StalledMs - stalledMs, $"leaders were even after {evenMs} ms");
+        evenMs -= stalls.StalledMs - stalledMs;
         foreach (RegionStatus region in led)
         {
             Assert.Equal(KeyIn(region), await client.GetAsync(KeyIn(region), null, Token));
         }
+
+        return new Failover(led.Length, took[^1] - stalledMs, restartMs, evenMs);
     }
 
     /// <summary>The stores' pages, the one that leads most, and the regions it leads once all of them sleep.</summary>
@@ -168,7 +171,7 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         RegionStatus[] led = [];
 
         // A store that hangs for a second wakes what it led.
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             pages = await PagesAsync(cluster);
             most = Enumerable.Range(0, pages.Length).MaxBy(i => pages[i].LedCount);
@@ -189,13 +192,7 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
     private static async Task<int> WaitAsleepAsync(TestCluster cluster)
     {
         int asleep = 0;
-        int regions = 0;
-        await WaitUntil.TrueAsync(async () =>
-        {
-            regions = (await PagesAsync(cluster)).Max(page => page.RegionCount);
-            return regions > 1 ? null : "no regions";
-        });
-        await WaitUntil.TrueAsync(longer: TimeSpan.FromMilliseconds(30 * regions), ask: async () =>
+        await Wait.UntilAsync(async () =>
         {
             StoreStatusPage[] pages = await PagesAsync(cluster);
             asleep = pages.Sum(page => page.RegionCount - page.AwakeCount);
@@ -213,7 +210,7 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
         Task.WhenAll(cluster.Stores.Select(store => StoreStatusPage.ReadAsync(store.Addresses)));
 
     private static Task WaitListeningAsync(TestCluster cluster) =>
-        WaitUntil.TrueAsync(async () => (await PagesAsync(cluster)).Length == 3 ? null : "not all listen");
+        Wait.UntilAsync(async () => (await PagesAsync(cluster)).Length == 3 ? null : "not all listen");
 
     private static byte[] KeyOf(int region)
     {
@@ -223,4 +220,7 @@ public sealed class IdleRegionsTests(ITestOutputHelper output)
     }
 
     private static byte[] KeyIn(RegionStatus region) => [.. region.Region.StartKey.Span, 0];
+
+    /// <summary>How long each step took, less the time in which the machine let no thread run.</summary>
+    private sealed record Failover(int Regions, long WritesMs, long RestartMs, long EvenMs);
 }

@@ -8,6 +8,7 @@ namespace Kv.Cluster.Tests.Packages;
 /// docs/start.md as somebody follows it who has nothing but the packages: typed into a shell, in an empty folder, with
 /// a home of its own. Only the port is another.
 /// </summary>
+[Long]
 public sealed partial class FirstTenMinutesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -16,7 +17,7 @@ public sealed partial class FirstTenMinutesTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact(Timeout = 1_200_000)]
     public async Task Page_WordForWord_EndsWithAnAnswerOfTheCluster()
     {
         string page = await File.ReadAllTextAsync(Path.Combine(Programs.RepositoryRoot, "docs", "start.md"), Token);
@@ -112,7 +113,7 @@ public sealed partial class FirstTenMinutesTests : IDisposable
         ProcessStartInfo start = OwnSession.Of(
             "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/packages.sh"), "--built", _folder["feed"]]);
         start.RedirectStandardError = true;
-        using Process packing = Process.Start(start)!;
+        using Process packing = TestScope.Start(start);
         string error = await packing.StandardError.ReadToEndAsync(Token);
         await packing.WaitForExitAsync(Token);
         Assert.True(packing.ExitCode == 0, error);

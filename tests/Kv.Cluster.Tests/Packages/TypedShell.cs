@@ -6,8 +6,6 @@ namespace Kv.Cluster.Tests.Packages;
 
 internal sealed class TypedShell : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly Process _shell;
     private readonly StringBuilder _said = new();
     private int _read;
@@ -24,7 +22,7 @@ internal sealed class TypedShell : IAsyncDisposable
             start.Environment[name] = value;
         }
 
-        _shell = Process.Start(start)!;
+        _shell = TestScope.Start(start);
         _shell.OutputDataReceived += (_, line) =>
         {
             lock (_said)
@@ -60,31 +58,31 @@ internal sealed class TypedShell : IAsyncDisposable
     /// <summary>The first line with the text that was not read yet.</summary>
     public async Task<string> ReadUntilAsync(string text)
     {
-        for (var deadline = new Deadline(Patience); !deadline.HasPassed;)
+        string line = "";
+        await Wait.UntilAsync(() =>
         {
             lock (_said)
             {
                 string said = _said.ToString();
                 int at = said.IndexOf(text, _read, StringComparison.Ordinal);
                 int end = at < 0 ? -1 : said.IndexOf('\n', at);
-                if (end >= 0)
+                if (end < 0)
                 {
-                    _read = end + 1;
-                    return said[(said.LastIndexOf('\n', at) + 1)..end].Trim();
+                    return Task.FromResult<string?>($"'{text}' is not in the output:\n{said}");
                 }
+
+                _read = end + 1;
+                line = said[(said.LastIndexOf('\n', at) + 1)..end].Trim();
+                return Task.FromResult<string?>(null);
             }
-
-            await Task.Delay(20, TestContext.Current.CancellationToken);
-        }
-
-        throw new TimeoutException($"'{text}' was not said:\n{_said}");
+        });
+        return line;
     }
 
     public async ValueTask DisposeAsync()
     {
         _shell.StandardInput.Close();
-        using var limit = new CancellationTokenSource(Patience);
-        await _shell.WaitForExitAsync(limit.Token);
+        await _shell.WaitForExitAsync(TestContext.Current.CancellationToken);
         _shell.Dispose();
     }
 }

@@ -52,6 +52,13 @@ internal sealed class PauseLoad
         }
     }
 
+    /// <summary>Waits until every writer has completed a write that began after this call.</summary>
+    public Task WaitForAllWritersAsync()
+    {
+        long[] before = [.. _writers.Select(static writer => writer.Answers)];
+        return Wait.UntilAsync(() => _writers.Zip(before).All(static one => one.First.Answers >= one.Second + 2));
+    }
+
     /// <summary>Writes until cancelled.</summary>
     public Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(_writers.Select(writer => Task.Run(() => WriteAsync(writer, stop), CancellationToken.None)));
@@ -85,6 +92,8 @@ internal sealed class PauseLoad
         private long _longestMs;
 
         public byte[] Key => key;
+
+        public long Answers { get; private set; }
 
         /// <summary>A write that still waits counts with what it has waited so far.</summary>
         public long LongestMs
@@ -120,6 +129,7 @@ internal sealed class PauseLoad
             {
                 _longestMs = Math.Max(_longestMs, Environment.TickCount64 - _askedAt);
                 _askedAt = 0;
+                Answers++;
             }
         }
     }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using Kv.Client;
 using Kv.Client.Admin;
@@ -8,10 +7,10 @@ using Kv.Protocol.V1;
 namespace Kv.Cluster.Tests.Pauses;
 
 /// <summary>
-/// How long writers wait when the busiest of three stores goes, by the way in which it goes. <c>eng/soak.sh pauses</c>
-/// measures; the usual run does a few of each and looks at what holds on every machine: no write fails, the store ends
-/// as it should, and nobody waits as long as an operation may.
+/// How long writers wait when the busiest of three stores goes, by the way in which it goes
+/// (<c>eng/soak.sh pauses</c>). <see cref="FailoverTests"/> assert the events behind these times.
 /// </summary>
+[Soak]
 public sealed class PauseTests(ITestOutputHelper output)
 {
     private const int Regions = 9;
@@ -23,10 +22,7 @@ public sealed class PauseTests(ITestOutputHelper output)
 
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(30);
 
-    private static int Count =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_PAUSES"), CultureInfo.InvariantCulture, out int count)
-            ? count
-            : 2;
+    private static int Count => TestVariables.Number("KV_TEST_PAUSES", 20);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -54,6 +50,7 @@ public sealed class PauseTests(ITestOutputHelper output)
             cluster.Resume(victim);
             await Task.Delay(Aftermath, Token);
             output.WriteLine($"  when it woke {load.LongestMs} ms");
+            Assert.InRange(load.LongestMs, 0, frozen);
             return frozen;
         });
 
@@ -94,11 +91,10 @@ public sealed class PauseTests(ITestOutputHelper output)
             store.Start();
             bool leads = await LeadsItsShareAsync(cluster, victim);
             load.Begin();
-            var deadline = new Deadline(TimeSpan.FromMinutes(2));
-            Assert.True(await deadline.IsMetByAsync(store.WaitForExitAsync(Token)), "its disk does not fail");
+            await store.WaitForExitAsync(Token);
             Assert.Equal(ExitDiskFailed, store.ExitCode);
             await Task.Delay(Aftermath, Token);
-            store.Variables.Clear();
+            store.Variables.Remove("KV_FAULTS");
             store.Start();
             if (leads)
             {
@@ -171,7 +167,7 @@ public sealed class PauseTests(ITestOutputHelper output)
     {
         await cluster.WaitReadyAsync();
         int[] leaders = [];
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             leaders = await LeadersAsync(cluster);
             return leaders.Min() >= Regions / cluster.Stores.Count ? null : string.Join(", ", leaders);

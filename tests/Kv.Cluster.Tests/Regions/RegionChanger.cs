@@ -21,6 +21,7 @@ internal sealed class RegionChanger(TestCluster cluster, KvAdmin admin, Determin
     /// <summary>One change towards so many regions.</summary>
     public async Task ChangeAsync(int wanted)
     {
+        TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
         string what;
         try
         {

@@ -5,6 +5,7 @@ using System.Text;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Cluster.Tests.Faults;
 
 namespace Kv.Cluster.Tests.Regions;
 
@@ -12,6 +13,7 @@ namespace Kv.Cluster.Tests.Regions;
 /// Real processes: regions are split again and again and merged back, their peers leave and come back as new ones,
 /// leaders move and stores are killed, while keys are loaded. Every acknowledged key is there afterwards, once.
 /// </summary>
+[Long]
 public sealed class RegionLifeTests(ITestOutputHelper output)
 {
     private const int Writers = 32;
@@ -20,24 +22,16 @@ public sealed class RegionLifeTests(ITestOutputHelper output)
     private readonly ConcurrentDictionary<int, byte> _acknowledged = new();
     private readonly ConcurrentQueue<string> _problems = new();
 
-    private static int Keys =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_REGION_KEYS"), CultureInfo.InvariantCulture, out int n)
-            ? n
-            : 100_000;
-
-    private static ulong Seed =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("KV_TEST_SEED"), CultureInfo.InvariantCulture, out ulong seed)
-            ? seed
-            : (ulong)Environment.TickCount64;
+    private static int Keys => TestVariables.Number("KV_TEST_REGION_KEYS", 100_000);
 
     [Fact]
     public async Task G13_SplitsMergesMovesAndKillsUnderALoad_EveryAcknowledgedKeyIsThereOnce()
     {
-        ulong seed = Seed;
+        ulong seed = TestVariables.Seed();
         int regionsWanted = Math.Clamp(Keys / 5_000, 10, 200);
         int regionsLeft = Math.Min(9, regionsWanted / 3);
         output.WriteLine(
-            $"seed {seed} (KV_TEST_SEED), {Keys} keys (KV_TEST_REGION_KEYS), up to {regionsWanted} regions and back to "
+            $"{Keys} keys (KV_TEST_REGION_KEYS), up to {regionsWanted} regions and back to "
             + $"{regionsLeft}");
         var random = new DeterministicRandom(seed);
         await using TestCluster cluster = await TestCluster.StartAsync(regions: 1);
@@ -111,13 +105,11 @@ public sealed class RegionLifeTests(ITestOutputHelper output)
 
     private static async Task KillAsync(TestCluster cluster, DeterministicRandom random, Task load)
     {
+        var faults = new FaultDriver(cluster, random);
         while (!load.IsCompleted)
         {
-            await Task.WhenAny(load, Task.Delay(4_000 + random.Next(4_000)));
-            int victim = random.Next(cluster.Stores.Count);
-            await cluster.KillAsync(victim);
-            await Task.Delay(random.Next(1_500));
-            cluster.Start(victim);
+            await Task.WhenAny(load, Task.Delay(3_000 + random.Next(4_000)));
+            await faults.KillOneAsync();
             await cluster.WaitReadyAsync();
         }
     }

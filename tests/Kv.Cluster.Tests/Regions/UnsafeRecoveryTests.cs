@@ -8,6 +8,7 @@ namespace Kv.Cluster.Tests.Regions;
 /// <summary>
 /// Most stores of a cluster are lost for good, and kvctl makes it work again from the one that is left.
 /// </summary>
+[Long]
 public sealed class UnsafeRecoveryTests
 {
     private const int Keys = 500;
@@ -35,7 +36,7 @@ public sealed class UnsafeRecoveryTests
         (await Kvctl.RunAsync(left, "unsafe", "recover", "--failed-stores", $"{lost},99999", "--yes"))
             .FailedWith(1, $"store {ids[1]} was named as lost, but", "store 99999 was named as lost, but no store");
         cluster.Pause(1);
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             // Nobody hears it any more, and still it is there.
             KvctlResult refused = await Kvctl.RunAsync(
@@ -49,7 +50,7 @@ public sealed class UnsafeRecoveryTests
         await cluster.KillAsync(1);
 
         // A leader takes some seconds to see that it has lost its majority.
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             KvctlResult plan = await Kvctl.RunAsync(
                 left, "unsafe", "recover", "--failed-stores", lost, "--dry-run");
@@ -89,7 +90,7 @@ public sealed class UnsafeRecoveryTests
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
         foreach (RegionStatus region in await admin.RegionsAsync(Token))
         {
-            await WaitUntil.TrueAsync(async () =>
+            await Wait.UntilAsync(async () =>
             {
                 RegionShowResponse shown = await admin.RegionShowAsync(region.Region.Id, Token);
                 return shown.Peers.All(peer => peer.Match == shown.LogLast) ? null : $"{shown}";

@@ -5,6 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Cluster.Tests.Regions;
 
 /// <summary>A store loses its disk, and with it what it has voted for and acknowledged.</summary>
+[Long]
 public sealed class WipedDiskTests
 {
     private const int ClusterRefused = 6;
@@ -58,7 +59,7 @@ public sealed class WipedDiskTests
     private static async Task WholeAsync(TestCluster cluster)
     {
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             HashSet<ulong> up =
             [

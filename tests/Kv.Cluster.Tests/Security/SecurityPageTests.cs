@@ -42,6 +42,6 @@ public sealed class SecurityPageTests
         start.Environment["KV_LISTEN_PEER"] = addresses.Peer;
         start.Environment["KV_LISTEN_HTTP"] = addresses.Http;
         start.Environment["KVCTL_SEEDS"] = addresses.Client;
-        return Process.Start(start)!;
+        return TestScope.Start(start);
     }
 }

@@ -8,6 +8,7 @@ using Kv.Ctl.Playground;
 namespace Kv.Cluster.Tests.Security;
 
 /// <summary>Three stores that speak TLS with each other and ask their clients for certificates.</summary>
+[Long]
 public sealed class TlsClusterTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
@@ -62,8 +63,8 @@ public sealed class TlsClusterTests : IAsyncLifetime
 
         string before = await ShownAsync();
         await MakeAsync("certs", "store", "127.0.0.1", "--overwrite");
-        await WaitUntil.TrueAsync(
-            async () => await ShownAsync() == before ? "the store shows its old certificate" : null, () => "");
+        await Wait.UntilAsync(
+            async () => await ShownAsync() == before ? "the store shows its old certificate" : null);
         Assert.Equal("ready\n", await http.GetStringAsync(page + "/readyz", Token));
     }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Protocol.V1;
@@ -7,38 +6,56 @@ using Kv.Protocol.V1;
 namespace Kv.Cluster.Tests.Spread;
 
 /// <summary>
-/// Real stores join, are drained and are killed under a load whose caller sees no error. How long each step takes is
-/// told; with KV_TEST_PLACEMENT_MB (eng/soak.sh placement) there are 200 regions, and the times have bounds.
+/// Real stores join, are drained and are killed under a load whose caller sees no error. <c>eng/soak.sh placement</c>
+/// also bounds the time of each step.
 /// </summary>
 public sealed class PlacementLifeTests(ITestOutputHelper output)
 {
     private const int ValueBytes = 16 * 1024;
     private const int VotersPerRegion = 3;
+    private const int SoakRegions = 200;
 
     private readonly Stopwatch _watch = Stopwatch.StartNew();
 
+    /// <summary>What each step took, with its bound.</summary>
+    private readonly List<(string What, long TookMs, long BoundMs)> _steps = [];
+
+    /// <summary>
+    /// The time that the drain predicted at a quarter, half and three quarters, and the time it took.
+    /// </summary>
+    private readonly List<(long ToldMs, long TookMs)> _drainEstimates = [];
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private static int? Megabytes => int.TryParse(
-        Environment.GetEnvironmentVariable("KV_TEST_PLACEMENT_MB"), CultureInfo.InvariantCulture, out int n) ? n : null;
-
-    private static int RegionCount => Megabytes is null ? 24 : 200;
+    [Fact]
+    [Long]
+    public Task StoresJoinLeaveAndDie_AndNoCallerSeesAnError() => JoinDrainAndKillAsync(regions: 24, megabytes: 16);
 
     [Fact]
-    public async Task StoresJoinLeaveAndDie_AndNoCallerSeesAnError()
+    [Soak]
+    public async Task StoresJoinLeaveAndDie_EachStepWithinItsTime()
+    {
+        await JoinDrainAndKillAsync(SoakRegions, TestVariables.Number("KV_TEST_PLACEMENT_MB", 1_024));
+
+        Assert.All(_steps, static step => Assert.InRange(step.TookMs, 0, step.BoundMs));
+        Assert.Equal(3, _drainEstimates.Count);
+        Assert.All(
+            _drainEstimates, static one => Assert.InRange(one.ToldMs, (one.TookMs / 2) + 1, (2 * one.TookMs) - 1));
+    }
+
+    private async Task JoinDrainAndKillAsync(int regions, int megabytes)
     {
         await using TestCluster cluster = TestCluster.Prepare(stores: 3);
         long began = _watch.ElapsedMilliseconds;
-        await cluster.FoundAsync(RegionCount);
+        await cluster.FoundAsync(regions);
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
         await StoresAsync(admin, static stores => Spread(stores, static store => store.LeaderCount) <= 1);
         Tell("leaders even over three stores", began, boundMs: 30_000);
 
-        await using KvClient client = await KvClient.ConnectAsync(
-            new KvClientOptions { Seeds = cluster.Seeds }, Token);
-        await FillAsync(client);
+        await using KvClient client = await cluster.ConnectAsync();
+        await FillAsync(client, megabytes);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        var load = new RegionLoad(client, RegionCount, stop.Token);
+        var load = new RegionLoad(client, regions, stop.Token);
 
         using var folder = new TemporaryFolder();
         await using KvServerRun fourth = Join(cluster, folder["4"]);
@@ -56,6 +73,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long]
     public async Task LosingARack_LosesNoRegion()
     {
         const int Regions = 12;
@@ -69,7 +87,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
                 cluster.Seeds, "store", "label", "--store", $"{store.Store.Id}", $"rack={rack}")).Succeeded();
         }
 
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             // In this order: what begins in between keeps the rules, and what ends may have been about to break them.
             int open = (await admin.OperatorListAsync(ended: false, Token)).Operators.Count;
@@ -90,10 +108,10 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
 
     /// <summary>What is asked for most ends on different stores.</summary>
     [Fact]
+    [Soak]
     public async Task SkewedLoad_IsSpreadOverTheStores()
     {
-        Assert.SkipWhen(Megabytes is null, "a minute long: eng/soak.sh placement");
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: 5, regions: RegionCount);
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 5, regions: SoakRegions);
         await using KvClient client = await cluster.ConnectAsync();
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
@@ -138,7 +156,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
         return stores.All(store => Math.Abs(store.PeerCount - mean) <= Math.Max(1, mean / 20));
     }
 
-    private static Task StoresAsync(KvAdmin admin, Func<IReadOnlyList<StoreStatus>, bool> holds) => WaitUntil.TrueAsync(
+    private static Task StoresAsync(KvAdmin admin, Func<IReadOnlyList<StoreStatus>, bool> holds) => Wait.UntilAsync(
         async () =>
         {
             IReadOnlyList<StoreStatus> stores = (await admin.StoreListAsync(Token)).Stores;
@@ -146,8 +164,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
                 "; ",
                 stores.Select(static store =>
                     $"store {store.Store.Id}: {store.PeerCount} peers, {store.LeaderCount} led, {store.Drain}"));
-        },
-        longer: TimeSpan.FromMinutes(10));
+        });
 
     /// <summary>Keys by number, as people ask for things: half of all requests go to a few of them.</summary>
     private static async Task SkewedAsync(KvClient client, int seed, CancellationToken stop)
@@ -163,9 +180,9 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
         }
     }
 
-    private async Task FillAsync(KvClient client)
+    private async Task FillAsync(KvClient client, int megabytes)
     {
-        int values = (Megabytes ?? 16) * 1024 * 1024 / ValueBytes;
+        int values = megabytes * 1024 * 1024 / ValueBytes;
         byte[] value = new byte[ValueBytes];
         new Random(7).NextBytes(value);
         long began = _watch.ElapsedMilliseconds;
@@ -201,14 +218,10 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
             output.WriteLine($"  region {slow.RegionId} took {slow.TookMs} ms: {slow.What}; {slow.Failure}");
         }
 
-        Assert.True(
-            Megabytes is null || told.Count == 3, $"the drain told how long it takes {told.Count} times, not 3");
         foreach ((int percent, long at, long msLeft) in told)
         {
             output.WriteLine($"  at {percent} % it told {msLeft} ms, and took {end - at}");
-            Assert.True(
-                Megabytes is null || (msLeft < 2 * (end - at) && end - at < 2 * msLeft),
-                $"at {percent} % the drain told {msLeft} ms and took {end - at}");
+            _drainEstimates.Add((msLeft, end - at));
         }
     }
 
@@ -216,7 +229,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
     private async Task KillPlacementAsync(TestCluster cluster, KvAdmin admin, RegionLoad load)
     {
         var before = new ClusterStatusResponse();
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             before = await admin.ClusterStatusAsync(Token);
             if (Place(before.PlacementStore) >= 0)
@@ -235,14 +248,14 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
         long began = _watch.ElapsedMilliseconds;
         await cluster.KillAsync(Place(before.PlacementStore));
         Task<long> written = load.AllWrittenAsync();
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             ClusterStatusResponse now = await admin.ClusterStatusAsync(Token);
             return now.Complete && now.PlacementTerm > before.PlacementTerm ? null : $"{now}";
         });
         Tell("placement decides again after its store was killed", began, boundMs: 2_000);
         output.WriteLine($"every region was written to {await written} ms after that kill");
-        Assert.True(Megabytes is null || await written < 2_000);
+        _steps.Add(("every region written after that kill", await written, 1_999));
 
         int Place(StoreInfo store) => cluster.Stores.ToList().FindIndex(
             one => one.Addresses.Client == store.ClientAddress);
@@ -252,7 +265,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
     {
         await admin.ConfigSetAsync(new ConfigSetRequest { Name = "placement.storeDownMs", Value = "10s" }, Token);
         long began = _watch.ElapsedMilliseconds;
-        await WaitUntil.TrueAsync(
+        await Wait.UntilAsync(
             async () =>
             {
                 HashSet<ulong> up =
@@ -268,8 +281,7 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
                 }
 
                 return missing == 0 ? null : $"{missing} regions lack a peer";
-            },
-            longer: TimeSpan.FromMinutes(10));
+            });
         Tell("all regions whole again on the other stores", began, boundMs: 600_000);
     }
 
@@ -277,6 +289,6 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
     {
         long took = _watch.ElapsedMilliseconds - began;
         output.WriteLine($"{what}: {took} ms");
-        Assert.True(Megabytes is null || took <= boundMs, $"{what} took {took} ms, more than {boundMs}");
+        _steps.Add((what, took, boundMs));
     }
 }

@@ -9,6 +9,7 @@ namespace Kv.Cluster.Tests.Spread;
 /// A store comes back at other addresses and is itself; one whose disk was replaced comes back at its own and is a new
 /// one. Nobody does anything but start them, and no caller sees an error.
 /// </summary>
+[Long]
 public sealed class StoreAddressTests(ITestOutputHelper output)
 {
     private const int Regions = 4;
@@ -32,14 +33,14 @@ public sealed class StoreAddressTests(ITestOutputHelper output)
             KvServerRun.Start(KvServerRun.Arguments(cluster.Stores[2].DataFolder, elsewhere));
         await moved.SaysAsync(": serving");
         Assert.Equal(ids[2], await IdAsync(elsewhere));
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             StoreStatus store = (await admin.StoreListAsync(Token)).Stores.Single(one => one.Store.Id == ids[2]);
             return store.State == StoreState.Up && store.Store.PeerAddress == elsewhere.Peer ? null : $"{store}";
         });
 
         // Placement runs on the one that is to lose its disk.
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             await admin.TransferLeaderAsync(1, ids[1], Token);
             return null;
@@ -63,7 +64,7 @@ public sealed class StoreAddressTests(ITestOutputHelper output)
         Assert.DoesNotContain(id, ids);
         KvctlResult why = await Kvctl.RunAsync(cluster.Seeds, "explain", "store", $"{ids[1]}", "-o", "json");
         Assert.Contains("store-replaced", why.Succeeded().Output, StringComparison.Ordinal);
-        await WaitUntil.TrueAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             IReadOnlyList<RegionStatus> regions = await admin.RegionsAsync(Token);
             ulong[] whole = [.. ((ulong[])[ids[0], ids[2], id]).Order()];
@@ -111,7 +112,7 @@ public sealed class StoreAddressTests(ITestOutputHelper output)
                 Token);
             Assert.Equal((byte[])[7], await client.GetAsync((byte[])[7], null, Token));
             await using var admin = new KvAdmin([elsewhere[1].Client], TimeSpan.FromSeconds(10));
-            await WaitUntil.TrueAsync(async () =>
+            await Wait.UntilAsync(async () =>
             {
                 IReadOnlyList<StoreStatus> stores = (await admin.StoreListAsync(Token)).Stores;
                 return stores.Select(static store => store.Store.PeerAddress).Order(StringComparer.Ordinal)

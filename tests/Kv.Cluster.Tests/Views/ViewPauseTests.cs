@@ -5,10 +5,8 @@ using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Views;
 
-/// <summary>
-/// How long writers wait while a view opens. <c>eng/soak.sh views</c> measures; the usual run does a few, and looks at
-/// what holds on every machine.
-/// </summary>
+/// <summary>How long writers wait while a view opens (<c>eng/soak.sh views</c>).</summary>
+[Soak]
 public sealed class ViewPauseTests(ITestOutputHelper output)
 {
     private const int Views = 20;
@@ -16,10 +14,7 @@ public sealed class ViewPauseTests(ITestOutputHelper output)
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10) };
 
-    private static int Regions =>
-        int.TryParse(Environment.GetEnvironmentVariable("KV_TEST_VIEWS"), CultureInfo.InvariantCulture, out int count)
-            ? count
-            : 12;
+    private static int Regions => TestVariables.Number("KV_TEST_VIEWS", 12);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

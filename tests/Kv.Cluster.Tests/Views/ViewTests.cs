@@ -6,6 +6,7 @@ using Kv.Client.Admin;
 namespace Kv.Cluster.Tests.Views;
 
 /// <summary>Views of real stores, with writers that go on meanwhile.</summary>
+[Long]
 public sealed class ViewTests(ITestOutputHelper output)
 {
     private const int Accounts = 60;

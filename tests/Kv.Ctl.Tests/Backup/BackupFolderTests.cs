@@ -11,10 +11,11 @@ public sealed class BackupFolderTests
     private const string Folder = "/backup";
 
     [Fact]
+    [Seeded]
     public void Backup_WrittenAndRead_IsTheSame()
     {
         var files = new MemoryFileSystem();
-        var sample = new SampleBackup(RandomRows.Seed(), rowCount: 3_000);
+        var sample = new SampleBackup(TestVariables.Seed(), rowCount: 3_000);
 
         sample.Write(files, Folder);
 
@@ -24,9 +25,10 @@ public sealed class BackupFolderTests
 
     /// <summary>Wherever the power goes, the folder says that it is not finished, or has all of it.</summary>
     [Fact]
+    [Seeded]
     public void Backup_PowerCutAnywhere_IsWholeOrNotFinished()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         var sample = new SampleBackup(seed, rowCount: 700);
         var unharmed = new MemoryFileSystem();
@@ -54,9 +56,10 @@ public sealed class BackupFolderTests
     }
 
     [Fact]
+    [Seeded]
     public void Row_CutAnywhere_IsMalformed()
     {
-        foreach (KvViewRow row in new SampleBackup(RandomRows.Seed(), rowCount: 100).Rows)
+        foreach (KvViewRow row in new SampleBackup(TestVariables.Seed(), rowCount: 100).Rows)
         {
             var bytes = new ArrayBufferWriter<byte>();
             RowCodec.Write(bytes, row);

@@ -31,9 +31,10 @@ public sealed class BackupVerifyTests : IDisposable
 
     /// <summary>Any bit of any file.</summary>
     [Fact]
+    [Seeded]
     public async Task Verify_OfAChangedBit_NamesTheFile()
     {
-        var random = new DeterministicRandom(RandomRows.Seed());
+        var random = new DeterministicRandom(TestVariables.Seed());
         foreach (string path in Directory.GetFiles(_folder))
         {
             byte[] bytes = await File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken);

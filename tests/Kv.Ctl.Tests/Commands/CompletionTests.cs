@@ -132,15 +132,15 @@ public sealed class CompletionTests
         try
         {
             await File.WriteAllTextAsync(Path.Combine(folder, "root file"), "", TestContext.Current.CancellationToken);
-            using var process = Process.Start(
-                new ProcessStartInfo(shell, args) { RedirectStandardOutput = true, WorkingDirectory = folder })!;
+            using var process = TestScope.Start(
+                new ProcessStartInfo(shell, args) { RedirectStandardOutput = true, WorkingDirectory = folder });
             string output = await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
             await process.WaitForExitAsync(TestContext.Current.CancellationToken);
             return output.TrimEnd();
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            Assert.Skip($"{shell} is not installed");
+            OptionalTool.Require(isPresent: false, $"{shell} is not installed");
             throw;
         }
         finally

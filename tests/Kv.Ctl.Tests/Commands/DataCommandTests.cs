@@ -28,12 +28,13 @@ public sealed class DataCommandTests : IDisposable
     /// Whatever get and scan print, put takes back as the same bytes; in JSON text is itself, and goes back as text:….
     /// </summary>
     [Theory]
+    [Seeded]
     [InlineData("plain")]
     [InlineData("table")]
     [InlineData("json")]
     public async Task WhatIsPrinted_GivenBackOnTheCommandLine_IsTheSameBytes(string format)
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         for (int i = 0; i < 200; i++)
         {

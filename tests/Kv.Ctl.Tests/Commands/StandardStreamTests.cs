@@ -26,8 +26,8 @@ public sealed class StandardStreamTests
     }
 
     private static Process Start(string program, params string[] args) =>
-        Process.Start(
-            new ProcessStartInfo(program, args) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        TestScope.Start(
+            new ProcessStartInfo(program, args) { RedirectStandardOutput = true, RedirectStandardError = true });
 
     private static async Task AssertFailedAsync(Process process, string reason)
     {

@@ -124,7 +124,7 @@ public sealed class LocalClusterTests : IDisposable
         cluster.Start();
         foreach (LocalStoreProcess store in cluster.Stores)
         {
-            await UntilAsync(() => store.LastLogLine().Length > 0);
+            await Wait.UntilAsync(() => store.LastLogLine().Length > 0);
             Assert.Equal(
                 $"--data {store.DataFolder} --listen-client {store.Addresses.Client} --listen-peer "
                     + $"{store.Addresses.Peer} --listen-http {store.Addresses.Http} --wait-init --more",
@@ -146,7 +146,7 @@ public sealed class LocalClusterTests : IDisposable
         string program = Script("trap '' TERM; echo up; while true; do sleep 0.05; done");
         using LocalCluster cluster = LocalCluster.Open(_folder, 1, program, []);
         cluster.Start();
-        await UntilAsync(() => cluster.Stores[0].LastLogLine().Length > 0);
+        await Wait.UntilAsync(() => cluster.Stores[0].LastLogLine().Length > 0);
 
         LocalStoreProcess left = Assert.Single(await cluster.StopAsync(TimeSpan.FromMilliseconds(100)));
         Assert.True(left.IsRunning);
@@ -156,16 +156,6 @@ public sealed class LocalClusterTests : IDisposable
 
         Assert.Contains($"runs already as process {left.ProcessId}", message, StringComparison.Ordinal);
         Assert.False(left.IsRunning);
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        limit.CancelAfter(TimeSpan.FromSeconds(30));
-        while (!condition())
-        {
-            await Task.Delay(5, limit.Token);
-        }
     }
 
     private string Script(string body)

@@ -76,9 +76,10 @@ public sealed class ByteTextTests
     public void Parse_HalfACharacter_IsRefused() => Assert.Throws<FormatException>(() => ByteText.Parse("a\ud800b"));
 
     [Fact]
+    [Seeded]
     public void Format_RandomBytes_AreReadBackAsTheSame()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         for (int i = 0; i < 20_000; i++)
         {

@@ -17,9 +17,10 @@ public sealed class ExportTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Seeded]
     public async Task Export_ThenImport_IsTheSameData()
     {
-        Fill(RandomRows.Seed(), 5_000);
+        Fill(TestVariables.Seed(), 5_000);
         Assert.Equal(0, (await _ctl.RunAsync("export", File, "--concurrency", "3")).ExitCode);
         var other = new CtlRun();
 
@@ -93,9 +94,10 @@ public sealed class ExportTests : IDisposable
     }
 
     [Fact]
+    [Seeded]
     public async Task Export_StoppedTornAndResumed_IsTheFileOfOneRun()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         Fill(seed, 3_000);
         await _ctl.RunAsync("export", File);

@@ -98,9 +98,10 @@ public sealed class ImportNotationTests : IDisposable
 
     /// <summary>Whatever get and scan print as JSON, import takes back as the same bytes.</summary>
     [Fact]
+    [Seeded]
     public async Task Import_OfWhatScanPrintsAsJson_IsTheSameData()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new Kv.Base.DeterministicRandom(seed);
         for (int i = 0; i < 2_000; i++)
         {

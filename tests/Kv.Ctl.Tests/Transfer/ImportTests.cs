@@ -15,9 +15,10 @@ public sealed class ImportTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Seeded]
     public async Task Import_RowsOfEveryKind_ArePutByteForByte()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         var expected = new SortedDictionary<byte[], byte[]>(KeyOrder.Instance);
         var text = new StringBuilder();
@@ -163,9 +164,10 @@ public sealed class ImportTests : IDisposable
     /// that was not acknowledged; and what was done before a checkpoint is not done again.
     /// </summary>
     [Fact]
+    [Seeded]
     public async Task Import_StoppedAnywhereAndResumed_PutsEveryLineAndCountsBadLinesOnce()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         const int Count = 4_000;
         IEnumerable<string> lines = Enumerable.Range(1, Count)

@@ -15,12 +15,13 @@ public sealed class RecordCutterTests
     ];
 
     [Theory]
+    [Seeded]
     [InlineData("lines")]
     [InlineData("json")]
     [InlineData("csv")]
     public async Task Cut_RandomTextInRandomChunks_IsTheSameAsInOne(string kind)
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         for (int run = 0; run < 2_000; run++)
         {

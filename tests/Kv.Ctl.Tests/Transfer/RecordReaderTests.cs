@@ -18,9 +18,10 @@ public sealed class RecordReaderTests
         Assert.Equal(expected, await ReadAsync(Encoding.UTF8.GetBytes(text), lineBytesMax: 10, chunkBytes: 1));
 
     [Fact]
+    [Seeded]
     public async Task ReadAsync_RandomLinesInRandomChunks_GivesLinesNumbersOffsetsAndHash()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         for (int run = 0; run < 50; run++)
         {

@@ -10,9 +10,10 @@ namespace Kv.Ctl.Tests.Transfer;
 public sealed class RowJsonTests
 {
     [Fact]
+    [Seeded]
     public void Write_RandomRows_AreReadBackAsTheSame()
     {
-        ulong seed = RandomRows.Seed();
+        ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
         for (int i = 0; i < 5_000; i++)
         {

@@ -74,7 +74,7 @@ public sealed class ChildScenarios
         ];
         var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true };
         start.Environment[FolderVariable] = folder;
-        return Process.Start(start)!;
+        return TestScope.Start(start);
     }
 
     internal static void WaitForLine(Process process, string text)

@@ -6,18 +6,10 @@ namespace Kv.Engine.Tests.Engines;
 
 public abstract partial class EngineConformance
 {
-    public static TheoryData<ulong> Seeds()
-    {
-        var seeds = new TheoryData<ulong> { 11, 12, 13, 14, 15, 16 };
-        if (ulong.TryParse(Environment.GetEnvironmentVariable("KV_TEST_SEED"), out ulong own))
-        {
-            seeds.Add(own);
-        }
-
-        return seeds;
-    }
+    public static TheoryData<ulong> Seeds() => [.. TestVariables.Seeds(first: 11, count: 6)];
 
     [Theory]
+    [Seeded]
     [MemberData(nameof(Seeds))]
     public void RandomOperations_AgainstAModel_AgreeAtEveryStep(ulong seed)
     {

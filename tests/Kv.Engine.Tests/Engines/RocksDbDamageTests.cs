@@ -12,7 +12,7 @@ public sealed class RocksDbDamageTests : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("kv-damage-").FullName;
 
-    public RocksDbDamageTests() => Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+    public RocksDbDamageTests() => OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
 
     private string Folder => Path.Combine(_root, "engine");
 

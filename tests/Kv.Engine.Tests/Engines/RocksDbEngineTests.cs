@@ -11,7 +11,7 @@ public sealed class RocksDbEngineTests : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("kv-rocksdb-").FullName;
 
-    public RocksDbEngineTests() => Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+    public RocksDbEngineTests() => OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
 
     private string Folder => Path.Combine(_root, "engine");
 
@@ -380,8 +380,8 @@ public sealed class RocksDbEngineTests : IDisposable
     {
         try
         {
-            using var process = Process.Start(
-                new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
+            using var process = TestScope.Start(
+                new ProcessStartInfo(program, arguments) { RedirectStandardError = true });
             process.StandardError.ReadToEnd();
             process.WaitForExit();
             return process.ExitCode;

@@ -16,7 +16,7 @@ public sealed class RocksDbHarness : EngineHarness
 
     public RocksDbHarness()
     {
-        Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+        OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
         _folder = Path.Combine(_root, "engine-0");
         _engine = RocksDbEngine.Open(Options(create: true));
         NoteDurable();

@@ -25,7 +25,7 @@ public sealed class RocksDbLibraryTests
     [Fact]
     public void Find_OverrideDoesNotLoad_NamesItAndTriesNothingElse()
     {
-        Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+        OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
         EngineException e = Assert.Throws<EngineException>(
             () => RocksDbLibrary.Find("/no/such/librocksdb.so", [RocksDbLibrary.LoadedName!]));
         Assert.Contains("KV_ROCKSDB_LIBRARY=/no/such/librocksdb.so", e.Message, StringComparison.Ordinal);

@@ -11,8 +11,8 @@ public sealed class RocksDbSyncTests : IDisposable
 
     public RocksDbSyncTests()
     {
-        Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
-        Assert.SkipWhen(!CanTrace(), "strace is not installed or may not trace here");
+        OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
+        OptionalTool.Require(CanTrace(), "strace is not installed or may not trace here");
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
@@ -60,8 +60,8 @@ public sealed class RocksDbSyncTests : IDisposable
     {
         try
         {
-            using var process = Process.Start(
-                new ProcessStartInfo("strace", ["-o", "/dev/null", "true"]) { RedirectStandardError = true })!;
+            using var process = TestScope.Start(
+                new ProcessStartInfo("strace", ["-o", "/dev/null", "true"]) { RedirectStandardError = true });
             process.WaitForExit();
             return process.ExitCode == 0;
         }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Kv.Engine.Files;
 using Kv.Engine.Log;
 
@@ -64,33 +63,27 @@ public sealed class SharedLogPosixTests : IDisposable
     }
 
     [Fact]
-    public void Write_ManyEntriesInBatches_CostsLittleBesideTheSync()
+    public void Write_EntriesOfManyGroupsInOneBatch_CostOneSync()
     {
+        const int Batches = 50;
         SharedLogOptions options = SharedLogOptions.Default with { SegmentBytes = 16 * 1024 * 1024 };
         using SharedLog log = SharedLog.Open(_files, _folder, options);
         ulong[] last = new ulong[65];
         List<LogEntry> one = LogTools.Entries(1, 1, 1, length: 256);
-        Stopwatch clock = Stopwatch.StartNew();
-        long cpu = Environment.CpuUsage.TotalTime.Ticks;
-        int entries = 0;
-        while (clock.ElapsedMilliseconds < 500)
+        long syncsBefore = log.SyncCount;
+        for (int i = 0; i < Batches; i++)
         {
             LogBatch batch = new();
             for (ulong group = 1; group <= 64; group++)
             {
                 batch.Append(group, [one[0] with { Index = ++last[group] }]);
-                entries++;
             }
 
             log.Write(batch);
         }
 
-        double seconds = clock.Elapsed.TotalSeconds;
-        double cpuMicros = (Environment.CpuUsage.TotalTime.Ticks - cpu) / 10.0;
-        TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{entries / seconds:n0} entries/s, {log.SyncCount / seconds:n0} syncs/s, "
-            + $"{cpuMicros / entries:n2} CPU-us per entry");
+        Assert.Equal(Batches, log.SyncCount - syncsBefore);
         Assert.Equal(64, log.Groups().Count);
-        Assert.True(entries > 64);
+        Assert.Equal((ulong)Batches, log.Find(64)!.Value.LastIndex);
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Base;
 using Kv.Engine.Files;
 using Kv.Engine.Log;
@@ -7,37 +6,16 @@ using Kv.Testing.Files;
 namespace Kv.Engine.Tests.Log;
 
 /// <summary>
-/// Random lives of a log against a model: batches, cuts, purges, power cuts, failed syncs, killed processes. KV_SEED
-/// runs one seed; KV_SEEDS that many new ones.
+/// Random lives of a log against a model: batches, cuts, purges, power cuts, failed syncs, killed processes.
 /// </summary>
 public class SharedLogRandomTests
 {
     private static readonly string[] Errors = ["EIO", "ENOSPC", FaultInjectingFileSystem.ShortWrite];
 
-    public static TheoryData<ulong> Seeds()
-    {
-        TheoryData<ulong> seeds = [];
-        if (ulong.TryParse(Environment.GetEnvironmentVariable("KV_SEED"), CultureInfo.InvariantCulture, out ulong one))
-        {
-            seeds.Add(one);
-            return seeds;
-        }
-
-        for (ulong seed = 1; seed <= 60; seed++)
-        {
-            seeds.Add(seed);
-        }
-
-        int.TryParse(Environment.GetEnvironmentVariable("KV_SEEDS"), CultureInfo.InvariantCulture, out int more);
-        for (; more >= 0; more--)
-        {
-            seeds.Add((ulong)Random.Shared.NextInt64());
-        }
-
-        return seeds;
-    }
+    public static TheoryData<ulong> Seeds() => [.. TestVariables.Seeds(first: 1, count: 61)];
 
     [Theory]
+    [Seeded]
     [MemberData(nameof(Seeds))]
     public void Lives_CrashesAndFailures_LoseNothingAcknowledgedAndResurrectNothing(ulong seed) =>
         new Life(seed).Run(rounds: 25);

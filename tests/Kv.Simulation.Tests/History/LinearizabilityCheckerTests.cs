@@ -294,17 +294,7 @@ public sealed class LinearizabilityCheckerTests
         return [.. history];
     }
 
-    /// <summary>KV_SEED=n judges one history, KV_SEEDS=n as many from the first on.</summary>
-    private static ulong[] Seeds()
-    {
-        if (Environment.GetEnvironmentVariable("KV_SEED") is { Length: > 0 } one)
-        {
-            return [ulong.Parse(one, CultureInfo.InvariantCulture)];
-        }
-
-        string count = Environment.GetEnvironmentVariable("KV_SEEDS") is { Length: > 0 } many ? many : "10000";
-        return [.. Enumerable.Range(0, int.Parse(count, CultureInfo.InvariantCulture)).Select(seed => (ulong)seed)];
-    }
+    private static ulong[] Seeds() => TestVariables.Seeds(first: 0, count: 10_000);
 
     private static HistoryOperation[] Mutated(ulong seed)
     {

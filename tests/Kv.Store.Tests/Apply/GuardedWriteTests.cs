@@ -409,7 +409,7 @@ public sealed class RocksDbGuardedWriteTests : GuardedWriteTests
 
     internal static RocksDbEngine Open(string folder)
     {
-        Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+        OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
         return RocksDbEngine.Open(
             new RocksDbEngineOptions { Folder = Path.Combine(folder, "engine"), CreateIfMissing = true });
     }

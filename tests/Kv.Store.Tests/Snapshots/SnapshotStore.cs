@@ -36,7 +36,7 @@ internal sealed class SnapshotStore : ISnapshotOwner, ITransport, ILogger, IDisp
         Id = id;
         if (rocksDb)
         {
-            Assert.SkipWhen(!RocksDbLibrary.TryLoad(out string? reason), reason ?? "");
+            OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
             _root = Directory.CreateTempSubdirectory("kv-snapshots-").FullName;
         }
         else

@@ -68,7 +68,7 @@ public static partial class PlantRule
             WorkingDirectory = root,
             RedirectStandardError = true,
         };
-        using Process git = Process.Start(start) ?? throw new InvalidOperationException("git does not start");
+        using Process git = TestScope.Start(start);
         string error = git.StandardError.ReadToEnd();
         git.WaitForExit();
         return git.ExitCode == 0 ? null : $"{patch}: {error.Trim()}";

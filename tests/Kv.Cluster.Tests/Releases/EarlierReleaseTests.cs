@@ -6,15 +6,17 @@ using Kv.Protocol.V1;
 
 namespace Kv.Cluster.Tests.Releases;
 
-/// <summary>The first release beside today's: old clients with new stores, and new clients with old ones.</summary>
-public sealed class FirstReleaseTests
+/// <summary>Earlier releases beside today's: old clients with new stores, and new clients with old ones.</summary>
+[Long]
+public sealed class EarlierReleaseTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
-    public async Task OldKvctl_OnNewStores_DoesWhatItDid()
+    [Theory]
+    [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
+    public async Task OldKvctl_OnNewStores_DoesWhatItDid(string version)
     {
-        string kvctl = Path.Combine(await FirstRelease.FolderAsync(), "kvctl");
+        string kvctl = Release.Program(version, "kvctl");
         await using TestCluster cluster = await TestCluster.StartAsync();
         async Task<string> RunAsync(string input, params string[] args) => (await KvctlProcess.RunAsync(
             kvctl, cluster.Seeds, Encoding.UTF8.GetBytes(input), args)).Succeeded().Output;
@@ -34,10 +36,11 @@ public sealed class FirstReleaseTests
         Assert.Equal("fig\tgreen\nplum\tblue\n", await RunAsync("", "scan"));
     }
 
-    [Fact]
-    public async Task ExportOfOldKvctl_ImportedByNew_IsTheSameBytes()
+    [Theory]
+    [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
+    public async Task ExportOfOldKvctl_ImportedByNew_IsTheSameBytes(string version)
     {
-        string kvctl = Path.Combine(await FirstRelease.FolderAsync(), "kvctl");
+        string kvctl = Release.Program(version, "kvctl");
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1);
         await using KvClient client = await cluster.ConnectAsync();
         string[] texts =
@@ -63,28 +66,22 @@ public sealed class FirstReleaseTests
         Assert.Equal(before, await RowsAsync(client));
     }
 
-    [Fact]
-    public async Task NewClient_OnOldStores_DoesAllThatTheyKnow()
+    [Theory]
+    [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
+    public async Task NewClient_OnOldStores_DoesAllThatTheyKnow(string version)
     {
         using var folder = new TemporaryFolder();
-        using LocalCluster cluster = LocalCluster.Open(
-            folder["old"], 3, Path.Combine(await FirstRelease.FolderAsync(), "kvserver"), ["--log-level", "info"]);
-        foreach (LocalStoreProcess store in cluster.Stores)
-        {
-            store.Variables["KV_ROCKSDB_LIBRARY"] = FirstRelease.RocksDb();
-        }
-
+        using LocalCluster cluster = Release.OpenCluster(version, folder["old"]);
         try
         {
             cluster.Start();
             await cluster.FoundAsync([(byte[])[(byte)'m']], TimeSpan.FromSeconds(60), Token);
             await cluster.WaitReadyAsync(TimeSpan.FromSeconds(60), Token);
-            await UseAsync(cluster.Seeds);
+            await UseAsync(cluster.Seeds, hasViews: version != "0.1.0");
         }
         finally
         {
-            await Task.WhenAll(cluster.Stores.Where(static store => store.IsRunning)
-                .Select(static store => store.KillAsync(CancellationToken.None)));
+            await cluster.KillAndKeepLogsAsync();
         }
     }
 
@@ -99,7 +96,7 @@ public sealed class FirstReleaseTests
         return [.. rows];
     }
 
-    private static async Task UseAsync(IReadOnlyList<string> seeds)
+    private static async Task UseAsync(IReadOnlyList<string> seeds, bool hasViews)
     {
         await using KvClient client = await KvClient.ConnectAsync(new KvClientOptions { Seeds = seeds }, Token);
         await client.PutAsync("apple", "red", Token);
@@ -124,6 +121,6 @@ public sealed class FirstReleaseTests
         Assert.Equal("green\n", (await KvctlProcess.RunAsync(seeds, "get", "pear")).Succeeded().Output);
         KvctlResult export = (await KvctlProcess.RunAsync(seeds, "export", "-")).Succeeded();
         Assert.Contains("\"green\"", export.Output, StringComparison.Ordinal);
-        Assert.Contains("sequences are left out", export.Error, StringComparison.Ordinal);
+        Assert.Equal(!hasViews, export.Error.Contains("sequences are left out", StringComparison.Ordinal));
     }
 }

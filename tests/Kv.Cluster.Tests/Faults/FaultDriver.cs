@@ -1,10 +1,10 @@
-// Owns what breaks while a history is written: kills, and pauses within and beyond the lease, one after the other, each
-// drawn from the seed. After each, all stores run again.
+// Owns the faults of all tests that break stores under load: kills, and pauses within and beyond the lease, one after
+// the other, each drawn from the seed. After each, all stores run again.
 using Kv.Base;
 
-namespace Kv.Cluster.Tests.Histories;
+namespace Kv.Cluster.Tests.Faults;
 
-internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom random)
+internal sealed class FaultDriver(TestCluster cluster, DeterministicRandom random)
 {
     /// <summary>Beyond lease plus drift (0.9 s by default) by any measure.</summary>
     private const int LongPauseMs = 2_000;
@@ -60,6 +60,13 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
         }
     }
 
+    /// <summary>Kills one store after a quiet time and restarts it.</summary>
+    public async Task KillOneAsync(int? victim = null, Func<Task>? whileDown = null)
+    {
+        await Task.Delay(random.Next(QuietMsMax), Token);
+        await KillAsync([victim ?? random.Next(cluster.Stores.Count)], whileDown);
+    }
+
     /// <summary>Until all stores are back, and as long again: next to no time on a quick machine.</summary>
     private async Task LetServeAsync()
     {
@@ -69,7 +76,7 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
         _seriesBegan = Environment.TickCount64;
     }
 
-    private async Task KillAsync(int[] victims)
+    private async Task KillAsync(int[] victims, Func<Task>? whileDown = null)
     {
         foreach (int victim in victims)
         {
@@ -77,7 +84,7 @@ internal sealed class HistoryFaults(TestCluster cluster, DeterministicRandom ran
             Kills++;
         }
 
-        await Task.Delay(random.Next(DownMsMax), Token);
+        await (whileDown?.Invoke() ?? Task.Delay(random.Next(DownMsMax), Token));
         foreach (int victim in victims)
         {
             cluster.Start(victim);

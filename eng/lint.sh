@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
+# The compiler's analyzers run in every build.
+set -euo pipefail
+# shellcheck source=eng/environment.sh
+source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
+
+command -v shellcheck >/dev/null 2>&1 || stop "shellcheck is not installed"
+changed_files '*.sh' '.ci/*' | xargs --no-run-if-empty --delimiter '\n' shellcheck --external-sources
+eng/format.sh --check
+say "shellcheck and the formatter found nothing, after $SECONDS s"

@@ -1,0 +1,35 @@
+using System.Diagnostics;
+
+namespace Kv.Harness;
+
+/// <summary>Runs programs to their end, among them explicit tests of this assembly.</summary>
+internal static class OwnProcess
+{
+    /// <summary>Runs the explicit tests whose full names match <paramref name="pattern"/> in a new process.</summary>
+    public static Task<(int ExitCode, string Output)> RunExplicitAsync(
+        string pattern, params (string Name, string Value)[] variables)
+    {
+        var start = new ProcessStartInfo(
+            Path.Combine(AppContext.BaseDirectory, typeof(OwnProcess).Assembly.GetName().Name!),
+            ["-noColor", "-noLogo", "-explicit", "only", "-method", pattern]);
+        foreach ((string name, string value) in variables)
+        {
+            start.Environment[name] = value;
+        }
+
+        return RunAsync(start);
+    }
+
+    /// <summary>Returns the exit code, and standard output followed by standard error.</summary>
+    public static async Task<(int ExitCode, string Output)> RunAsync(ProcessStartInfo start)
+    {
+        CancellationToken limit = TestContext.Current.CancellationToken;
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
+        using Process process = TestScope.Start(start);
+        string[] texts = await Task.WhenAll(
+            process.StandardOutput.ReadToEndAsync(limit), process.StandardError.ReadToEndAsync(limit));
+        await process.WaitForExitAsync(limit);
+        return (process.ExitCode, string.Concat(texts));
+    }
+}

@@ -1,0 +1,141 @@
+// Owns the processes and the diagnostics of one test. When the test ends or exceeds its time limit, every process that
+// it started is killed, descendants in other sessions included, and a failed test prints its diagnostics.
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Globalization;
+using System.Reflection;
+using System.Text;
+using Xunit.v3;
+
+[assembly: EndsTestScope]
+
+namespace Kv.Harness;
+
+internal sealed class TestScope
+{
+    /// <summary>Marks a process and, by inheritance, its descendants as those of one test.</summary>
+    public const string OwnerVariable = "KV_TEST_OWNER";
+
+    private static readonly ConcurrentDictionary<string, TestScope> Scopes = new(StringComparer.Ordinal);
+
+    private readonly ConcurrentDictionary<string, Func<string>> _diagnostics = new(StringComparer.Ordinal);
+    private readonly ITestOutputHelper? _output;
+    private readonly TestScope? _ofClass;
+    private string? _owner;
+    private int _ended;
+
+    private TestScope(ITestOutputHelper? output, TestScope? ofClass)
+    {
+        _output = output;
+        _ofClass = ofClass;
+    }
+
+    /// <summary>The running test's scope; in a class fixture, one that all tests of the class report from.</summary>
+    public static TestScope Current
+    {
+        get
+        {
+            ITestContext context = TestContext.Current;
+            TestScope ofClass = Scopes.GetOrAdd(context.TestClass?.UniqueID ?? "", static _ => new(null, null));
+            return context.Test is not { } test
+                ? ofClass
+                : Scopes.GetOrAdd(test.UniqueID, _ => new TestScope(context.TestOutputHelper, ofClass));
+        }
+    }
+
+    /// <summary>The value of <see cref="OwnerVariable"/> for processes that product code starts for the test.</summary>
+    public string Owner => LazyInitializer.EnsureInitialized(ref _owner, static () => Guid.NewGuid().ToString("N"));
+
+    /// <summary>Starts a process that cannot outlive the test.</summary>
+    public static Process Start(ProcessStartInfo start)
+    {
+        start.Environment[OwnerVariable] = Current.Owner;
+        return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
+    }
+
+    /// <summary>Sets what is printed under <paramref name="title"/> if the test fails; null removes it.</summary>
+    public void OnFailure(string title, Func<string>? text)
+    {
+        if (text is null)
+        {
+            _diagnostics.TryRemove(title, out _);
+        }
+        else
+        {
+            _diagnostics[title] = text;
+        }
+    }
+
+    /// <summary>The last lines of a log file that a process may still write to.</summary>
+    public static string Tail(string path)
+    {
+        const int Lines = 40;
+        try
+        {
+            using var log = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+            return string.Join('\n', log.ReadToEnd().Split('\n').TakeLast(Lines));
+        }
+        catch (IOException cause)
+        {
+            return cause.Message;
+        }
+    }
+
+    public void End(bool hasFailed)
+    {
+        if (hasFailed && Interlocked.Exchange(ref _ended, 1) == 0)
+        {
+            foreach ((string title, Func<string> text) in _diagnostics.Concat(_ofClass!._diagnostics)
+                .OrderBy(static one => one.Key, StringComparer.Ordinal))
+            {
+                _output?.WriteLine($"--- {title}\n{text()}");
+            }
+        }
+
+        _diagnostics.Clear();
+        while (_owner is not null && KillOwnedProcesses() > 0)
+        {
+            // A process may have started another one meanwhile.
+            Thread.Yield();
+        }
+    }
+
+    private int KillOwnedProcesses()
+    {
+        byte[] mark = Encoding.ASCII.GetBytes($"{OwnerVariable}={_owner}\0");
+        int killed = 0;
+        foreach (string directory in Directory.EnumerateDirectories("/proc"))
+        {
+            try
+            {
+                if (int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id)
+                    && File.ReadAllBytes(Path.Combine(directory, "environ")).AsSpan().IndexOf(mark) >= 0)
+                {
+                    using var process = Process.GetProcessById(id);
+                    process.Kill();
+                    killed++;
+                }
+            }
+            catch (Exception cause) when (cause is IOException or UnauthorizedAccessException or ArgumentException)
+            {
+                // The process has exited, or belongs to another user.
+            }
+        }
+
+        return killed;
+    }
+}
+
+[AttributeUsage(AttributeTargets.Assembly)]
+internal sealed class EndsTestScopeAttribute : BeforeAfterTestAttribute
+{
+    /// <summary>xUnit cancels the token of a test that exceeds its limit, and does not wait for the test.</summary>
+    public override void Before(MethodInfo methodUnderTest, IXunitTest test)
+    {
+        TestScope scope = TestScope.Current;
+        TestContext.Current.CancellationToken.Register(() => scope.End(hasFailed: true));
+    }
+
+    public override void After(MethodInfo methodUnderTest, IXunitTest test) =>
+        TestScope.Current.End(hasFailed: TestContext.Current.TestState?.Result == TestResult.Failed);
+}

@@ -1,0 +1,31 @@
+using Xunit.v3;
+
+namespace Kv.Harness;
+
+/// <summary>The trait by which scripts select tests. A test without it runs in <c>./test.sh</c>.</summary>
+internal abstract class TierAttribute(string tier) : Attribute, ITraitAttribute
+{
+    public const string Trait = "Tier";
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Trait, tier)];
+}
+
+/// <summary>A slow test on real processes. It runs in <c>./test.sh --long</c>.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class LongAttribute() : TierAttribute(Name)
+{
+    public const string Name = "Long";
+}
+
+/// <summary>
+/// A test that bounds latency, rate, CPU or memory. Only <c>eng/soak.sh</c> and similar scripts run it.
+/// </summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class SoakAttribute() : TierAttribute(Name)
+{
+    public const string Name = "Soak";
+}
+
+/// <summary>A test that runs in <c>./test.sh</c> with fixed seeds, and again in the long tier with a new one.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class SeededAttribute() : TierAttribute("Seeded");

@@ -1,0 +1,25 @@
+using Kv.Protocol;
+using Kv.Server.Folder;
+
+namespace Kv.Server.Tests;
+
+public sealed class ChangelogTests
+{
+    /// <summary>Scripts and people look versions up in this table.</summary>
+    [Fact]
+    public void TableOfReleases_BeginsWithThisBuild_AndEachVersionHasASection()
+    {
+        string[] lines = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
+        string[][] rows =
+        [
+            .. lines.Where(static line => line.StartsWith('|')).Skip(2)
+                .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)[1..]),
+        ];
+
+        Assert.Equal(typeof(FolderMeta).Assembly.GetName().Version!.ToString(3), rows[0][0]);
+        Assert.Equal($"{FolderMeta.FormatVersion}", rows[0][2]);
+        Assert.Equal($"{ProtocolVersion.Newest}", rows[0][3]);
+        Assert.Equal($"{ProtocolVersion.Oldest}", rows[^1][3]);
+        Assert.All(rows, row => Assert.Contains($"## {row[0]}", lines));
+    }
+}
