@@ -60,7 +60,8 @@ run_project() {
     -noColor -noLogo "${filter[@]}" -xml "$results/$project.xml" >"$results/$project.log" 2>"$results/$project.err" \
     </dev/null || exit_code=$?
   echo "$exit_code" >"$results/$project.exit"
-  grep -vE '^ +(Discovering|Discovered|Starting|Finished): |^=== TEST EXECUTION SUMMARY' "$results/$project.log" || true
+  grep -vE '^ +(Discovering|Discovered|Starting|Finished): |^=== TEST EXECUTION SUMMARY| Total: 0$' \
+    "$results/$project.log" || true
 }
 
 passed=0

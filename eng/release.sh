@@ -22,7 +22,7 @@ git archive "$commit" | tar -x -C "$sources"
 compiler=kvstore-$$
 trap 'stop_compiler "$compiler" >/dev/null 2>&1 || true' EXIT
 for project in Kv.Server Kv.Ctl; do
-  (cd "$sources" && dotnet build "src/$project" -c Release -p:RunAnalyzers=false -v q --nologo \
+  (cd "$sources" && DOTNET_TieredPGO=0 dotnet build "src/$project" -c Release -p:RunAnalyzers=false -v q --nologo \
     -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler") >"$log" 2>&1 </dev/null ||
     stop "$project does not build at $version (whole output: $log)"
   cp -r "$sources/src/$project/bin/Release/net10.0/." "$half/"

@@ -53,6 +53,22 @@ internal sealed class TestScope
         return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
     }
 
+    /// <summary>Gives the start of a class fixture, which xUnit does not limit, the time limit of a test.</summary>
+    public static async ValueTask StartFixtureAsync(Func<Task> start)
+    {
+        TestScope scope = Current;
+        try
+        {
+            await start().WaitAsync(TimeSpan.FromSeconds(TimeLimitedFramework.DefaultSeconds));
+        }
+        catch (Exception cause)
+        {
+            string diagnostics = scope.Diagnostics();
+            scope.End(hasFailed: false);
+            throw new InvalidOperationException($"the class fixture did not start\n{diagnostics}", cause);
+        }
+    }
+
     /// <summary>Sets what is printed under <paramref name="title"/> if the test fails; null removes it.</summary>
     public void OnFailure(string title, Func<string>? text)
     {
@@ -85,11 +101,7 @@ internal sealed class TestScope
     {
         if (hasFailed && Interlocked.Exchange(ref _ended, 1) == 0)
         {
-            foreach ((string title, Func<string> text) in _diagnostics.Concat(_ofClass!._diagnostics)
-                .OrderBy(static one => one.Key, StringComparer.Ordinal))
-            {
-                _output?.WriteLine($"--- {title}\n{text()}");
-            }
+            _output?.Write(Diagnostics() + _ofClass?.Diagnostics());
         }
 
         _diagnostics.Clear();
@@ -99,6 +111,10 @@ internal sealed class TestScope
             Thread.Yield();
         }
     }
+
+    private string Diagnostics() => string.Concat(
+        _diagnostics.OrderBy(static one => one.Key, StringComparer.Ordinal)
+            .Select(static one => $"--- {one.Key}\n{one.Value()}\n"));
 
     private int KillOwnedProcesses()
     {

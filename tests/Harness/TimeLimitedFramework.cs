@@ -13,7 +13,7 @@ namespace Kv.Harness;
 internal sealed class TimeLimitedFramework : XunitTestFramework
 {
     // A limit detects a hang and must not judge a slow or busy machine: nearly every test needs a tenth of it or less.
-    private const int DefaultSeconds = 180;
+    public const int DefaultSeconds = 180;
     private const int LongSeconds = 600;
 
     protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>

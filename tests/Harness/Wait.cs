@@ -15,6 +15,12 @@ internal static class Wait
         [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
         UntilAsync(() => Task.FromResult(holds() ? null : what), file, line);
 
+    /// <summary>Blocks the calling thread, for tests that are not asynchronous.</summary>
+    public static void Until(
+        Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "",
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+        UntilAsync(holds, what, file, line).GetAwaiter().GetResult();
+
     /// <summary>
     /// <paramref name="whyNot"/> returns null when the condition holds, otherwise what is missing. An error of a server
     /// that is not reachable yet counts as missing; a failed assertion or a bug in the test ends the wait.

@@ -109,6 +109,9 @@ public sealed partial class KvctlTests
         await AllLedAsync(admin);
         string adding = (await JsonAsync("operator", "add", "add-peer", "--region", id, "--store", store))
             .GetProperty("id").GetRawText();
+
+        // An operator that is cancelled before its first step leaves no learner.
+        await Wait.UntilAsync(async () => await RoleOnAsync(admin, id, store) is null ? "there is no learner" : null);
         JsonElement open = (await JsonAsync("operator", "list")).EnumerateArray().Single(one => IsOf(one, id));
         Assert.Equal(adding, open.GetProperty("id").GetRawText());
         Assert.True((await JsonAsync("operator", "cancel", adding)).GetProperty("done").GetBoolean());

@@ -131,7 +131,12 @@ public sealed partial class PlaygroundTests : IDisposable
             + await playground.StandardError.ReadToEndAsync(Token));
     }
 
-    private Process Start(params string[] args) => KvctlProcess.Start([], ["playground", "--data", _folder, .. args]);
+    private Process Start(params string[] args)
+    {
+        TestScope.Current.OnFailure(
+            "logs of the stores", () => string.Join('\n', Directory.GetFiles(_folder, "*.log").Select(TestScope.Tail)));
+        return KvctlProcess.Start([], ["playground", "--data", _folder, .. args]);
+    }
 
     [GeneratedRegex("export KVCTL_SEEDS=(.*)$")]
     private static partial Regex ExportLine();

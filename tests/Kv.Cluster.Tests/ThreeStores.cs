@@ -14,11 +14,13 @@ public sealed class ThreeStores : IAsyncLifetime
     /// fault: nobody takes its place then, neither as a leader nor as placement, which would forget what it had under
     /// way.
     /// </summary>
-    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(
-        3, 4, "--set", "placement.peerMovesMax=0", "--set", "placement.hotRequestsMin=0",
-        "--set", "placement.regionRequestsMax=0", "--set", "snapshot.bytesPerSecond=1MiB",
-        "--set", "raft.electionTicks=30", "--set", "store.silenceMs=3000");
+    public ValueTask InitializeAsync() => TestScope.StartFixtureAsync(StartAsync);
 
     public ValueTask DisposeAsync() =>
         Interlocked.Exchange(ref _cluster, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private async Task StartAsync() => _cluster = await TestCluster.StartAsync(
+        3, 4, "--set", "placement.peerMovesMax=0", "--set", "placement.hotRequestsMin=0",
+        "--set", "placement.regionRequestsMax=0", "--set", "snapshot.bytesPerSecond=1MiB",
+        "--set", "raft.electionTicks=30", "--set", "store.silenceMs=3000");
 }

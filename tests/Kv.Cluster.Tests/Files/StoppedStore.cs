@@ -16,7 +16,9 @@ public sealed class StoppedStore : IAsyncLifetime
 
     public string Folder => Path.Combine(_cluster!.Cluster.Folder, "store1");
 
-    public async ValueTask InitializeAsync()
+    public ValueTask InitializeAsync() => TestScope.StartFixtureAsync(FillAndStopAsync);
+
+    private async Task FillAndStopAsync()
     {
         _cluster = await TestCluster.StartAsync(1, 4, "--set", "log.segmentBytes=1MiB");
         var rows = new StringBuilder();
@@ -57,5 +59,5 @@ public sealed class StoppedStore : IAsyncLifetime
         return target;
     }
 
-    private async Task StopAsync() => Assert.Empty(await _cluster!.Cluster.StopAsync(TimeSpan.FromSeconds(30)));
+    private async Task StopAsync() => Assert.Empty(await _cluster!.Cluster.StopAsync(Timeout.InfiniteTimeSpan));
 }

@@ -135,8 +135,8 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// True if a scan prints every row; false if the scan, or the store as it exits, reports the corruption. Scans that
-    /// fail for another reason are repeated.
+    /// True if a scan prints every row; false if it fails because of the corruption. Scans that fail for another reason
+    /// are repeated.
     /// </summary>
     private async Task<bool> ScansWholeAsync(TestCluster cluster, string[] rows, string when)
     {
@@ -146,7 +146,10 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
         {
             KvctlResult scan = await Kvctl.RunAsync(cluster.Seeds, "scan", "--limit", "0", "--timeout", "3s");
             string[] printed = scan.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            string why = store.IsRunning ? scan.Error : store.LastLogLine();
+
+            // A table that cannot be opened takes region 1 with it. Then only the store's log names the cause.
+            string why = store.LogLines(64 * 1024).FirstOrDefault(
+                static line => line.Contains("region 1 has no other copy", StringComparison.Ordinal)) ?? scan.Error;
             output.WriteLine($"{when}: exit code {scan.ExitCode}, {printed.Length} rows; {why.Trim()}");
             isWhole = scan.ExitCode == 0;
             Assert.Equal(isWhole ? rows : rows.Take(printed.Length), printed);

@@ -25,7 +25,7 @@ public sealed class ForeignFolderTests
 
         judged.Store.Start();
 
-        Assert.True(await judged.Store.WaitAsync(TimeSpan.FromSeconds(30)), "the copy still runs");
+        await Wait.UntilAsync(() => !judged.Store.IsRunning);
         Assert.Equal(Refused, judged.Store.ExitCode);
         Assert.Contains("this folder is an older copy of store ", judged.Store.LastLogLine(), StringComparison.Ordinal);
 

@@ -77,9 +77,7 @@ public sealed class UnsafeRecoveryTests
 
         // Who was declared lost must not serve what it remembers: it hears so and ends.
         cluster.Start(1);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        patience.CancelAfter(TimeSpan.FromSeconds(30));
-        await cluster.Stores[1].WaitForExitAsync(patience.Token);
+        await cluster.Stores[1].WaitForExitAsync(Token);
         Assert.Equal(6, cluster.Stores[1].ExitCode);
         Assert.Contains("declared lost", cluster.Stores[1].LastLogLine(), StringComparison.Ordinal);
     }

@@ -33,9 +33,7 @@ public sealed class WipedDiskTests
         cluster.Start(2);
         cluster.Start(1);
         Task<byte[]?> read = client.GetAsync(Key, null, Token).AsTask();
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        patience.CancelAfter(TimeSpan.FromSeconds(30));
-        await cluster.Stores[1].WaitForExitAsync(patience.Token);
+        await cluster.Stores[1].WaitForExitAsync(Token);
         Assert.Equal(ClusterRefused, cluster.Stores[1].ExitCode);
         Assert.Contains("is empty", cluster.Stores[1].LastLogLine(), StringComparison.Ordinal);
         Assert.False(read.IsCompleted, "one store of three has answered");

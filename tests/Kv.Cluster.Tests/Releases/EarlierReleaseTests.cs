@@ -119,7 +119,7 @@ public sealed class EarlierReleaseTests
         string status = (await KvctlProcess.RunAsync(seeds, "cluster", "status")).Succeeded().Output;
         Assert.Contains("up", status, StringComparison.Ordinal);
         Assert.Equal("green\n", (await KvctlProcess.RunAsync(seeds, "get", "pear")).Succeeded().Output);
-        KvctlResult export = (await KvctlProcess.RunAsync(seeds, "export", "-")).Succeeded();
+        KvctlResult export = (await KvctlProcess.RunAsync(seeds, "export", "-", "--sequences")).Succeeded();
         Assert.Contains("\"green\"", export.Output, StringComparison.Ordinal);
         Assert.Equal(!hasViews, export.Error.Contains("sequences are left out", StringComparison.Ordinal));
     }

@@ -1,6 +1,5 @@
 // Owns what is RocksDB's own about damage: compactions that meet it, tables that cannot be opened, and a table taken
 // out of the youngest level, for which a family is made anew, with a crash after each step.
-using System.Diagnostics;
 using System.IO.Compression;
 using Kv.Engine.RocksDb;
 
@@ -8,8 +7,6 @@ namespace Kv.Engine.Tests.Engines;
 
 public sealed class RocksDbDamageTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly string _root = Directory.CreateTempSubdirectory("kv-damage-").FullName;
 
     public RocksDbDamageTests() => OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
@@ -340,18 +337,9 @@ public sealed class RocksDbDamageTests : IDisposable
 
     private static T WaitFor<T>(Func<T> look, Predicate<T> isThere)
     {
-        var waited = Stopwatch.StartNew();
-        while (true)
-        {
-            T seen = look();
-            if (isThere(seen))
-            {
-                return seen;
-            }
-
-            Assert.True(waited.Elapsed < Patience, $"it never came, last: {seen}");
-            Thread.Sleep(20);
-        }
+        T seen = default!;
+        Wait.Until(() => isThere(seen = look()));
+        return seen;
     }
 
     /// <summary>Hardly a block is cached, so that damage shows when it is done before the first read.</summary>

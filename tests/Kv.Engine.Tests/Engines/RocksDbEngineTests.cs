@@ -209,11 +209,7 @@ public sealed class RocksDbEngineTests : IDisposable
         long full = TableFileBytes();
         DeleteRange(engine, "a", "b");
 
-        var patience = Stopwatch.StartNew();
-        while (TableFileBytes() > full * 2 / 3 && patience.Elapsed < TimeSpan.FromSeconds(60))
-        {
-            Thread.Sleep(20);
-        }
+        Wait.Until(() => TableFileBytes() <= full * 2 / 3);
 
         Assert.InRange(TableFileBytes(), full / 3, full * 2 / 3);
         Assert.Equal(Pairs, engine.Walk().Count);
