@@ -54,7 +54,14 @@ internal sealed class CuttableProxy : IDisposable
         System.Runtime.InteropServices.MemoryMarshal.Write(program[sizeof(nint)..], (nint)(&keepNothing));
         foreach (Socket socket in _open)
         {
-            socket.SetRawSocketOption(SocketLevel, AttachFilter, program);
+            try
+            {
+                socket.SetRawSocketOption(SocketLevel, AttachFilter, program);
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AccessDenied)
+            {
+                Assert.Skip("this kernel lets only root attach a filter to a TCP socket");
+            }
         }
     }
 

@@ -29,8 +29,10 @@ public sealed class SecurityPageTests
 
     private static Process Start(string commands, string folder, LocalStoreAddresses addresses)
     {
+        // The put waits for the store's first start, which on a busy machine outlasts kvctl's default timeout.
+        const string Patient = """kvctl() { command kvctl "$@" --timeout 10m; }""";
         var start = new ProcessStartInfo(
-            "/bin/bash", ["-c", $"set -e\ntrap 'kill $!; wait $!' EXIT\n{commands}"])
+            "/bin/bash", ["-c", $"set -e\ntrap 'kill $!; wait $!' EXIT\n{Patient}\n{commands}"])
         {
             WorkingDirectory = folder,
             RedirectStandardOutput = true,
