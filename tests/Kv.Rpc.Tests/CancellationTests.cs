@@ -141,11 +141,11 @@ public sealed class CancellationTests
         using var call = server.Channel().OpenDuplex(EchoMethods.Chat, Token);
         await call.WriteAsync(new EchoRequest());
         Assert.NotNull(await call.ReadAsync());
-        Task stopping = server.StopAsync(Token);
-        RpcException e = await Assert.ThrowsAsync<RpcException>(async () => await call.ReadAsync());
 
-        // A connection that is aborted after the host's shutdown timeout would end without this status.
-        Assert.Equal((StatusCode.Unavailable, "the server is stopping"), (e.StatusCode, e.Detail));
+        // A server that waited for the call would stop only after the host's shutdown timeout of 30 s.
+        Task stopping = server.StopAsync(Token).WaitAsync(Patience, Token);
+        RpcException e = await Assert.ThrowsAsync<RpcException>(async () => await call.ReadAsync());
+        Assert.Equal(StatusCode.Unavailable, e.StatusCode);
         await stopping;
     }
 
