@@ -25,10 +25,13 @@ idle        |                      |         | *_AndWakeWithinThreeSeconds      
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
 kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                           | kills under load
 locks       | KV_TEST_HANDOVERS    | 10000   | *.GuardedOperationTests.*               | lock handovers under kills
+memory      |                      |         | *.MemoryBudgetTests.*                   | 200 callers in 512 MiB
+partitions  | KV_TEST_PARTITIONS   | 5       | *.PartitionTests.*                      | rounds of each network fault; needs root and nftables
 pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                          | failovers of each kind
 placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedLoad_*  | MiB in 200 moving regions
 power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                       | power cuts on ext4; needs root
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
+removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
 '
@@ -66,8 +69,10 @@ fi
 
 started=$SECONDS
 exit_code=0
-"tests/$project/bin/Release/net10.0/$project" "${arguments[@]}" -noColor -noLogo -showLiveOutput 2>&1 | tee "$log" ||
-  exit_code=$?
+runner=("tests/$project/bin/Release/net10.0/$project")
+# The packet filters of that soak must not touch the machine's own network.
+[ "$name" != partitions ] || runner=(unshare --net "${runner[@]}")
+"${runner[@]}" "${arguments[@]}" -noColor -noLogo -showLiveOutput 2>&1 | tee "$log" || exit_code=$?
 totals=$(sed -n 's/.*\(Total: [0-9]*, Errors: [0-9]*, Failed: [0-9]*, Skipped: [0-9]*\).*/\1/p' "$log" | tail -n 1)
 if [ -z "$totals" ]; then
   stop "$what: the tests ended without a summary, exit code $exit_code (whole output: $log)"

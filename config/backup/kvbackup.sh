@@ -30,7 +30,7 @@ fi
 
 # Names order as times. What earlier runs did not finish goes as well.
 whole=0
-for old in $(find "$backups" -mindepth 1 -maxdepth 1 -type d -name 'kv-*Z' -printf '%f\n' | sort -r); do
+for old in $(find -H "$backups" -mindepth 1 -maxdepth 1 -type d -name 'kv-*Z' -printf '%f\n' | sort -r); do
   if [ -e "$backups/$old/manifest.json" ]; then
     whole=$((whole + 1))
     [ "$whole" -gt "$keep" ] || continue

@@ -89,7 +89,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
             return client;
         }
 
-        var lookup = new RoutesOperation();
+        var lookup = new RoutesOperation { AcceptsStoreRoutes = true };
         try
         {
             await client.RunAsync(lookup, cancellationToken).ConfigureAwait(false);

@@ -71,7 +71,8 @@ internal static class CtlCommandLine
 
             Keys and values are text, 0x… (hexadecimal), b64:… (base64), or text:… for text that looks like these.
             Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no such key (get, exists),
-            4 outcome not known, 5 not as expected (--expect-…), 6 damaged (… verify), 130 stopped.
+            4 outcome not known, 5 not as expected (--expect-…), 6 damaged (… verify),
+            7 unhealthy (cluster check, store can-stop), 130 stopped.
             """);
         for (int i = 0; i < root.Options.Count; i++)
         {
@@ -110,6 +111,7 @@ internal static class CtlCommandLine
         root.Add(SchedulerCommands.Build(runner));
         root.Add(PlacementRulesCommands.Build(runner));
         root.Add(ConfigCommands.Build(runner));
+        root.Add(UpgradeCommands.Build(runner));
         root.Add(UnsafeCommands.Build(runner));
         root.Add(PlaygroundCommand.Build(runner));
         root.Add(DebugCommands.Build(runner));

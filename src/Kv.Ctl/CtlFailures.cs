@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Ctl.Data;
+using Kv.Ctl.Health;
 
 namespace Kv.Ctl;
 
@@ -33,14 +34,19 @@ internal static class CtlFailures
             $"{cause.GetType().Name}: {cause.Message} (a defect in kvctl: please report it)", cause),
     };
 
+    /// <summary>The same for a cluster that did not answer in time, with the advice that its stores lead to.</summary>
+    public static CtlException Explain(Exception cause, ClusterSurvey survey) =>
+        LostMajority.Judge([.. survey.Answers]) is { } lost ? Explain(cause, lost) : Explain(cause);
+
     /// <summary>The same when stores say that the system region has lost its majority: no waiting helps.</summary>
-    public static CtlException Explain(KvUnavailableException cause, LostMajority lost)
+    public static CtlException Explain(Exception cause, LostMajority lost)
     {
         string stores = string.Join(',', lost.UnheardStores);
         return CtlException.Failure(
             With(cause.Message, stores.Length > 0
-                ? $"most of its voters are gone, and nobody hears the stores {stores}: start them again, or if they "
-                    + $"are lost for good, see 'kvctl unsafe recover --failed-stores {stores} --dry-run'"
+                ? $"the system region has no quorum, and nobody hears the stores {stores}: start them again (with "
+                    + "--join if all addresses have changed), or if they are permanently lost, see 'kvctl unsafe "
+                    + $"recover --failed-stores {stores} --dry-run' (with --surely-off if their machines are off)"
                 : "most of its voters are damaged: see 'kvctl unsafe recover --dry-run'"),
             cause);
     }

@@ -24,6 +24,9 @@ internal static class ExitCode
     /// <summary><c>debug verify</c> or <c>backup verify</c> found damage.</summary>
     public const int Damaged = 6;
 
+    /// <summary><c>cluster check</c> found a fault, or <c>store can-stop</c> says no.</summary>
+    public const int Unhealthy = 7;
+
     /// <summary>Stopped by SIGINT before it was done.</summary>
     public const int Interrupted = 130;
 }

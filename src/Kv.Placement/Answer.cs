@@ -6,6 +6,9 @@ public static class Answer
     /// <summary>The refusal of a store that does not run placement, or no longer: it has begun nothing.</summary>
     public const string NotHere = "placement does not run on this store";
 
+    /// <summary>How an operator ends whose placement has moved: its outcome is not known.</summary>
+    public const string Moved = "placement moved to another store; what it had ordered may still be carried out";
+
     internal const string Busy = "placement is busy, try again";
 }
 

@@ -21,6 +21,15 @@ public static class ProtocolVersion
     /// <summary>Regions are kept as they are at an entry (View law), and their revisions can be raised.</summary>
     public const uint Views = 6;
 
+    /// <summary>Stores forward requests to a leader that the client cannot reach.</summary>
+    public const uint Forwarding = 7;
+
     /// <summary>The newest version that this program knows.</summary>
-    public const uint Newest = Views;
+    public const uint Newest = Forwarding;
+
+    /// <summary>
+    /// While any store has a label of this name, the active version does not rise. A label, because the hold has to be
+    /// set while the previous release still runs placement.
+    /// </summary>
+    public const string HoldLabel = "kvstore.upgrade-hold";
 }

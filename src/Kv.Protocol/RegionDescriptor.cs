@@ -93,6 +93,16 @@ public sealed class RegionDescriptor
     /// <summary>The message, in internal keys: for stores and <c>meta</c>.</summary>
     public Region ToMessage() => Build(Start, End);
 
+    /// <summary>Whether the peers that count are a majority of the voters; in a joint configuration, of both.</summary>
+    public bool HasQuorum(Func<PeerDescriptor, bool> counts)
+    {
+        return IsMajority(static role => role is PeerRole.Voter or PeerRole.IncomingVoter)
+            && IsMajority(static role => role is PeerRole.Voter or PeerRole.DemotingVoter or PeerRole.LeavingVoter);
+
+        bool IsMajority(Func<PeerRole, bool> votes) =>
+            Peers.Count(peer => votes(peer.Role) && counts(peer)) * 2 > Peers.Count(peer => votes(peer.Role));
+    }
+
     /// <summary>The message in the caller's own keys, for clients.</summary>
     public Region ToUserMessage() => Build(KeySpace.StartToUser(Start), KeySpace.EndToUser(End));
 

@@ -81,6 +81,8 @@ internal static partial class Program
             return exitCode;
         }
 
+        options.Memory.LimitHeap(options.RocksDbCacheBytes);
+
         // Before anything starts a thread: threads inherit it.
         if (options.UsesBatchClass)
         {

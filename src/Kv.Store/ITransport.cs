@@ -18,6 +18,9 @@ public interface ITransport
 
     /// <summary>Tells where a store is. The newest incarnation wins; an older one is ignored.</summary>
     void SetStore(StoreInfo store);
+
+    /// <summary>Whether the link to the store has lost many packets recently. Safe from any thread.</summary>
+    bool IsLossy(StoreId store) => false;
 }
 
 /// <summary>

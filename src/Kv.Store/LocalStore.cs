@@ -64,6 +64,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             Lives = lives,
             Marks = _marks,
             RegionClock = clock,
+            SubmitHere = (request, sink) => _door!.SubmitHere(request, sink),
         });
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
@@ -361,6 +362,10 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
                 : 0,
             ViewPauseMs = Parts.Views.PausedMs,
             WritesRefusedCount = _apply.Operations.Refused,
+            ForwardedCount = (long)Parts.Forwarding.Count,
+            SilentStoreCount = _stores.Others().Select(static other => new StoreId(other.Id))
+                .Count(other => !_stores.IsLost(other) && !Parts.Contacts.IsAlive(other)),
+            UnstableLinkCount = Parts.Contacts.Unstable().Count(),
             ProposalBytes = _credits.Bytes,
             DroppedMessageCount = Parts.Inbox.DroppedMessages,
             HeartbeatsWithheldCount = Parts.Contacts.HeartbeatsWithheld,

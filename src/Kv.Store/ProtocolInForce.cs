@@ -41,8 +41,8 @@ public sealed class ProtocolInForce
     public bool HasNews => Volatile.Read(ref _heard) > _current;
 
     /// <summary>
-    /// Reads what the folder says. Folders of programs that had one version, and no row for it, are known by whether
-    /// they have written down a life.
+    /// Reads the folder's row. Without one the version is the oldest: no other row can tell, since a newer binary
+    /// writes its own rows while older stores are still in the cluster.
     /// </summary>
     /// <exception cref="MalformedDataException">The row is of an unknown format.</exception>
     public static ProtocolInForce Load(IEngineReader engine, uint newest = ProtocolVersion.Newest)
@@ -50,9 +50,7 @@ public sealed class ProtocolInForce
         ArgumentNullException.ThrowIfNull(engine);
         if (engine.Get(ColumnFamily.Meta, MetaKeys.Protocol) is not { } row)
         {
-            using IEngineIterator lives = engine.Iterate(ColumnFamily.Meta, MetaKeys.LivesStart, MetaKeys.LivesEnd);
-            lives.SeekToFirst();
-            return new ProtocolInForce(lives.Valid ? ProtocolVersion.Lives : ProtocolVersion.Oldest, newest);
+            return new ProtocolInForce(ProtocolVersion.Oldest, newest);
         }
 
         return row.Length == RowBytes && row[0] == Format

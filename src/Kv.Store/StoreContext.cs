@@ -32,6 +32,12 @@ public sealed record StoreContext
     /// <summary>By what the store decides what it may write and say; loaded from <see cref="Engine"/>.</summary>
     public required ProtocolInForce Protocol { get; init; }
 
+    /// <summary>
+    /// Receives, from the raft loop, each new reason why the store is not ready, and null when it is. Without it the
+    /// store does not check.
+    /// </summary>
+    public Action<string?>? OnReadiness { get; init; }
+
     /// <summary>Monotonic, counting machine sleep (Lease law), in nanoseconds.</summary>
     public required TimeProvider Clock { get; init; }
 

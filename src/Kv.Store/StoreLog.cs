@@ -92,6 +92,9 @@ internal static partial class StoreLog
         2024, LogLevel.Error, "peers of region {Region} hold different data at entry {Index}, and no majority agrees")]
     public static partial void PeersDiffer(ILogger logger, ulong region, ulong index);
 
+    [LoggerMessage(2025, LogLevel.Information, "region {Region}: a client asks to delete all its keys")]
+    public static partial void RegionCleared(ILogger logger, ulong region);
+
     [LoggerMessage(2013, LogLevel.Information, "operator {Operator}, region {Region}: refused: {Why}")]
     public static partial void OrderRefused(ILogger logger, ulong @operator, ulong region, string why);
 }

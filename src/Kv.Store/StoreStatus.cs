@@ -65,6 +65,15 @@ public sealed record StoreStatus
     /// <summary>Writes that took no effect: a condition did not hold, or a sequence had come to its end.</summary>
     public required long WritesRefusedCount { get; init; }
 
+    /// <summary>Requests passed on to a leader that their client could not reach.</summary>
+    public long ForwardedCount { get; init; }
+
+    /// <summary>Other stores whose heartbeats do not arrive here.</summary>
+    public int SilentStoreCount { get; init; }
+
+    /// <summary>Links to other stores that lose packets or flap.</summary>
+    public int UnstableLinkCount { get; init; }
+
     public required long ProposalBytes { get; init; }
 
     public required long DroppedMessageCount { get; init; }

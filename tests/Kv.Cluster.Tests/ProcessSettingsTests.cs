@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Sockets;
 
 namespace Kv.Cluster.Tests;
 
@@ -20,6 +21,24 @@ public sealed class ProcessSettingsTests
         string raft = Directory.GetDirectories($"/proc/{cluster.Stores[0].ProcessId}/task").First(IsRaftLoop);
 
         Assert.Equal(expected, ClassOf(raft));
+    }
+
+    [Fact]
+    public async Task AfterItsReExecution_TheStoreHasItsName_AndDiagnosticToolsCanAttach()
+    {
+        OptionalTool.Require(Environment.IsPrivilegedProcess, "a mount namespace needs root");
+        using var folder = new TemporaryFolder();
+        await using KvServerRun store = KvServerRun.StartUnder(
+            $"unset {GarbageBudgetOfTests.Variable} DOTNET_EnableDiagnostics && export TMPDIR=\"$KV_TEST_FOLDER\"",
+            folder[""],
+            KvServerRun.Arguments(folder["data"], KvServerRun.FreeAddresses()));
+        await store.SaysAsync("serving");
+
+        Assert.Equal("kvserver\n", File.ReadAllText($"/proc/{store.ProcessId}/comm"));
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(
+            new UnixDomainSocketEndPoint(Directory.GetFiles(folder[""], "dotnet-diagnostic-*").Single()),
+            TestContext.Current.CancellationToken);
     }
 
     private static bool IsRaftLoop(string thread)

@@ -55,7 +55,8 @@ public class DrainTests
         "stuck",
         "none of their regions can change its peers, as region 10: 2 of its 3 voters are damaged or on silent "
             + "stores: it can commit nothing",
-        "start these stores again; if they are lost for good: kvctl unsafe recover --failed-stores 2,3 --dry-run")]
+        "start these stores again; if they are permanently lost (add --surely-off if their machines are off): "
+            + "kvctl unsafe recover --failed-stores 2,3 --dry-run")]
     public void StuckDrain_SaysWhy_AndWhatToDo(string how, string blocked, string next)
     {
         DriverWorld world = World(stores: 6, new PlacementOptions { PeerMovesOpenMax = how == "off" ? 0 : 8 });

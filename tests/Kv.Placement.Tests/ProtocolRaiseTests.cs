@@ -27,6 +27,24 @@ public class ProtocolRaiseTests
         Assert.Empty(status.OlderStores);
     }
 
+    [Fact]
+    public void UpgradeIsHeld_TheVersionRisesOnlyAfterTheHold()
+    {
+        var world = new DriverWorld();
+        world.TakeOver(term: 5);
+        Hold("true");
+        TellAll(world);
+        world.AdvanceMs(3_000);
+        Assert.Equal(ProtocolVersion.Oldest, world.ProtocolInForce);
+
+        Hold("");
+        world.AdvanceMs(3_000);
+        Assert.Equal(ProtocolVersion.Newest, world.ProtocolInForce);
+
+        void Hold(string value) => Assert.Null(world.Ask<ChangeStoreResponse>((driver, done) => driver.Ask(
+            new ChangeStoreRequest { StoreId = 2, Labels = { [ProtocolVersion.HoldLabel] = value } }, done)).Refusal);
+    }
+
     /// <summary>A store of the first release says nothing, and a silent one may be such a store.</summary>
     [Fact]
     public void OneStoreDoesNotSayWhatItKnows_NothingChanges()

@@ -38,6 +38,10 @@ public class ReasonTests
             Even(3), 1, static report => report.Stopping = report.Stalled = true),
         [Reason.LeadersEvicted] = static () => Evict(Even(3), 1),
         [Reason.StoreSlow] = static () => Tells(Even(3), 1, static report => report.LogMs = 5_000, seconds: 10),
+        [Reason.StoreBadNetwork] = static () => Tells(Even(3), 1, static report => report.UnstableStores.Add([2, 3])),
+        [Reason.LinkCut] = static () => Tells(Even(3), 2, static report => report.SilentStores.Add(3)),
+        [Reason.StoreCutFromPlacement] = static () =>
+            Tells(Lose(Even(3), 3), 2, static report => report.HeardStores.Add(3), seconds: 15),
         [Reason.LeaderPreferred] = static () => Prefer(),
         [Reason.LeadersUneven] = static () => Of(3, world => AddMany(world, 6, 1, 2, 3)),
         [Reason.LoadUneven] = static () => Of(3, static world =>

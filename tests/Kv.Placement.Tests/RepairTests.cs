@@ -100,7 +100,8 @@ public class RepairTests
 
     /// <summary>Nothing can replace the damaged one then: only people can choose to go on with the last copy.</summary>
     [Theory]
-    [InlineData(1, "start these stores again; if they are lost for good: "
+    [InlineData(1, "start these stores again; if they are permanently lost (add --surely-off if their machines are "
+        + "off): "
         + "kvctl unsafe recover --failed-stores 1 --dry-run")]
     [InlineData(0, "kvctl unsafe recover --dry-run")]
     public void MostVotersDamagedOrSilent_IsSaidWithWhatIsLeftToDo(int silent, string next)

@@ -65,7 +65,11 @@ public sealed class TlsTests : IDisposable
     public async Task Client_WithACertificateOfTheRootAskedFor_IsServed()
     {
         X509Certificate2 client = _certificates.Client();
-        GrpcChannelTls tls = new() { Roots = () => _certificates.Roots, ClientCertificate = () => client };
+        GrpcChannelTls tls = new()
+        {
+            Roots = () => _certificates.Roots,
+            ClientCertificate = () => TestCertificates.Context(client),
+        };
         Assert.Null(await CallAsync(_certificates.Server(), _certificates.Roots, tls));
     }
 
@@ -81,7 +85,7 @@ public sealed class TlsTests : IDisposable
             GrpcChannelTls tls = new()
             {
                 Roots = () => _certificates.Roots,
-                ClientCertificate = certificate is null ? null : () => certificate,
+                ClientCertificate = certificate is null ? null : () => TestCertificates.Context(certificate),
             };
             RpcException? e = await CallAsync(_certificates.Server(), _certificates.Roots, tls);
             Assert.Equal(StatusCode.Unavailable, e?.StatusCode);

@@ -31,6 +31,7 @@ public sealed class KvServiceTests : IAsyncLifetime
 
     private readonly FakeDoor _door = new();
     private readonly DoorSwitch _switch = new();
+    private readonly CallMemory _memory = new(long.MaxValue, long.MaxValue);
     private readonly StoreClient _client = new(new ServerOptions(), NullLoggerFactory.Instance);
     private readonly List<GrpcListener> _listeners = [];
     private GrpcChannel? _channel;
@@ -64,6 +65,7 @@ public sealed class KvServiceTests : IAsyncLifetime
     {
         _channel?.Dispose();
         await _client.DisposeAsync();
+        _memory.Dispose();
         foreach (GrpcListener listener in _listeners)
         {
             await listener.DisposeAsync();
@@ -424,7 +426,8 @@ public sealed class KvServiceTests : IAsyncLifetime
     private GrpcPort PortOf(ServerOptions options) => new()
     {
         EndPoint = new IPEndPoint(IPAddress.Loopback, 0),
-        Services = [new KvService(_switch, options, _client, static () => null).Bind()],
+        Services = [new KvService(_switch, options, _memory, _client, static () => null).Bind()],
+        Memory = _memory,
     };
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);

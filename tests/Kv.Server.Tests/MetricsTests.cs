@@ -46,6 +46,19 @@ public class MetricsTests
     }
 
     [Fact]
+    public void Gauge_ThatIsNoLongerReported_IsNoLongerExported()
+    {
+        using var collector = new MetricsCollector();
+        Measurement<long>[] values = [new(1)];
+        collector.Create(new MeterOptions("Kv.Test")).CreateObservableGauge("test.silent", () => values);
+        Assert.Contains("test_silent 1", collector.Render(), StringComparison.Ordinal);
+
+        values = [];
+
+        Assert.DoesNotContain("test_silent", collector.Render(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Collector_KeepsCountersGaugesAndHistograms_OfOurMetersOnly()
     {
         string name = "Kv.Test" + Guid.NewGuid().ToString("N");

@@ -58,7 +58,9 @@ public class OperationsPageTests
         };
         listener.Start();
         using var meters = new MetricsCollector();
-        _ = new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch);
+        using var memory = new Ports.CallMemory(1, 1);
+        new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch)
+            .AddMemory(1, memory);
         string page = string.Join('\n', Lines);
         string[] names = [.. text.ToString().Split('\n')
             .Where(static line => line.StartsWith("kv_", StringComparison.Ordinal))

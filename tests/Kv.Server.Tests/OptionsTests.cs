@@ -23,6 +23,29 @@ public class OptionsTests
     }
 
     [Fact]
+    public void Join_GoesWithFoundingWait() => Assert.Equal(["a:1"], Read([], "--join", "a:1", "--wait-init").Join);
+
+    [Theory]
+    [InlineData("KV_SERVICE_HOST", "10.0.0.1", true)]
+    [InlineData("KV_SERVICE_PORT_CLIENT", "7400", true)]
+    [InlineData("KV_PORT", "tcp://10.0.0.1:7400", true)]
+    [InlineData("KV_PEERS_2_PORT_7401_TCP_ADDR", "10.0.0.1", true)]
+    [InlineData("KV_PORT", "7400", false)]
+    [InlineData("KV_LISTEN_PORT", "7400", false)]
+    public void VariablesOfKubernetes_AreIgnored_AndMistypedSettingsAreNot(string name, string value, bool isIgnored) =>
+        Assert.Equal(isIgnored, Record.Exception(() => Read(new Hashtable { [name] = value })) is null);
+
+    [Fact]
+    public void MemoryBudget_SizesTheBuffersThatAreNotSet()
+    {
+        ServerOptions options = Read([], "--set", "memory.bytesMax=512MiB", "--set", "raft.proposalBytesMax=100MiB");
+
+        Assert.Equal(100L << 20, options.Store.ProposalBytesMax);
+        Assert.Equal(16L << 20, options.Store.ProposalBytesPerRegionMax);
+        Assert.Equal((64L << 20, 1_024), (options.Memory.CacheBytes(0), options.Memory.ConnectionsMax));
+    }
+
+    [Fact]
     public void LaterSources_WinOverEarlierOnes()
     {
         using var folder = new TestFolder();
@@ -70,7 +93,7 @@ public class OptionsTests
     [InlineData("--set data", "--set data: it must be key=value")]
     [InlineData("--set datta=x", "--set datta is not a setting")]
     [InlineData("--set log.bytesmax=1", "(did you mean log.bytesMax?)")]
-    [InlineData("--set bytesMax=1", "(did you mean log.bytesMax?)")]
+    [InlineData("--set bytesMax=1", "(did you mean memory.bytesMax or log.bytesMax?)")]
     [InlineData("--listen-client 127.0.0.1:0", "--listen-client cannot be 127.0.0.1:0: allowed is address:port")]
     [InlineData("--listen-client 127.0.0.1:70000", "port from 1 to 65535")]
     [InlineData("--listen-client somewhere:1", "IP address or localhost")]
@@ -91,7 +114,7 @@ public class OptionsTests
     [InlineData("--log-level loud", "allowed is trace or debug or info or warn or error")]
     [InlineData("--set cluster.founding=maybe", "allowed is auto or wait")]
     [InlineData("--join nowhere", "allowed is host:port")]
-    [InlineData("--join a:1 --wait-init", "cluster.join and cluster.founding wait exclude each other")]
+    [InlineData("--set memory.bytesMax=100MiB", "memory.bytesMax")]
     [InlineData("--engine memory --wait-init", "engine memory serves a cluster of this store alone")]
     [InlineData("--set raft.leaseMs=2s", "raft.leaseMs + raft.leaseDriftMs is 2100: it must not be above")]
     [InlineData("--set store.silenceMs=200", "store.silenceMs is 200: it must not be below")]

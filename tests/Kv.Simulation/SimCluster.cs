@@ -124,6 +124,7 @@ public sealed partial class SimCluster
         _judged = HistoryJudge.Run(_book.Operations, _options.Canary, AddProblem);
         CheckStores();
         CheckProtocol();
+        CheckReadiness();
         CheckDamage();
         StateCheck.Run(_stores, AddProblem);
     }
@@ -328,6 +329,20 @@ public sealed partial class SimCluster
                     $"operation {operation.Id} ({operation.Name}), begun after the healing, ended "
                     + $"{operation.Outcome}: {operation.Error}");
             }
+        }
+    }
+
+    /// <summary>A cluster that has healed completely has only ready stores.</summary>
+    private void CheckReadiness()
+    {
+        if (!_options.ChecksReadiness || _options.LinkStaysCut || _driver!.Broken.Count > 0)
+        {
+            return;
+        }
+
+        foreach (SimStore store in _stores.Where(static store => store.WhyNotReady is not null))
+        {
+            AddProblem($"store {store.Id} is not ready: {store.WhyNotReady}");
         }
     }
 

@@ -88,6 +88,14 @@ public sealed record SimOptions
     /// </summary>
     public int UpdatedWithinMs { get; init; }
 
+    /// <summary>
+    /// Stores begin with the previous release, and are upgraded, restarted and rolled back within this time; 0 = no.
+    /// </summary>
+    public int RolledBackWithinMs { get; init; }
+
+    /// <summary>Stores check their readiness, and must be ready after the healing.</summary>
+    public bool ChecksReadiness { get; init; }
+
     /// <summary>A disk that begins to fail; null = none does.</summary>
     public SimDiskFault? DiskFault { get; init; }
 
@@ -174,8 +182,11 @@ public sealed record SimOptions
         {
             Load = world.Load with { StaleShare = random.NextDouble(), ClockDrift = world.ClockDrift },
         };
+        var operation = new DeterministicRandom(world.Seed ^ 0x524f_4c4c_4241_434b);
+        world = world with { ChecksReadiness = operation.Chance(0.5) };
         return random.Chance(0.8) ? DrawViews(DrawTransactions(world with
         {
+            RolledBackWithinMs = operation.Chance(0.15) ? operation.Next(1, world.FaultSeconds + 1) * 1_000 : 0,
             Load = world.Load with { ExpiringShare = expiring, GrowthShare = growth, LockShare = locks },
         }))
         : world with

@@ -91,7 +91,9 @@ public sealed class SimStore
         _random = random;
         _network = network;
         _checker = checker;
-        Program = options.UpdatedWithinMs > 0 ? ProtocolVersion.Oldest : ProtocolVersion.Newest;
+        Program = options.UpdatedWithinMs > 0 ? ProtocolVersion.Oldest
+            : options.RolledBackWithinMs > 0 ? ProtocolVersion.Newest - 1
+            : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
         Promises = new SimPromises(options.Store.LeaseMs, checker);
         _engineDisk = new MemoryEngineDisk(_files) { UncachedEvery = UncachedEvery };
@@ -110,6 +112,12 @@ public sealed class SimStore
 
     /// <summary>Its next start is with a new program.</summary>
     public bool IsToBeUpdated { get; set; }
+
+    /// <summary>Its next start is with the previous release.</summary>
+    public bool IsToBeRolledBack { get; set; }
+
+    /// <summary>The store's own verdict; null = ready.</summary>
+    public string? WhyNotReady { get; private set; }
 
     public bool IsUp => _store is not null;
 
@@ -157,6 +165,12 @@ public sealed class SimStore
         using MemoryEngine engine = MemoryEngine.Open(_engineDisk);
         using IEngineBatch batch = engine.NewBatch();
         StoreMeta.AddBirths(batch, regions.Where(region => region.PeerOn(Id) is not null), Program);
+        if (Program == ProtocolVersion.Oldest)
+        {
+            // The first release has no such row.
+            batch.Delete(ColumnFamily.Meta, MetaKeys.Protocol);
+        }
+
         engine.Write(batch, sync: true);
     }
 
@@ -181,7 +195,8 @@ public sealed class SimStore
     {
         Invariant.Require(_store is null);
         Life++;
-        Program = IsToBeUpdated ? ProtocolVersion.Newest : Program;
+        Program = IsToBeUpdated ? ProtocolVersion.Newest : IsToBeRolledBack ? ProtocolVersion.Newest - 1 : Program;
+        WhyNotReady = "starting";
         Info = Info.Clone();
         Info.Incarnation++;
         try
@@ -221,8 +236,14 @@ public sealed class SimStore
             Seed = _random.NextUInt64(),
             Logger = _logger,
             SystemListener = listener,
+            OnReadiness = _options.ChecksReadiness ? why => WhyNotReady = why : null,
             TransactionLeft = ender.Pump.EndTransaction,
         };
+        if (context.Protocol.Current > Program)
+        {
+            Problem($"store {Id} supports protocol {Program}, and its data needs {context.Protocol.Current}");
+        }
+
         LocalStore store = LocalStore.Open(context);
         if (!_wasHarmed && FalseDamageCheck.WhatWasFound(engine) is { } found)
         {

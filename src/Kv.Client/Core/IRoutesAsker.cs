@@ -10,6 +10,9 @@ internal interface IRoutesAsker
 
     Instant Deadline { get; }
 
+    /// <summary>Whether the routes of any store will do while placement cannot be reached.</summary>
+    bool AcceptsStoreRoutes { get; }
+
     RoutesRequest Ask();
 
     /// <summary>The answer; the cache has learned it already.</summary>

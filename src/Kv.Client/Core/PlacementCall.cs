@@ -1,5 +1,6 @@
 // Owns one lookup on its way to the store that runs placement: first the one that answered last, then whom a refusal
-// names, then every known store in turn, those that do not answer last.
+// names, then every known store in turn, those that do not answer last. Once placement has failed to answer, any
+// store is asked for the routes of its own replicas.
 using System.Globalization;
 using Kv.Base;
 using Kv.Protocol.V1;
@@ -14,6 +15,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
     private StoreLane? _named;
     private bool _isElsewhere;
     private bool _isFound;
+    private bool _hasFailed;
 
     /// <summary>Stores answered, and each of them that placement runs on another one.</summary>
     public bool IsPlacementMissing => _isElsewhere && !_isFound;
@@ -36,6 +38,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         StoreLane? lane = _named ?? pump.PlacementLane;
         if (lane is null || (lane.IsDown && !lane.MayProbe(pump.Now)))
         {
+            _hasFailed |= lane is not null;
             lane = NextLane();
         }
 
@@ -50,7 +53,11 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         }
     }
 
-    public override void Fill(Request request) => request.Routes = asker.Ask();
+    public override void Fill(Request request)
+    {
+        request.Routes = asker.Ask();
+        request.Routes.FromStore = _hasFailed && asker.AcceptsStoreRoutes;
+    }
 
     public override void OnResponse(StoreLane lane, Response response)
     {
@@ -58,7 +65,9 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
             response.ResultCase == Response.ResultOneofCase.Error ? response.Error : response.Routes?.RegionError;
         if (error is null && response.Routes is { } routes)
         {
-            pump.PlacementLane = lane;
+            // If a store's own routes help nobody, the next attempt asks another store.
+            pump.PlacementLane = routes.FromStore ? null : lane;
+            Rotation += routes.FromStore ? 1 : 0;
             asker.OnRoutes(pump, routes);
             return;
         }
@@ -113,6 +122,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
             pump.PlacementLane = null;
         }
 
+        _hasFailed = true;
         Rotation++;
         if (Rotation % pump.Lanes.Count == 0)
         {

@@ -63,6 +63,13 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         Invariant.Require(Region is not null);
         request.RegionId = Region.Id;
         request.Version = Region.Version;
+        if (pump.LaneOf(Region.LeaderStoreId) is { IsDown: true } leader)
+        {
+            // The store that gets the request may still reach the leader.
+            uint forMs = (uint)Math.Min(pump.Now.MsSince(leader.DownSince), uint.MaxValue);
+            request.Unreachable = new UnreachableLeader { StoreId = Region.LeaderStoreId, ForMs = forMs };
+        }
+
         Operation.Fill(this, request);
     }
 

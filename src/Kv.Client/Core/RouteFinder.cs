@@ -25,6 +25,8 @@ internal sealed class RouteFinder(ClientPump pump, RegionCache cache) : IRoutesA
 
     bool IRoutesAsker.Wanted => PruneAndLook();
 
+    bool IRoutesAsker.AcceptsStoreRoutes => true;
+
     Instant IRoutesAsker.Deadline => Instant.Never;
 
     /// <summary>Holds the call until its region is known.</summary>

@@ -29,6 +29,11 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
 
     internal override string Kind => "routes";
 
+    /// <inheritdoc cref="IRoutesAsker.AcceptsStoreRoutes"/>
+    internal bool AcceptsStoreRoutes { get; init; }
+
+    bool IRoutesAsker.AcceptsStoreRoutes => AcceptsStoreRoutes;
+
     bool IRoutesAsker.Wanted => !IsCompleted;
 
     Kv.Base.Instant IRoutesAsker.Deadline => Deadline;

@@ -28,6 +28,9 @@ internal sealed class StoreLane(string address)
 
     public bool IsDown { get; private set; }
 
+    /// <summary>When it failed first since it was last heard.</summary>
+    public Instant DownSince { get; private set; }
+
     public Instant RetryAt { get; private set; }
 
     public Instant LastHeardAt { get; private set; }
@@ -83,6 +86,7 @@ internal sealed class StoreLane(string address)
             _failureCount++;
         }
 
+        DownSince = IsDown ? DownSince : now;
         LastFailure = reason;
         IsDown = true;
         _probe = null;

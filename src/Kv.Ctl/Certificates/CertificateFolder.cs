@@ -1,6 +1,7 @@
 // Owns the folder in which certificates are made: NAME.crt beside NAME.key, which its user alone may read.
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Rpc.Tls;
 
 namespace Kv.Ctl.Certificates;
 
@@ -25,11 +26,11 @@ internal sealed class CertificateFolder(string path)
 
         try
         {
-            return X509Certificate2.CreateFromPemFile(certificate, key);
+            return new CertificateFiles(new CertificatePaths(null, certificate, key), TimeProvider.System).Certificate!;
         }
-        catch (CryptographicException e)
+        catch (InvalidDataException e)
         {
-            throw CtlException.Failure($"{certificate} and {key} are no certificate and its key: {e.Message}", e);
+            throw CtlException.Failure(e.Message, e);
         }
     }
 

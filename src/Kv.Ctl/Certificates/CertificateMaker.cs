@@ -64,8 +64,9 @@ internal static class CertificateMaker
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
+        bool hasKeyId = authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any();
         request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, true, false));
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, hasKeyId, !hasKeyId));
         if (names is not null)
         {
             request.CertificateExtensions.Add(names);
@@ -74,8 +75,21 @@ internal static class CertificateMaker
         // No certificate may outlive who signed it.
         DateTimeOffset end = now + life;
         var last = new DateTimeOffset(authority.NotAfter);
-        using X509Certificate2 made =
-            request.Create(authority, now - Before, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        if (last <= now || authority.Extensions.OfType<X509BasicConstraintsExtension>().All(
+            static constraints => !constraints.CertificateAuthority))
+        {
+            throw CtlException.Failure(last <= now
+                ? $"the CA certificate '{authority.Subject}' expired on {last.UtcDateTime:u}"
+                : $"the certificate '{authority.Subject}' is not a CA: its basic constraints lack CA:TRUE");
+        }
+
+        using RSA? rsa = authority.GetRSAPrivateKey();
+        using ECDsa? ecdsa = authority.GetECDsaPrivateKey();
+        X509SignatureGenerator signer = rsa is null
+            ? X509SignatureGenerator.CreateForECDsa(ecdsa!)
+            : X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1);
+        using X509Certificate2 made = request.Create(
+            authority.SubjectName, signer, now - Before, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
         return made.CopyWithPrivateKey(key);
     }
 

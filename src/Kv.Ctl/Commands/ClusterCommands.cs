@@ -4,6 +4,7 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
+using Kv.Ctl.Health;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 using Kv.Protocol.V1;
@@ -21,7 +22,10 @@ internal static class ClusterCommands
     private const int KeysFileBytesMax = 64 * 1024 * 1024;
 
     public static Command Build(CommandRunner runner) =>
-        new("cluster", "Founds the cluster and shows its state.") { BuildInit(runner), BuildStatus(runner) };
+        new("cluster", "Founds the cluster and shows its state.")
+        {
+            BuildInit(runner), BuildStatus(runner), HealthCommands.BuildCheck(runner),
+        };
 
     private static Command BuildInit(CommandRunner runner)
     {
@@ -93,12 +97,22 @@ internal static class ClusterCommands
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
-            ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
-            context.Print(AdminReports.Status(status, await IsHalfRestoredAsync(context, cancellationToken)));
-            return ExitCode.Success;
+            return await HealthCommands.PrintAsync(
+                context,
+                async () => AdminReports.Status(
+                    await admin.ClusterStatusAsync(cancellationToken),
+                    await IsHalfRestoredAsync(context, cancellationToken),
+                    context.Format == OutputFormat.Plain
+                        ? null
+                        : VerdictOf(await context.SurveyAsync(cancellationToken))),
+                static survey => AdminReports.Status(HealthReports.Status(survey), null, VerdictOf(survey)),
+                cancellationToken);
         });
         return command;
     }
+
+    private static string? VerdictOf(ClusterSurvey survey) =>
+        survey.Answers.Count == 0 ? null : new ClusterHealth(survey).Verdict;
 
     /// <summary>Null = nobody can tell now, and the status must not wait for it.</summary>
     private static async Task<bool?> IsHalfRestoredAsync(CommandContext context, CancellationToken cancellationToken)

@@ -158,7 +158,7 @@ internal static class CommandArguments
             && port > 0;
     }
 
-    private static ulong ParseId(string text) =>
+    public static ulong ParseId(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id) && id > 0
             ? id
             : throw new FormatException($"'{text}' is no id: a number above 0");

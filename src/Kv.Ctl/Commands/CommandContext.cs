@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
+using Kv.Ctl.Health;
 using Kv.Ctl.Output;
 
 namespace Kv.Ctl.Commands;
@@ -23,6 +24,9 @@ internal sealed record CommandContext(
 
     /// <summary>For what takes long: unless the user named a timeout, it is <paramref name="patience"/>.</summary>
     public KvAdmin OpenAdministration(TimeSpan patience) => Environment.OpenAdministration(WithPatience(patience));
+
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        ClusterSurvey.TakeAsync(Connection, Environment.OpenAdministration, cancellationToken);
 
     public void Print(Report report) =>
         ReportPrinter.Print(report, Format, Environment.Output, Environment.IsOutputTerminal);

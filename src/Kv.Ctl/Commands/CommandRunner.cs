@@ -2,12 +2,16 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
 using Kv.Ctl.Data;
+using Kv.Ctl.Health;
 
 namespace Kv.Ctl.Commands;
 
 /// <summary>Runs the action of a command and turns every failure into one line on stderr and an exit code.</summary>
 internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions globals)
 {
+    /// <summary>For the advice after a failure, which must not delay the exit for long.</summary>
+    private static readonly TimeSpan SurveyPatience = TimeSpan.FromSeconds(1);
+
     public void Attach(Command command, Func<CommandContext, CancellationToken, Task<int>> action) =>
         command.SetAction((parsed, cancellationToken) => RunAsync(parsed, action, cancellationToken));
 
@@ -43,9 +47,10 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
     }
 
     private async Task<CtlException> ExplainAsync(Exception cause, ParseResult parsed) =>
-        cause is KvUnavailableException { IsPlacementMissing: true } missing
-        && await LostMajority.FindAsync(
-            globals.Connection(parsed), environment.OpenAdministration, CancellationToken.None) is { } lost
-            ? CtlFailures.Explain(missing, lost)
+        cause is KvUnavailableException { IsPlacementMissing: true } or KvTimeoutException
+            ? CtlFailures.Explain(cause, await ClusterSurvey.TakeAsync(
+                globals.Connection(parsed) with { Timeout = SurveyPatience, IsTimeoutGiven = true },
+                environment.OpenAdministration,
+                CancellationToken.None))
             : CtlFailures.Explain(cause);
 }

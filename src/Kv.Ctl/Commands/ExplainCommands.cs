@@ -9,34 +9,32 @@ internal static class ExplainCommands
 {
     public static Command Build(CommandRunner runner)
     {
-        Argument<ulong> region = CommandArguments.Id("region", "The region's id.");
-        Argument<ulong> store = CommandArguments.Id("store", "The store's id.");
+        var ofRegion = new Command("region", "Why a region is where it is, and what is being done with it.");
+        IdInput region = IdInput.Region(ofRegion);
+        Attach(runner, ofRegion, parsed => new ExplainRequest { RegionId = region.Of(parsed) });
+
+        var ofStore = new Command("store", "Why a store gets or gives up peers and leaders, or does not.");
+        IdInput store = IdInput.Store(ofStore);
+        Attach(runner, ofStore, parsed => new ExplainRequest { StoreId = store.Of(parsed) });
+
         Argument<string> scheduler = SchedulerCommands.Name();
+        var ofScheduler = new Command("scheduler", "Why a scheduler moves something, or does not.") { scheduler };
+        Attach(runner, ofScheduler, parsed => new ExplainRequest { Scheduler = parsed.GetRequiredValue(scheduler) });
         return new Command("explain", "Says why something is as it is, and what to do next.")
         {
-            Build(
-                runner, "region", "Why a region is where it is, and what is being done with it.", region,
-                static id => new ExplainRequest { RegionId = id }),
-            Build(
-                runner, "store", "Why a store gets or gives up peers and leaders, or does not.", store,
-                static id => new ExplainRequest { StoreId = id }),
-            Build(
-                runner, "scheduler", "Why a scheduler moves something, or does not.", scheduler,
-                static name => new ExplainRequest { Scheduler = name }),
+            ofRegion, ofStore, ofScheduler,
         };
     }
 
-    private static Command Build<T>(
-        CommandRunner runner, string name, string description, Argument<T> subject, Func<T, ExplainRequest> request)
-    {
-        var command = new Command(name, description) { subject };
+    private static void Attach(CommandRunner runner, Command command, Func<ParseResult, ExplainRequest> request) =>
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
-            context.Print(AdminReports.Explained(
-                await admin.ExplainAsync(request(context.Parsed.GetRequiredValue(subject)), cancellationToken)));
-            return ExitCode.Success;
+            return await HealthCommands.PrintAsync(
+                context,
+                async () => AdminReports.Explained(
+                    await admin.ExplainAsync(request(context.Parsed), cancellationToken)),
+                static survey => AdminReports.Explained(HealthReports.Explanation(survey)),
+                cancellationToken);
         });
-        return command;
-    }
 }

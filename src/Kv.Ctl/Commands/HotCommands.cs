@@ -47,16 +47,13 @@ internal static class HotCommands
 
     private static Command BuildKeys(CommandRunner runner)
     {
-        Argument<ulong> region = CommandArguments.Id("region", "The region's id; 'hot regions' lists them.");
-        var command = new Command("keys", "The keys of a region that are asked for most, the busiest first.")
-        {
-            region,
-        };
+        var command = new Command("keys", "The keys of a region that are asked for most, the busiest first.");
+        IdInput region = IdInput.Region(command, "The region's id; 'hot regions' lists them.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
             context.Print(AdminReports.HotKeys(
-                await admin.HotKeysAsync(context.Parsed.GetRequiredValue(region), cancellationToken)));
+                await admin.HotKeysAsync(region.Of(context.Parsed), cancellationToken)));
             return ExitCode.Success;
         });
         return command;

@@ -15,24 +15,22 @@ internal static class RegionChangeOptions
 
     public static Func<ParseResult, TransferLeaderRequest> Transfer(Command command)
     {
-        Argument<ulong> region = CommandArguments.Id("region", "The region's id.");
-        Argument<ulong> store = CommandArguments.Id("store", "The id of the store whose peer shall lead.");
+        IdInput region = IdInput.Region(command);
+        IdInput store = IdInput.Store(command, "The id of the store whose peer shall lead.");
         Option<bool> dryRun = DryRun();
-        command.Arguments.Add(region);
-        command.Arguments.Add(store);
         command.Options.Add(dryRun);
         return parsed => new TransferLeaderRequest
         {
-            RegionId = parsed.GetRequiredValue(region),
-            StoreId = parsed.GetRequiredValue(store),
+            RegionId = region.Of(parsed),
+            StoreId = store.Of(parsed),
             DryRun = parsed.GetValue(dryRun),
         };
     }
 
     public static Func<ParseResult, SplitRegionRequest> Split(Command command)
     {
-        Option<ulong> region = CommandArguments.IdOption(
-            "--region", "The region's id; may be left out when a key is given.", isRequired: false);
+        IdInput region = IdInput.Region(
+            command, "The region's id; may be left out when a key is given.", isRequired: false);
         Option<byte[][]> keys = CommandArguments.KeysOption(
             "--key", "A new region begins at this key; may be given many times.");
         var count = new Option<int>("--count")
@@ -43,7 +41,7 @@ internal static class RegionChangeOptions
                 CommandArguments.Parse(result, text => CommandArguments.Number(text, 2, RegionCountMax)),
         };
         Option<bool> dryRun = DryRun();
-        AddTo(command, region, keys, count, dryRun);
+        AddTo(command, keys, count, dryRun);
         command.Validators.Add(result =>
         {
             bool hasKeys = result.GetResult(keys) is { Implicit: false };
@@ -51,7 +49,7 @@ internal static class RegionChangeOptions
             {
                 result.AddError("--count is for regions of even size; leave it out when --key is given");
             }
-            else if (!hasKeys && result.GetResult(region) is not { Implicit: false })
+            else if (!hasKeys && !region.IsGiven(result))
             {
                 result.AddError("split needs --region, or --key to find the region by");
             }
@@ -60,7 +58,7 @@ internal static class RegionChangeOptions
         {
             var request = new SplitRegionRequest
             {
-                RegionId = parsed.GetValue(region),
+                RegionId = region.Of(parsed),
                 Count = (uint)parsed.GetValue(count),
                 DryRun = parsed.GetValue(dryRun),
             };
@@ -73,14 +71,14 @@ internal static class RegionChangeOptions
 
     public static Func<ParseResult, MergeRegionsRequest> Merge(Command command)
     {
-        Option<ulong> region = CommandArguments.IdOption("--region", "The region that ends.", isRequired: true);
+        IdInput region = IdInput.Region(command, "The region that ends.");
         Option<ulong> into = CommandArguments.IdOption(
             "--into", "The neighbour that takes it over (default: the smaller one).", isRequired: false);
         Option<bool> dryRun = DryRun();
-        AddTo(command, region, into, dryRun);
+        AddTo(command, into, dryRun);
         return parsed => new MergeRegionsRequest
         {
-            RegionId = parsed.GetRequiredValue(region),
+            RegionId = region.Of(parsed),
             IntoRegionId = parsed.GetValue(into),
             DryRun = parsed.GetValue(dryRun),
         };
@@ -89,24 +87,24 @@ internal static class RegionChangeOptions
     /// <summary>One change, on one store.</summary>
     public static Func<Command, Func<ParseResult, ChangePeersRequest>> OnePeer(PeerChangeKind kind) => command =>
     {
-        Option<ulong> region = Region();
-        Option<ulong> store = CommandArguments.IdOption("--store", "The id of the peer's store.", isRequired: true);
+        IdInput region = IdInput.Region(command);
+        IdInput store = IdInput.Store(command, "The id of the peer's store.");
         Option<bool> dryRun = DryRun();
-        AddTo(command, region, store, dryRun);
+        AddTo(command, dryRun);
         return parsed => ChangePeers(
-            parsed.GetRequiredValue(region),
+            region.Of(parsed),
             parsed.GetValue(dryRun),
-            [new PeerChange { Kind = kind, StoreId = parsed.GetRequiredValue(store) }]);
+            [new PeerChange { Kind = kind, StoreId = store.Of(parsed) }]);
     };
 
     /// <summary>A voter there, then none here, so that the region never has fewer peers.</summary>
     public static Func<ParseResult, ChangePeersRequest> MovePeer(Command command)
     {
-        Option<ulong> region = Region();
+        IdInput region = IdInput.Region(command);
         Option<ulong> from = CommandArguments.IdOption("--from", "The store that loses its peer.", isRequired: true);
         Option<ulong> to = CommandArguments.IdOption("--to", "The store that gets a voter first.", isRequired: true);
         Option<bool> dryRun = DryRun();
-        AddTo(command, region, from, to, dryRun);
+        AddTo(command, from, to, dryRun);
         command.Validators.Add(result =>
         {
             if (result.GetResult(from) is { } source && result.GetResult(to) is { } target
@@ -116,7 +114,7 @@ internal static class RegionChangeOptions
             }
         });
         return parsed => ChangePeers(
-            parsed.GetRequiredValue(region),
+            region.Of(parsed),
             parsed.GetValue(dryRun),
             [
                 new PeerChange { Kind = PeerChangeKind.AddVoter, StoreId = parsed.GetRequiredValue(to) },
@@ -127,11 +125,11 @@ internal static class RegionChangeOptions
     /// <summary>Several changes: it adds first, so that the region never has fewer peers.</summary>
     public static Func<ParseResult, ChangePeersRequest> ManyPeers(Command command)
     {
-        Option<ulong> region = Region();
+        IdInput region = IdInput.Region(command);
         Option<ulong[]> add = CommandArguments.IdsOption("--add", "Stores that get a voter.");
         Option<ulong[]> remove = CommandArguments.IdsOption("--remove", "Stores that lose their peer afterwards.");
         Option<bool> dryRun = DryRun();
-        AddTo(command, region, add, remove, dryRun);
+        AddTo(command, add, remove, dryRun);
         command.Validators.Add(result =>
         {
             if (result.GetResult(add) is not { Implicit: false } && result.GetResult(remove) is not { Implicit: false })
@@ -140,7 +138,7 @@ internal static class RegionChangeOptions
             }
         });
         return parsed => ChangePeers(
-            parsed.GetRequiredValue(region),
+            region.Of(parsed),
             parsed.GetValue(dryRun),
             [
                 .. Changes(PeerChangeKind.AddVoter, parsed.GetValue(add)),
@@ -150,9 +148,6 @@ internal static class RegionChangeOptions
 
     private static Option<bool> DryRun() =>
         CommandArguments.DryRun("Only checks whether it could be begun, and shows the region as it is.");
-
-    private static Option<ulong> Region() =>
-        CommandArguments.IdOption("--region", "The region's id.", isRequired: true);
 
     private static IEnumerable<PeerChange> Changes(PeerChangeKind kind, ulong[]? stores) =>
         (stores ?? []).Select(store => new PeerChange { Kind = kind, StoreId = store });

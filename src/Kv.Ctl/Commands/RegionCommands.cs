@@ -40,12 +40,21 @@ internal static class RegionCommands
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
-            context.Print(AdminReports.Regions(await ListAsync(
-                admin, context.Parsed.GetValue(start) ?? [], context.Parsed.GetValue(limit), cancellationToken)));
-            return ExitCode.Success;
+            byte[] first = context.Parsed.GetValue(start) ?? [];
+            long count = context.Parsed.GetValue(limit);
+            return await HealthCommands.PrintAsync(
+                context,
+                async () => AdminReports.Regions(await ListAsync(admin, first, count, cancellationToken)),
+                survey => AdminReports.Regions(HealthReports.Regions(survey)
+                    .Where(region => first.Length == 0 || (!region.System && EndsAfter(region.Region, first)))
+                    .Take(count == 0 ? int.MaxValue : (int)Math.Min(count, int.MaxValue))),
+                cancellationToken);
         });
         return command;
     }
+
+    private static bool EndsAfter(Region region, byte[] key) =>
+        region.EndKey.IsEmpty || region.EndKey.Span.SequenceCompareTo(key) > 0;
 
     private static async Task<List<RegionStatus>> ListAsync(
         KvAdmin admin, byte[] start, long limit, CancellationToken cancellationToken)
@@ -74,13 +83,13 @@ internal static class RegionCommands
 
     private static Command BuildShow(CommandRunner runner)
     {
-        Argument<ulong> region = CommandArguments.Id("region", "The region's id.");
-        var command = new Command("show", "Shows one region as its leader sees it.") { region };
+        var command = new Command("show", "Shows one region as its leader sees it.");
+        IdInput region = IdInput.Region(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
             context.Print(AdminReports.Region(
-                await admin.RegionShowAsync(context.Parsed.GetRequiredValue(region), cancellationToken)));
+                await admin.RegionShowAsync(region.Of(context.Parsed), cancellationToken)));
             return ExitCode.Success;
         });
         return command;

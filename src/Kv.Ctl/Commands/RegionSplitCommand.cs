@@ -39,7 +39,7 @@ internal static class RegionSplitCommand
     public static async Task<Report> AskAsync(
         KvAdmin admin, SplitRegionRequest wish, bool scatter, CancellationToken cancellationToken)
     {
-        SplitRegionResponse answer = await SentOnce.AnswerAsync(admin.SplitRegionAsync(wish, cancellationToken));
+        SplitRegionResponse answer = await SentOnce.AnswerAsync(ResumedSplit.RunAsync(admin, wish, cancellationToken));
         if (wish is { DryRun: true, SplitKeys.Count: 0 })
         {
             await RequireKeysAsync(admin, wish, cancellationToken);

@@ -17,25 +17,21 @@ internal static class StoreChangeCommands
 
     private static Command BuildLabel(CommandRunner runner)
     {
-        Option<ulong> store = StoreCommands.Store();
         Argument<KeyValuePair<string, string>[]> labels = LabelArguments.Argument();
-        var command = new Command("label", "Sets and takes away labels of a store, which 'placement rules' go by.")
-        {
-            store, labels,
-        };
-        AttachChange(runner, command, store, (parsed, request) =>
+        var command = new Command("label", "Sets and takes away labels of a store, which 'placement rules' go by.");
+        AttachChange(runner, command, (parsed, request) =>
         {
             foreach ((string name, string value) in parsed.GetRequiredValue(labels))
             {
                 request.Labels.Add(name, value);
             }
         });
+        command.Arguments.Add(labels);
         return command;
     }
 
     private static Command BuildLimit(CommandRunner runner)
     {
-        Option<ulong> store = StoreCommands.Store();
         var moves = new Option<uint>("--peer-moves")
         {
             Description = $"Peers that are moved to or from it at a time; '{Preset}': placement.peerMovesMax.",
@@ -43,66 +39,94 @@ internal static class StoreChangeCommands
             Required = true,
             CustomParser = result => CommandArguments.Parse(result, ParseMoves),
         };
-        var command = new Command("limit", "Limits how many peers are moved to and from a store at a time.")
-        {
-            store, moves,
-        };
-        AttachChange(
-            runner, command, store, (parsed, request) => request.PeerMovesMax = parsed.GetRequiredValue(moves));
+        var command = new Command("limit", "Limits how many peers are moved to and from a store at a time.") { moves };
+        AttachChange(runner, command, (parsed, request) => request.PeerMovesMax = parsed.GetRequiredValue(moves));
         return command;
     }
 
     private static Command BuildEvictLeaders(CommandRunner runner)
     {
-        Option<ulong> store = StoreCommands.Store();
         var undo = new Option<bool>("--undo") { Description = "It may lead again." };
-        var command = new Command("evict-leaders", "Has a store lead nothing; its peers stay.") { store, undo };
-        AttachChange(runner, command, store, (parsed, request) => request.LeadersEvicted = !parsed.GetValue(undo));
+        var command = new Command("evict-leaders", "Has a store lead nothing; its peers stay.") { undo };
+        AttachChange(runner, command, (parsed, request) => request.LeadersEvicted = !parsed.GetValue(undo));
         return command;
     }
 
     private static Command BuildDrain(CommandRunner runner)
     {
-        Option<ulong> store = StoreCommands.Store();
         var undo = new Option<bool>("--undo") { Description = "It may hold peers again." };
+        Option<bool> wait = Polling.Option("Waits until the store holds no replicas");
         Option<bool> dryRun = DryRun();
         var command = new Command(
             "drain",
             "Has a store give up all its peers, so that it can be taken away. 'store list' shows how far it is.")
         {
-            store, undo, dryRun,
+            undo, dryRun, wait,
         };
+        IdInput store = IdInput.Store(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
             var request = new DrainStoreRequest
             {
-                StoreId = context.Parsed.GetRequiredValue(store),
+                StoreId = store.Of(context.Parsed),
                 Undo = context.Parsed.GetValue(undo),
                 DryRun = context.Parsed.GetValue(dryRun),
             };
             await using KvAdmin admin = context.OpenAdministration();
-            DrainStoreResponse answer = await admin.DrainStoreAsync(request, cancellationToken);
-            context.Print(AdminReports.StoreChanged(answer.Store, isDone: !request.DryRun));
-            return ExitCode.Success;
+            StoreStatus status = (await admin.DrainStoreAsync(request, cancellationToken)).Store;
+            bool waits = context.Parsed.GetValue(wait) && request is { DryRun: false, Undo: false };
+            status = waits ? await WaitForDrainAsync(context, admin, request.StoreId, cancellationToken) : status;
+            context.Print(AdminReports.StoreChanged(status, isDone: !request.DryRun));
+            return !waits || status.Drain is { PeersLeft: 0 } ? ExitCode.Success
+                : throw CtlException.Failure(status.Drain switch
+                {
+                    null => $"the drain of store {request.StoreId} was undone",
+                    { Blocked.Length: > 0 } drain => $"the drain is blocked, and stays requested: {drain.Blocked}",
+                    _ => "the drain is not done within --timeout, and goes on",
+                });
         });
         return command;
     }
 
+    /// <summary>Ends when the drain is done, undone, or blocked for longer than an election explains.</summary>
+    private static Task<StoreStatus> WaitForDrainAsync(
+        CommandContext context, KvAdmin admin, ulong store, CancellationToken cancellationToken)
+    {
+        const int BlockedPollsMax = 40;
+        int blockedPolls = 0;
+        bool isComplete = false;
+        return Polling.UntilAsync(context, waits: true, AskAsync, IsFinal, cancellationToken);
+
+        async Task<StoreStatus> AskAsync()
+        {
+            ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+            isComplete = status.Complete;
+            return status.Stores.FirstOrDefault(one => one.Store.Id == store)
+                ?? throw CtlException.Failure($"store {store} was removed meanwhile");
+        }
+
+        bool IsFinal(StoreStatus status)
+        {
+            blockedPolls = status.Drain is { Blocked.Length: > 0 } ? blockedPolls + 1 : 0;
+            return isComplete && (status.Drain is null or { PeersLeft: 0 } || blockedPolls >= BlockedPollsMax);
+        }
+    }
+
     private static Command BuildRemove(CommandRunner runner)
     {
-        Option<ulong> store = StoreCommands.Store();
         Option<bool> dryRun = DryRun();
         var command = new Command(
             "remove",
             "Takes a store out of the cluster for good: nobody hears it again. It must hold no peers: drain it first.")
         {
-            store, dryRun,
+            dryRun,
         };
+        IdInput store = IdInput.Store(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
             var request = new RemoveStoreRequest
             {
-                StoreId = context.Parsed.GetRequiredValue(store),
+                StoreId = store.Of(context.Parsed),
                 DryRun = context.Parsed.GetValue(dryRun),
             };
             await using KvAdmin admin = context.OpenAdministration();
@@ -114,15 +138,16 @@ internal static class StoreChangeCommands
     }
 
     private static void AttachChange(
-        CommandRunner runner, Command command, Option<ulong> store, Action<ParseResult, ChangeStoreRequest> change)
+        CommandRunner runner, Command command, Action<ParseResult, ChangeStoreRequest> change)
     {
+        IdInput store = IdInput.Store(command);
         Option<bool> dryRun = DryRun();
         command.Options.Add(dryRun);
         runner.Attach(command, async (context, cancellationToken) =>
         {
             var request = new ChangeStoreRequest
             {
-                StoreId = context.Parsed.GetRequiredValue(store),
+                StoreId = store.Of(context.Parsed),
                 DryRun = context.Parsed.GetValue(dryRun),
             };
             change(context.Parsed, request);

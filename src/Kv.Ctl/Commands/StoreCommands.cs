@@ -11,7 +11,7 @@ internal static class StoreCommands
     {
         var store = new Command("store", "Shows stores, changes what they may hold and lead, and takes them away.")
         {
-            BuildList(runner), BuildShow(runner),
+            BuildList(runner), BuildShow(runner), HealthCommands.BuildCanStop(runner),
         };
         foreach (Command command in StoreChangeCommands.Build(runner))
         {
@@ -21,27 +21,28 @@ internal static class StoreCommands
         return store;
     }
 
-    public static Option<ulong> Store() => CommandArguments.IdOption("--store", "The store's id.", isRequired: true);
-
     private static Command BuildList(CommandRunner runner)
     {
         var command = new Command("list", "Lists the stores with their state, addresses and load.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
-            context.Print(AdminReports.Stores(await admin.StoreListAsync(cancellationToken)));
-            return ExitCode.Success;
+            return await HealthCommands.PrintAsync(
+                context,
+                async () => AdminReports.Stores(await admin.StoreListAsync(cancellationToken)),
+                static survey => AdminReports.Stores(HealthReports.Stores(survey)),
+                cancellationToken);
         });
         return command;
     }
 
     private static Command BuildShow(CommandRunner runner)
     {
-        Option<ulong> store = Store();
-        var command = new Command("show", "Shows all that is known of one store, and why it is as it is.") { store };
+        var command = new Command("show", "Shows all that is known of one store, and why it is as it is.");
+        IdInput store = IdInput.Store(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            ulong id = context.Parsed.GetRequiredValue(store);
+            ulong id = store.Of(context.Parsed);
             await using KvAdmin admin = context.OpenAdministration();
             StoreListResponse all = await admin.StoreListAsync(cancellationToken);
             StoreStatus status = all.Stores.FirstOrDefault(status => status.Store.Id == id)

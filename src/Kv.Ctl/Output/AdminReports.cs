@@ -34,8 +34,9 @@ internal static partial class AdminReports
 
     /// <param name="answer">What placement knows.</param>
     /// <param name="isHalfRestored">Whether it holds only a part of a backup; null = not known.</param>
-    public static Report Status(ClusterStatusResponse answer, bool? isHalfRestored) =>
-        new Report()
+    /// <param name="verdict">Of the health check; null = not known. Plain output has none: its lines are fixed.</param>
+    public static Report Status(ClusterStatusResponse answer, bool? isHalfRestored, string? verdict) =>
+        new Report { Facts = { (new Column("health", "health", IsPlain: false), Cell.OfOrNone(verdict ?? "")) } }
             .Fact("cluster", "cluster_id", ClusterId(answer.ClusterId))
             .Fact("placement on store", "placement_store_id", Cell.IdOrNone(answer.PlacementStore?.Id ?? 0))
             .Fact("placement term", "placement_term", Cell.Id(answer.PlacementTerm))
@@ -243,16 +244,7 @@ internal static partial class AdminReports
             static peer => peer.StoreId).Order()];
         string shown = learn.Length == 0 ? text
             : $"{string.Join(',', ids.Except(learn))}, learning: {string.Join(',', learn)}";
-        return new Cell(shown, text, json =>
-        {
-            json.WriteStartArray();
-            foreach (ulong id in ids)
-            {
-                json.WriteNumberValue(id);
-            }
-
-            json.WriteEndArray();
-        });
+        return Cell.Ids(ids) with { Table = shown, Plain = text };
     }
 
     private static string StateOf(RegionStatus status) => status switch

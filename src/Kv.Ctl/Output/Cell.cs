@@ -68,6 +68,20 @@ internal sealed record Cell(string Table, string Plain, Action<Utf8JsonWriter> W
     /// <summary>An identifier: a number without separators.</summary>
     public static Cell Id(ulong id) => new(Bare(id), Bare(id), json => json.WriteNumberValue(id));
 
+    public static Cell Ids(IReadOnlyList<ulong> ids) => List(ids.Select(Bare)) with
+    {
+        WriteJson = json =>
+        {
+            json.WriteStartArray();
+            foreach (ulong id in ids)
+            {
+                json.WriteNumberValue(id);
+            }
+
+            json.WriteEndArray();
+        },
+    };
+
     /// <summary>An identifier where 0 means that it is not known.</summary>
     public static Cell IdOrNone(ulong id) => id == 0 ? None : Id(id);
 

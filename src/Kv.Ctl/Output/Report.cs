@@ -30,5 +30,8 @@ internal sealed record ReportList(string Name, IReadOnlyList<Column> Columns)
     /// </summary>
     public bool IsText { get; init; }
 
+    /// <summary>For people an empty list is left out.</summary>
+    public bool IsHiddenWhenEmpty { get; init; }
+
     public List<IReadOnlyList<Cell>> Rows { get; } = [];
 }

@@ -70,7 +70,10 @@ internal static class ReportPrinter
                 continue;
             }
 
-            console.Write(TableOf(list));
+            if (list.Rows.Count > 0 || !list.IsHiddenWhenEmpty)
+            {
+                console.Write(TableOf(list));
+            }
         }
     }
 
@@ -148,7 +151,7 @@ internal static class ReportPrinter
 
     private static void PrintPlain(Report report, TextWriter output)
     {
-        foreach ((Column column, Cell cell) in report.Facts)
+        foreach ((Column column, Cell cell) in report.Facts.Where(static fact => fact.Column.IsPlain))
         {
             output.WriteLine($"{column.Name}\t{cell.Plain}");
         }

@@ -57,6 +57,13 @@ internal sealed unsafe class DatabaseOptions : IDisposable
             Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, isLarge),
         ];
 
+        // A table with a run of mostly tombstones is compacted at once: scans would have to step over them.
+        foreach (NativeObject family in _families[..2])
+        {
+            Native.OptionsCompactOnDeletions(
+                family.Pointer, 2 * SpaceReclaimer.TombstonesMin, SpaceReclaimer.TombstonesMin);
+        }
+
         // One of them holds a whole region.
         _sentTables = Family(
             options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, isLarge: true);

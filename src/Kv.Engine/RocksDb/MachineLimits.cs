@@ -19,8 +19,14 @@ public static partial class MachineLimits
     private const int LimitOfFiles = 7;
     private const string ControlGroups = "/sys/fs/cgroup";
 
+    /// <summary>The memory of this process: the limit of its cgroup, or the machine's.</summary>
+    public static long MemoryBytes => ReadMemory(ReadText);
+
+    /// <summary>The machine's memory, whatever cgroup the process is in.</summary>
+    public static long MachineBytes => ReadMemory(static path => path == "/proc/meminfo" ? ReadText(path) : null);
+
     /// <summary>Bytes of block cache for this process.</summary>
-    public static long BlockCacheBytes => BlockCacheBytesFor(ReadMemory(ReadText));
+    public static long BlockCacheBytes => BlockCacheBytesFor(MemoryBytes);
 
     /// <summary>Tables held open in this process.</summary>
     public static int OpenTables => OpenTablesFor(

@@ -105,6 +105,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_bytes_for_level_base")]
     internal static partial void OptionsSetMaxBytesForLevelBase(nint options, ulong bytes);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_add_compact_on_deletion_collector_factory")]
+    internal static partial void OptionsCompactOnDeletions(nint options, nuint windowRows, nuint deletions);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_target_file_size_base")]
     internal static partial void OptionsSetTargetFileSizeBase(nint options, ulong bytes);
 

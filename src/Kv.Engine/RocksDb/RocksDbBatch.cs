@@ -25,6 +25,9 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     /// <summary>Ranges of data that the batch deletes; null = none. Those of small families are not worth it.</summary>
     internal List<DeletedRange>? Deleted { get; private set; }
 
+    /// <summary>Single keys of data that the batch deletes.</summary>
+    internal int TombstoneCount { get; private set; }
+
     internal DatabaseHandle Database => _handle.Database;
 
     private nint Pointer
@@ -63,6 +66,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
             Native.BatchDelete(Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length);
         }
 
+        TombstoneCount += family == ColumnFamily.Data ? 1 : 0;
         Added(key.Length);
     }
 
@@ -88,6 +92,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         Native.BatchClear(Pointer);
         _handle.MoveToNewest();
         Deleted = null;
+        TombstoneCount = 0;
         Count = 0;
         ByteCount = HeaderBytes;
     }

@@ -38,13 +38,13 @@ public sealed unsafe class RocksDbEngine : IEngine
     private DatabaseHandle _database;
     private readonly ReaderWriterLockSlim _writes = new();
 
-    private RocksDbEngine(string folder, DatabaseHandle database, long reclaimBytesMin)
+    private RocksDbEngine(string folder, DatabaseHandle database, RocksDbEngineOptions options)
     {
         _folder = folder;
         _database = database;
         _options = database.Options;
         _drop = new TableDrop(CheckWrite);
-        _reclaimer = new SpaceReclaimer(database, reclaimBytesMin);
+        _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.TombstoneFlushDelay);
     }
 
     /// <summary>For tests, see <see cref="TableDrop.Passed"/>.</summary>
@@ -82,7 +82,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         return new RocksDbEngine(
             folder,
             DatabaseHandle.Open(folder, new DatabaseOptions(options with { Folder = folder })),
-            options.ReclaimBytesMin)
+            options)
         {
             FoundManifest = found,
         };
@@ -156,6 +156,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         {
             _reclaimer.Add(deleted);
         }
+
+        _reclaimer.AddTombstones(own.TombstoneCount);
 
         GC.KeepAlive(own);
     }

@@ -76,6 +76,9 @@ public sealed record RocksDbEngineOptions
     /// </summary>
     public long ReclaimBytesMin { get; init; } = 16L << 20;
 
+    /// <summary>Many tombstones stay in the memory tables for this long at most.</summary>
+    public TimeSpan TombstoneFlushDelay { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>
     /// Bloom filter bits per key of <c>data</c> and <c>aux</c>; 10 give about 1% false positives. 0 is no filter.
     /// </summary>

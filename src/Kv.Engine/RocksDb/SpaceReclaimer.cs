@@ -10,20 +10,30 @@ internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, 
 
 /// <summary>
 /// Compacts deleted ranges on a thread of its own, one by one, where table files still
-/// hold enough of them: a compaction also rewrites what lies beside the range in the same files.
+/// hold enough of them: a compaction also rewrites what lies beside the range in the same files. It also flushes memory
+/// tables with many tombstones, which RocksDB compacts only once they are in a table file.
 /// </summary>
 internal sealed unsafe class SpaceReclaimer : IDisposable
 {
+    /// <summary>A scan steps over fewer tombstones than this in under a millisecond.</summary>
+    internal const int TombstonesMin = 4_096;
+
     private const int WaitingMax = 10_000;
 
     private readonly DatabaseHandle _database;
     private readonly ulong _bytesMin;
     private readonly Queue<DeletedRange> _waiting = new();
     private readonly Thread _thread;
+    private readonly TimeSpan _flushDelay;
+    private long _tombstones;
+
+    // In ticks of the environment; MaxValue = no flush is due.
+    private long _flushAt = long.MaxValue;
     private bool _closed;
 
-    public SpaceReclaimer(DatabaseHandle database, long bytesMin)
+    public SpaceReclaimer(DatabaseHandle database, long bytesMin, TimeSpan flushDelay)
     {
+        _flushDelay = flushDelay;
         _database = database;
         _bytesMin = (ulong)bytesMin;
         _thread = new Thread(Run) { Name = "kv-reclaim", IsBackground = true };
@@ -41,6 +51,25 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
 
             Monitor.Pulse(_waiting);
+        }
+    }
+
+    /// <summary>Counts deletes of single keys that were written.</summary>
+    public void AddTombstones(int count)
+    {
+        if (count == 0)
+        {
+            return;
+        }
+
+        lock (_waiting)
+        {
+            _tombstones += count;
+            if (_tombstones >= TombstonesMin && _flushAt == long.MaxValue)
+            {
+                _flushAt = Environment.TickCount64 + (long)_flushDelay.TotalMilliseconds;
+                Monitor.Pulse(_waiting);
+            }
         }
     }
 
@@ -84,12 +113,16 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
 
     private void Run()
     {
-        while (TryTake(out DeletedRange range))
+        while (TryTake(out DeletedRange? next))
         {
             try
             {
                 using DatabaseHandle.Use use = _database.Enter();
-                if (TableBytes(use, range.Family, range.Start, range.End) >= _bytesMin)
+                if (next is not { } range)
+                {
+                    Flush(use);
+                }
+                else if (TableBytes(use, range.Family, range.Start, range.End) >= _bytesMin)
                 {
                     Compact(use, range);
                 }
@@ -101,17 +134,34 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
         }
     }
 
-    private bool TryTake(out DeletedRange range)
+    /// <summary>Waits for a range to compact, or for null, which asks for a flush. False = closed.</summary>
+    private bool TryTake(out DeletedRange? range)
     {
         lock (_waiting)
         {
-            while (_waiting.Count == 0 && !_closed)
+            while (_waiting.Count == 0 && !_closed && _flushAt - Environment.TickCount64 is > 0 and long waitMs)
             {
-                Monitor.Wait(_waiting);
+                Monitor.Wait(_waiting, (int)Math.Min(waitMs, int.MaxValue));
             }
 
-            range = default;
-            return !_closed && _waiting.TryDequeue(out range);
+            range = _waiting.Count > 0 ? _waiting.Dequeue() : null;
+            if (range is null)
+            {
+                (_tombstones, _flushAt) = (0, long.MaxValue);
+            }
+
+            return !_closed;
+        }
+    }
+
+    /// <summary>Flushes every family, so that the write-ahead log can be deleted too.</summary>
+    private static void Flush(DatabaseHandle.Use use)
+    {
+        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
+        {
+            byte* error = null;
+            Native.FlushFamily(use.Pointer, use.Database.Options.Flush.Pointer, use.Family(family), &error);
+            DamageLog.Check(use.Database, error, "flush", use.Database.Folder);
         }
     }
 

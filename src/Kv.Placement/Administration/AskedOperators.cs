@@ -94,9 +94,15 @@ internal sealed class AskedOperators(Leadership lead)
     }
 
     public void SplitRegion(
-        RegionId id, IReadOnlyList<byte[]> keys, int count, bool dryRun, Instant until, Action<SplitResult> done)
+        RegionId id,
+        ulong version,
+        IReadOnlyList<byte[]> keys,
+        int count,
+        bool dryRun,
+        Instant until,
+        Action<SplitResult> done)
     {
-        void Again() => SplitRegion(id, keys, count, dryRun, until, done);
+        void Again() => SplitRegion(id, version, keys, count, dryRun, until, done);
         RegionEntry? region = !id.IsNone ? Find(id)
             : keys.Count > 0 && !lead.IsOver ? lead.Regions.Containing(keys[0])
             : null;
@@ -118,7 +124,9 @@ internal sealed class AskedOperators(Leadership lead)
         }
 
         int newRegions = keys.Count > 0 ? keys.Count : count - 1;
-        string? refusal = RefuseSplit(region, keys, newRegions) ?? lead.Operators.Refuse(region, asked: true);
+        string? refusal = version != 0 && version != region.Descriptor.Epoch.Version
+            ? $"region {region.Descriptor.Id} was split or merged meanwhile"
+            : RefuseSplit(region, keys, newRegions) ?? lead.Operators.Refuse(region, asked: true);
         if (refusal is not null || dryRun)
         {
             done(new SplitResult(refusal, [lead.Status.Of(region)]));

@@ -84,13 +84,15 @@ internal sealed class Explanations(Leadership lead)
         string role = region.Descriptor.IsSystem
             ? "the system region, never split or merged"
             : $"{region.Bytes} bytes";
-        string led = !lead.Liveness.HasLeader(region) ? "led by nobody" : $"led by store {region.LeaderStore}";
+        string led = !lead.Liveness.IsLed(region) ? "led by nobody" : $"led by store {region.LeaderStore}";
         return ($"region {id}: {role}, {led}", reasons);
     }
 
     private void AddLiveness(RegionEntry region, List<CurrentReason> reasons)
     {
-        if (lead.Liveness.WhyStuck(region) is { } stuck)
+        // A store that only placement cannot hear still votes and leads, and a recovery without it is rejected.
+        bool isHidden = region.Descriptor.Peers.Any(peer => IsCutFromPlacement(peer.Store));
+        if (lead.Liveness.WhyStuck(region) is { } stuck && !isHidden)
         {
             reasons.Add(new CurrentReason(stuck, Blocks: true));
         }
@@ -102,11 +104,17 @@ internal sealed class Explanations(Leadership lead)
                 reasons.Add(store.IsGivenUp
                     ? new CurrentReason(lead.Views.Of(store).WhyNoPeers!.Value)
                     : new CurrentReason(
-                        new Why(Reason.StoreSilent) { Store = peer.Store },
+                        new Why(IsCutFromPlacement(peer.Store) ? Reason.StoreCutFromPlacement : Reason.StoreSilent)
+                        {
+                            Store = peer.Store,
+                        },
                         MsLeft: lead.Liveness.MsUntilDown(store)));
             }
         }
     }
+
+    private bool IsCutFromPlacement(StoreId id) =>
+        lead.Stores.TryFind(id, out StoreEntry? store) && lead.Links.IsCutFromPlacement(store);
 
     private void AddOperator(Operator open, List<CurrentReason> reasons)
     {
@@ -167,7 +175,18 @@ internal sealed class Explanations(Leadership lead)
 
         var reasons = new List<CurrentReason>();
         StoreView view = lead.Views.Of(store);
-        AddSilence(store, view, reasons);
+        if (IsCutFromPlacement(id))
+        {
+            reasons.Add(new CurrentReason(
+                new Why(Reason.StoreCutFromPlacement) { Store = id }, Blocks: true, lead.Liveness.MsUntilDown(store)));
+        }
+        else
+        {
+            AddSilence(store, view, reasons);
+        }
+
+        reasons.AddRange(lead.Links.CutFrom(store).Select(
+            other => new CurrentReason(new Why(Reason.LinkCut) { Store = id, Other = other })));
         if (view.WhyNoPeers is { Reason: not Reason.StoreDraining } noPeers)
         {
             reasons.Add(WhyNoPeers(store, view, noPeers));

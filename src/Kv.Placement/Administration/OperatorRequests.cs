@@ -150,6 +150,7 @@ internal sealed class OperatorRequests(Leadership lead)
                 SplitRegionRequest split = request.SplitRegion;
                 lead.Asked.SplitRegion(
                     region,
+                    split.Version,
                     [.. split.SplitKeys.Select(static key => KeySpace.ToInternal(key.Span))],
                     split.Count == 0 ? 2 : (int)Math.Min(split.Count, int.MaxValue),
                     split.DryRun,

@@ -24,6 +24,7 @@ internal sealed class StatusAnswers(Leadership lead)
             RegionsWithoutLeader = (uint)lead.Liveness.LeaderlessCount,
             Complete = lead.Liveness.CheckComplete(),
             ProtocolVersion = lead.Driver.State.ProtocolInForce,
+            NewestProtocol = ProtocolVersion.Newest,
         };
         response.Stores.AddRange(lead.Stores.All.Select(Of));
         if (response.ProtocolVersion < ProtocolVersion.Newest)
@@ -92,7 +93,7 @@ internal sealed class StatusAnswers(Leadership lead)
 
     public RegionStatus Of(RegionEntry region)
     {
-        bool isLed = lead.Liveness.HasLeader(region);
+        bool isLed = lead.Liveness.IsLed(region);
         return new RegionStatus
         {
             Region = region.Descriptor.ToUserMessage(),
@@ -132,13 +133,15 @@ internal sealed class StatusAnswers(Leadership lead)
         // Until all stores have reported their regions, the store's own counts are more accurate.
         StoreReport? told = lead.Liveness.CheckComplete() ? null : store.Load;
         bool isUp = lead.Liveness.IsUp(store);
+        bool isCutOff = lead.Links.IsCutFromPlacement(store);
         StoreInfo info = store.Info.Clone();
         info.Labels.Clear();
         info.Labels.Add(store.Labels());
         var status = new StoreStatus
         {
             Store = info,
-            State = !isUp ? StoreState.Silent
+            State = isCutOff ? StoreState.Up
+                : !isUp ? StoreState.Silent
                 : store.Reported ? StoreState.Up
                 : StoreState.Unknown,
             LeaderCount = told?.LeaderCount ?? (uint)holding.Led.Count,
@@ -154,16 +157,17 @@ internal sealed class StatusAnswers(Leadership lead)
             PeerMovesMax = (uint)lead.Stores.PeerMovesMax(store),
             LeadersEvicted = store.Record.LeadersEvicted,
         };
-        status.Troubles.AddRange(Troubles(lead.Views.Of(store)));
+        status.Troubles.AddRange(Troubles(lead.Views.Of(store), isCutOff, lead.Links.CutFrom(store).Count > 0));
         return status;
     }
 
-    private static IEnumerable<string> Troubles(StoreView store) =>
+    private static IEnumerable<string> Troubles(StoreView store, bool isCutOff, bool hasCutLink) =>
         new[]
         {
             (store.Lost, "lost"), (store.Replaced && !store.Lost, "replaced"), (store.Down, "down"),
             (store.Full, "full"), (store.Crowded && !store.Full, "crowded"), (store.Slow, "slow"),
-            (store.Stalled, "stalled"),
+            (store.Stalled, "stalled"), (store.BadNetwork, "bad network"), (hasCutLink, "cut link"),
+            (isCutOff, "cut from placement"),
             (store.Stopping && !store.Stalled, "stopping"),
         }.Where(static trouble => trouble.Item1).Select(static trouble => trouble.Item2);
 }

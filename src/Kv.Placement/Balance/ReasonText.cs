@@ -29,6 +29,9 @@ public static class ReasonText
             $"the disk of store {why.Store} is full: {why.Count} bytes are free, and it takes only what frees space",
         Reason.LeadersEvicted => $"store {why.Store} shall lead nothing",
         Reason.StoreSlow => $"the disk of store {why.Store} is much slower than others",
+        Reason.StoreBadNetwork => $"the links of store {why.Store} lose packets or flap",
+        Reason.StoreCutFromPlacement => $"store {why.Store} runs and other stores hear it, but placement does not",
+        Reason.LinkCut => $"the link between store {why.Store} and store {why.Other} is down",
         Reason.LeaderPreferred => $"leaders are preferred on stores like {why.Store}",
         Reason.LeadersUneven => $"store {why.Store} leads {why.Count} regions, store {why.Other} leads {why.Of}",
         Reason.LoadUneven =>
@@ -91,6 +94,8 @@ public static class ReasonText
         Reason.LabelMissing => $"kvctl store label --store {why.Store} {why.Name}",
         Reason.LeadersEvicted => $"kvctl store evict-leaders --store {why.Store} --undo",
         Reason.StoreSlow => $"look at the disk of store {why.Store}; leaders come back when it is as fast as others",
+        Reason.StoreBadNetwork => $"check the network of store {why.Store}; leaders return when its links are stable",
+        Reason.StoreCutFromPlacement or Reason.LinkCut => "repair the network, then: kvctl cluster check",
         Reason.StoreDraining => $"kvctl explain store {why.Store}",
         Reason.NoStoreForPeer => why.Name is { } label
             ? $"kvctl store label --store {why.Store} {label}"
@@ -104,7 +109,7 @@ public static class ReasonText
         Reason.LearnerBehind =>
             $"if nobody wants it: kvctl region remove-peer --region {why.Region} --store {why.Store}",
         Reason.MajorityLost => why.Name is { Length: > 0 } silent
-            ? "start these stores again; if they are lost for good: "
+            ? "start these stores again; if they are permanently lost (add --surely-off if their machines are off): "
                 + $"kvctl unsafe recover --failed-stores {silent} --dry-run"
             : "kvctl unsafe recover --dry-run",
         Reason.BeingChanged or Reason.SchedulerWorks => "kvctl operator list",

@@ -34,6 +34,9 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     /// <summary>Its disk is much slower than those of other stores.</summary>
     public bool Slow { get; init; }
 
+    /// <summary>Most of its links to other stores lose packets or flap.</summary>
+    public bool BadNetwork { get; init; }
+
     /// <summary>An administrator has taken its leaders away.</summary>
     public bool LeadersEvicted { get; init; }
 
@@ -60,7 +63,7 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
         (!Crowded || from.Crowded) && (LeadersPreferred || !from.LeadersPreferred);
 
     /// <summary>Whether peers may be moved here.</summary>
-    public bool MayHold => Up && !Stopping && !Draining && !Crowded && !Slow && Lacks is null;
+    public bool MayHold => Up && !Stopping && !Draining && !Crowded && !Slow && !BadNetwork && Lacks is null;
 
     /// <summary>Why its leaders have to leave; null = they may stay.</summary>
     public Why? WhyNoLeaders =>
@@ -70,6 +73,7 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
         : Full ? new Why(Reason.StoreFull) { Store = Id, Count = FreeBytes }
         : LeadersEvicted ? new Why(Reason.LeadersEvicted) { Store = Id }
         : Slow ? new Why(Reason.StoreSlow) { Store = Id }
+        : BadNetwork ? new Why(Reason.StoreBadNetwork) { Store = Id }
         : null;
 
     /// <summary>Why its peers have to leave; null = they may stay.</summary>

@@ -27,6 +27,7 @@ public enum Reason
     StoreFull,
     LeadersEvicted,
     StoreSlow,
+    StoreBadNetwork,
     LeaderPreferred,
     LeadersUneven,
     LoadUneven,
@@ -62,6 +63,8 @@ public enum Reason
     // How a store does.
     StoreWell,
     StoreUnheard,
+    StoreCutFromPlacement,
+    LinkCut,
     StoreCrowded,
     DrainDone,
     DrainGoes,

@@ -40,6 +40,7 @@ internal sealed class ClusterViews(Leadership lead)
                 ? (long)Math.Min(load.FreeBytes, long.MaxValue)
                 : long.MaxValue,
             Slow = store.IsSlow,
+            BadNetwork = store.HasBadNetwork,
             LeadersEvicted = store.Record.LeadersEvicted,
             Lacks = store.Place.Lacks,
             LeadersPreferred = store.Place.LeadersPreferred,

@@ -23,7 +23,14 @@ internal sealed class Liveness(Leadership lead)
 
     /// <summary>Regions without a leader on a store that is up.</summary>
     public int LeaderlessCount => lead.Regions.LeaderlessCount
-        + lead.Stores.All.Where(store => !IsUp(store)).Sum(store => lead.Regions.HoldingOf(store.Id).Led.Count);
+        + lead.Stores.All.Where(store => !Runs(store)).Sum(store => lead.Regions.HoldingOf(store.Id).Led.Count);
+
+    /// <summary>Whether the store is up, or only out of placement's reach. For what administrators are shown.</summary>
+    public bool Runs(StoreEntry store) => IsUp(store) || lead.Links.IsCutFromPlacement(store);
+
+    /// <summary>As <see cref="HasLeader"/>, but a leader out of placement's reach counts too.</summary>
+    public bool IsLed(RegionEntry region) =>
+        lead.Stores.TryFind(region.LeaderStore, out StoreEntry? store) && Runs(store);
 
     /// <summary>
     /// Whether the store reported within its lease, or has not yet had one full lease to do so. A store that sends no
@@ -71,7 +78,7 @@ internal sealed class Liveness(Leadership lead)
     {
         int voters = region.Descriptor.Peers.Count(static peer => peer.Role != PeerRole.Learner);
         int lost = region.Descriptor.Peers.Count(peer => IsSilentVoter(peer) || IsStoppedVoter(peer));
-        return lost * 2 >= voters ? MajorityLost(region, lost, voters)
+        return lost * 2 >= voters ? MajorityLost(lost, voters)
             : !HasLeader(region) ? new Why(Reason.NoLeader)
             : null;
     }
@@ -137,10 +144,11 @@ internal sealed class Liveness(Leadership lead)
     private bool IsStoppedVoter(PeerDescriptor peer) =>
         peer.Role != PeerRole.Learner && _stoppedPeers.ContainsKey(peer.Id);
 
-    private Why MajorityLost(RegionEntry region, int lost, int voters) => new(Reason.MajorityLost)
+    /// <summary>A recovery has to name every silent store of the cluster, not only the region's.</summary>
+    private Why MajorityLost(int lost, int voters) => new(Reason.MajorityLost)
     {
         Count = lost,
         Of = voters,
-        Name = string.Join(',', region.Descriptor.Peers.Where(IsSilentVoter).Select(static peer => peer.Store)),
+        Name = string.Join(',', lead.Stores.All.Where(store => !IsUp(store)).Select(static store => store.Id)),
     };
 }

@@ -54,6 +54,9 @@ internal sealed class StoreEntry(StoreRecord record)
     /// <summary>Its raft log takes much longer to write than those of other stores.</summary>
     public bool IsSlow { get; set; }
 
+    /// <summary>Most of its links to other stores lose packets or flap.</summary>
+    public bool HasBadNetwork { get; set; }
+
     /// <summary>What the placement rules say of it; a new value when its labels or the rules change.</summary>
     public StorePlace Place { get; set; } = StorePlace.None;
 

@@ -33,6 +33,7 @@ internal sealed class Leadership
         Settings = new ClusterSettings(this);
         Stores = new StoreTable(this);
         Liveness = new Liveness(this);
+        Links = new StoreLinks(Stores, Liveness, driver);
         Views = new ClusterViews(this);
         Operators = new OperatorTable(this);
         Merges = new MergeStarter(this);
@@ -90,6 +91,8 @@ internal sealed class Leadership
     public StoreTable Stores { get; }
 
     public Liveness Liveness { get; }
+
+    public StoreLinks Links { get; }
 
     public ClusterViews Views { get; }
 

@@ -193,10 +193,16 @@ public sealed class PlacementDriver : Pump
     /// <param name="count">Without keys: how many regions to make of it.</param>
     /// <param name="dryRun">Only check, and answer the region as it is.</param>
     /// <param name="done">Called once.</param>
+    /// <param name="version">Split only if the region has this version; 0 = any.</param>
     public void SplitRegion(
-        RegionId region, IReadOnlyList<byte[]> keys, int count, bool dryRun, Action<SplitResult> done) => Post(
+        RegionId region,
+        IReadOnlyList<byte[]> keys,
+        int count,
+        bool dryRun,
+        Action<SplitResult> done,
+        ulong version = 0) => Post(
             () => done(new SplitResult(Answer.Busy, [])),
-            lead => lead.Asked.SplitRegion(region, keys, count, dryRun, lead.Wishes.Until, done),
+            lead => lead.Asked.SplitRegion(region, version, keys, count, dryRun, lead.Wishes.Until, done),
             () => done(new SplitResult(Answer.NotHere, [])));
 
     /// <summary>

@@ -51,12 +51,14 @@ internal sealed class ProtocolRaise(Leadership lead)
         // To this store, from which the others hear it.
         lead.Driver.State.RaiseProtocol(_recorded);
         uint known = lead.Stores.All.Select(Newest).DefaultIfEmpty().Min();
-        if (known > InForce)
+        if (known > InForce && !lead.Stores.All.Any(IsHolding))
         {
             _wanted = known;
             lead.Records.Write(PlacementRecords.ProtocolKey, new ProtocolRecord { Version = known });
         }
     }
+
+    private static bool IsHolding(StoreEntry store) => store.Labels().ContainsKey(ProtocolVersion.HoldLabel);
 
     /// <summary>
     /// 0 = it has not said. One that is silent or given up counts too, until it is removed: regions still have peers

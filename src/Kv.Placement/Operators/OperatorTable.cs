@@ -235,7 +235,7 @@ internal sealed class OperatorTable(Leadership lead)
     {
         foreach (Operator open in _open.Values.ToArray())
         {
-            End(open, "placement moved to another store; what it had ordered may still be carried out");
+            End(open, Answer.Moved);
         }
     }
 

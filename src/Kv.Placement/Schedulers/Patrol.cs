@@ -43,6 +43,7 @@ internal sealed class Patrol(Leadership lead)
     public void SeeStores()
     {
         NoteSlowStores();
+        NoteBadNetworks();
         IReadOnlyList<StoreView> before = lead.Views.StoresSeen;
         List<StoreView> stores = [.. lead.Stores.All.Select(lead.Views.Of)];
         lead.Views.See(stores);
@@ -66,6 +67,15 @@ internal sealed class Patrol(Leadership lead)
 
         lead.Schedulers.RepairPeers.CheckBlockedSoon();
         lead.Rounds.NoteNews();
+    }
+
+    private void NoteBadNetworks()
+    {
+        foreach (StoreEntry store in lead.Stores.All.Where(one => lead.Links.HasBadNetwork(one) != one.HasBadNetwork))
+        {
+            store.HasBadNetwork = !store.HasBadNetwork;
+            lead.Log($"store {store.Id}: its links {(store.HasBadNetwork ? "lose packets or flap" : "are stable")}");
+        }
     }
 
     private static StoreView WithoutRoom(StoreView store) => store with { Room = 0, FreeBytes = 0 };

@@ -12,6 +12,7 @@ namespace Kv.Rpc.Client;
 public sealed class GrpcChannel : IDisposable
 {
     private readonly Grpc.Net.Client.GrpcChannel _channel;
+    private readonly ChannelHandler _handler;
 
     /// <summary>Throws <see cref="ArgumentException"/> for an address that is not of the form http://name:port or
     /// https://name:port.</summary>
@@ -27,9 +28,10 @@ public sealed class GrpcChannel : IDisposable
         Address = address;
         options ??= new GrpcChannelOptions();
         Uri authority = options.Tls?.ServerName is { } name ? new UriBuilder(address) { Host = name }.Uri : address;
+        _handler = new ChannelHandler(address, options);
         _channel = Grpc.Net.Client.GrpcChannel.ForAddress(authority, new Grpc.Net.Client.GrpcChannelOptions
         {
-            HttpHandler = ChannelHandler.Create(address, options),
+            HttpHandler = _handler.Create(),
             DisposeHttpClient = true,
             MaxReceiveMessageSize = options.ReceiveMessageBytesMax,
         });
@@ -64,7 +66,7 @@ public sealed class GrpcChannel : IDisposable
         }
         catch (RpcException e)
         {
-            throw TransportFailure.Describe(e, Address, options?.Timeout);
+            throw TransportFailure.Describe(e, Address, options?.Timeout, _handler.IsHandshakeUnanswered);
         }
         catch (ObjectDisposedException e)
         {
@@ -85,7 +87,8 @@ public sealed class GrpcChannel : IDisposable
         try
         {
             return new GrpcDuplexCall<TRequest, TResponse>(
-                Invoker.AsyncDuplexStreamingCall(method.Method, host: null, Core(null, cancellationToken)), Address);
+                Invoker.AsyncDuplexStreamingCall(method.Method, host: null, Core(null, cancellationToken)),
+                failure => TransportFailure.Describe(failure, Address, timeout: null, _handler.IsHandshakeUnanswered));
         }
         catch (ObjectDisposedException e)
         {

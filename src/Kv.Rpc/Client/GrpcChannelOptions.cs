@@ -25,6 +25,12 @@ public sealed record GrpcChannelOptions
     /// </summary>
     public TimeSpan? AcknowledgeTimeout { get; init; }
 
+    /// <summary>
+    /// Receives the number of TCP segments sent, and how many of them were retransmissions, since its previous call.
+    /// Called from a timer, and only with <see cref="AcknowledgeTimeout"/>.
+    /// </summary>
+    public Action<uint, uint>? OnSegmentsSent { get; init; }
+
     /// <summary>A connection without calls for this long is closed; the next call opens a new one.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 

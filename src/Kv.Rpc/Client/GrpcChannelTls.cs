@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Rpc.Tls;
 
@@ -10,8 +11,8 @@ public sealed record GrpcChannelTls
     /// trusts whom the system trusts.</summary>
     public Func<X509Certificate2Collection?>? Roots { get; init; }
 
-    /// <summary>Shown to servers that ask for one, by each new connection. Null shows none.</summary>
-    public Func<X509Certificate2?>? ClientCertificate { get; init; }
+    /// <summary>With its chain; each new connection shows it to a server that asks. Null shows none.</summary>
+    public Func<SslStreamCertificateContext?>? ClientCertificate { get; init; }
 
     /// <summary>The name the server's certificate must carry, also sent as the calls' authority. Null is the name in
     /// the channel's address.</summary>
@@ -20,7 +21,7 @@ public sealed record GrpcChannelTls
     public static GrpcChannelTls From(CertificateFiles files, string? serverName = null) => new()
     {
         Roots = () => files.Authorities,
-        ClientCertificate = () => files.Certificate,
+        ClientCertificate = () => files.Context,
         ServerName = serverName,
     };
 }

@@ -13,10 +13,11 @@ public sealed class GrpcDuplexCall<TRequest, TResponse> : IDisposable
     where TResponse : class, IMessage<TResponse>
 {
     private readonly AsyncDuplexStreamingCall<TRequest, TResponse> _call;
-    private readonly Uri _address;
+    private readonly Func<RpcException, RpcException> _describe;
 
-    internal GrpcDuplexCall(AsyncDuplexStreamingCall<TRequest, TResponse> call, Uri address) =>
-        (_call, _address) = (call, address);
+    internal GrpcDuplexCall(
+        AsyncDuplexStreamingCall<TRequest, TResponse> call, Func<RpcException, RpcException> describe) =>
+        (_call, _describe) = (call, describe);
 
     /// <summary>Waits until the server has taken the call: until its headers have come, which it may send only with its
     /// first response.</summary>
@@ -82,10 +83,7 @@ public sealed class GrpcDuplexCall<TRequest, TResponse> : IDisposable
             or InvalidOperationException;
 
     private RpcException Describe(Exception e) => e is RpcException rpc
-        ? TransportFailure.Describe(rpc, _address, timeout: null)
-        : TransportFailure.Describe(
-            new RpcException(new Status(
-                e is IOException ? StatusCode.Unavailable : StatusCode.Cancelled, "the call has ended", e)),
-            _address,
-            timeout: null);
+        ? _describe(rpc)
+        : _describe(new RpcException(new Status(
+            e is IOException ? StatusCode.Unavailable : StatusCode.Cancelled, "the call has ended", e)));
 }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Grpc.Core;
 
 namespace Kv.Rpc.Client;
@@ -15,7 +16,8 @@ internal static class TransportFailure
     /// The failure in our words, with its cause as inner exception; unchanged when the other side itself has ended the
     /// call.
     /// </summary>
-    public static RpcException Describe(RpcException failure, Uri address, TimeSpan? timeout)
+    public static RpcException Describe(
+        RpcException failure, Uri address, TimeSpan? timeout, bool isHandshakeUnanswered = false)
     {
         // Both sides have a timer for the deadline, and either may be first. The second text is Grpc.AspNetCore's.
         if (failure.StatusCode == StatusCode.DeadlineExceeded && failure.Status.Detail is "" or "Deadline Exceeded")
@@ -53,8 +55,7 @@ internal static class TransportFailure
             _ when failure.StatusCode is StatusCode.Cancelled or StatusCode.DeadlineExceeded => null,
             HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } => null,
             _ when !isTls && IsToldToUseTls(cause) => "it speaks TLS alone",
-            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
-                "cannot speak TLS with it",
+            HttpRequestException { InnerException: AuthenticationException } => "cannot speak TLS with it",
             HttpRequestException { HttpRequestError: HttpRequestError.VersionNegotiationError } =>
                 "it does not speak HTTP/2",
             HttpRequestException
@@ -63,7 +64,7 @@ internal static class TransportFailure
             }
                 or SocketException => "cannot connect",
             // A server refuses a certificate after the handshake: what is met first then is a matter of luck.
-            HttpRequestException or IOException or ObjectDisposedException when isTls =>
+            HttpRequestException or IOException or ObjectDisposedException when isHandshakeUnanswered =>
                 "the connection failed, as it does when a server wants a client's certificate that it trusts",
             HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException => Failed,
             _ => null,

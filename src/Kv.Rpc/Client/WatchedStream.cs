@@ -18,8 +18,10 @@ internal sealed class WatchedStream : NetworkStream
     private const int ProbesAt = 3;
     private const int UnacknowledgedAt = 24;
     private const int MsSinceAcknowledgedAt = 56;
+    private const int RetransmittedAt = 100;
     private const int UnsentBytesAt = 144;
-    private const int InfoBytes = 148;
+    private const int DataSegmentsAt = 156;
+    private const int InfoBytes = 160;
 
     /// <summary>More sent again, or asked, without any answer, than some lost packets explain.</summary>
     private const int UnansweredMin = 3;
@@ -29,15 +31,18 @@ internal sealed class WatchedStream : NetworkStream
     private readonly Timer _timer;
     private readonly TimeSpan _period;
     private readonly byte[] _info = new byte[InfoBytes];
+    private readonly Action<uint, uint>? _onSegmentsSent;
+    private (uint Sent, uint Retransmitted) _segments;
     private long _watchedSince;
 
     // Set by the writer, cleared by the timer.
     private int _isWatching;
 
-    public WatchedStream(Socket socket, TimeSpan acknowledgeTimeout)
+    public WatchedStream(Socket socket, TimeSpan acknowledgeTimeout, Action<uint, uint>? onSegmentsSent)
         : base(socket, ownsSocket: true)
     {
         _socket = socket;
+        _onSegmentsSent = onSegmentsSent;
         _timeoutMs = (long)acknowledgeTimeout.TotalMilliseconds;
         _period = acknowledgeTimeout / 4;
         _timer = new Timer(
@@ -78,6 +83,9 @@ internal sealed class WatchedStream : NetworkStream
             return;
         }
 
+        (uint sent, uint retransmitted) = _segments;
+        _segments = (NumberAt(DataSegmentsAt), NumberAt(RetransmittedAt));
+        _onSegmentsSent?.Invoke(unchecked(_segments.Sent - sent), unchecked(_segments.Retransmitted - retransmitted));
         bool isUnacknowledged = NumberAt(UnacknowledgedAt) > 0;
         if (!isUnacknowledged && NumberAt(UnsentBytesAt) == 0)
         {

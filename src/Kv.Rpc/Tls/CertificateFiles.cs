@@ -1,5 +1,5 @@
 // Owns certificates that lie in files. The files are read again while the program runs, so that a renewed certificate
-// needs no restart; what cannot be read then changes nothing.
+// needs no restart; files that cannot be read or used then change nothing.
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
@@ -13,19 +13,29 @@ public sealed class CertificateFiles
     private readonly CertificatePaths _paths;
     private readonly TimeProvider _clock;
     private readonly ILogger? _log;
+    private readonly Func<SslStreamCertificateContext, X509Certificate2Collection?, string?>? _whyNotUsable;
     private readonly Lock _lock = new();
     private long _lookedAt;
     private volatile Content _content;
     private string? _said;
 
     /// <summary>Throws <see cref="InvalidDataException"/> that names the file and what is wrong with it.</summary>
-    public CertificateFiles(CertificatePaths paths, TimeProvider clock, ILogger? log = null)
+    /// <param name="paths">The files.</param>
+    /// <param name="clock">Times the reloads.</param>
+    /// <param name="log">Receives the result of each reload.</param>
+    /// <param name="whyNotUsable">Checks one's own certificate against the CAs; returns null to accept it.</param>
+    public CertificateFiles(
+        CertificatePaths paths,
+        TimeProvider clock,
+        ILogger? log = null,
+        Func<SslStreamCertificateContext, X509Certificate2Collection?, string?>? whyNotUsable = null)
     {
         ArgumentNullException.ThrowIfNull(paths);
         ArgumentNullException.ThrowIfNull(clock);
         _paths = paths;
         _clock = clock;
         _log = log;
+        _whyNotUsable = whyNotUsable;
         _lookedAt = clock.GetTimestamp();
         _content = Parse(ReadAll());
     }
@@ -36,7 +46,7 @@ public sealed class CertificateFiles
     /// <summary>One's own certificate with its key; null = there is none.</summary>
     public X509Certificate2? Certificate => Current().Certificate;
 
-    /// <summary>The same with all that a server sends of it.</summary>
+    /// <summary>The same with its intermediate certificates.</summary>
     public SslStreamCertificateContext? Context => Current().Context;
 
     private Content Current()
@@ -68,7 +78,15 @@ public sealed class CertificateFiles
                 return;
             }
 
-            _content = Parse(files);
+            Content renewed = Parse(files);
+            DateTime now = _clock.GetUtcNow().LocalDateTime;
+            if (renewed.Certificate is { } own && (now < own.NotBefore || now > own.NotAfter))
+            {
+                throw new InvalidDataException(
+                    $"the certificate in {_paths.Certificate} {CertificateCheck.Validity(own)}");
+            }
+
+            _content = renewed;
             _said = null;
             _log?.LogInformation(
                 "certificates were read again: own one valid until {Until:u}",
@@ -105,8 +123,13 @@ public sealed class CertificateFiles
             PemReader.WithKey(own, all, _paths.Key ?? own, _paths.Key is null ? files[1] : files[2]);
         X509Certificate2Collection between =
             [.. all.Where(other => !other.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span))];
-        return new Content(
-            files, authorities, certificate, SslStreamCertificateContext.Create(certificate, between, offline: true));
+
+        // As with OpenSSL, the CA file may supply the intermediate certificates.
+        var context = SslStreamCertificateContext.Create(
+            certificate, [.. between, .. authorities ?? []], offline: true);
+        return _whyNotUsable?.Invoke(context, authorities) is { } whyNot
+            ? throw new InvalidDataException(whyNot)
+            : new Content(files, authorities, certificate, context);
     }
 
     private sealed record Content(

@@ -12,6 +12,7 @@ using Kv.Server.Hosting;
 using Kv.Server.Options;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Client;
 
@@ -19,10 +20,11 @@ internal sealed class AdminService(
     ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness)
     : Protocol.V1.Admin.AdminBase
 {
-    private const string LeaderTrailer = "kv-leader-address";
+    public const string LeaderTrailer = "kv-leader-address";
 
-    public GrpcService Bind() => new(
-        AdminReflection.Descriptor.Services[0], binder => Protocol.V1.Admin.BindService(binder, this));
+    public GrpcService Bind(ILogger log) => new(
+        AdminReflection.Descriptor.Services[0],
+        binder => Protocol.V1.Admin.BindService(new AdminLog(binder, log), this));
 
     public override Task<DrainStoreResponse> DrainStore(DrainStoreRequest request, ServerCallContext context) =>
         AskAsync<DrainStoreResponse>((placement, done) => placement.Ask(request, done), context);
@@ -196,11 +198,14 @@ internal sealed class AdminService(
         int count = request.Count == 0 ? 2 : (int)Math.Min(request.Count, int.MaxValue);
         var source = new TaskCompletionSource<SplitResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.SplitRegion(
-            new RegionId(request.RegionId), keys, count, request.DryRun, result => source.TrySetResult(result));
+            new RegionId(request.RegionId), keys, count, request.DryRun, result => source.TrySetResult(result),
+            request.Version);
         SplitResult split = await source.Task.WaitAsync(context.CancellationToken);
         if (split.Refusal is not null)
         {
-            throw Refused(split.Refusal);
+            throw split.Refusal.EndsWith(Answer.Moved, StringComparison.Ordinal)
+                ? Refusal.Of(StatusCode.Unavailable, Answer.Moved)
+                : Refused(split.Refusal);
         }
 
         var response = new SplitRegionResponse();
@@ -239,7 +244,9 @@ internal sealed class AdminService(
     {
         var source = new TaskCompletionSource<UnsafeSurveyResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Store.Survey(source.SetResult);
-        return await source.Task.WaitAsync(context.CancellationToken);
+        UnsafeSurveyResponse survey = await source.Task.WaitAsync(context.CancellationToken);
+        survey.NotReady = readiness.WhyNot ?? "";
+        return survey;
     }
 
     public override async Task<UnsafeRecoverResponse> UnsafeRecover(
@@ -260,7 +267,7 @@ internal sealed class AdminService(
     /// <summary>A store that starts knows nobody to ask yet, and has begun nothing: callers come again.</summary>
     private ServingStore Serving()
     {
-        bool isStarting = readiness.WhyNot == Readiness.Starting;
+        bool isStarting = readiness.WhyNotServing == Readiness.Starting;
         return serving() ?? throw (isStarting
             ? Refusal.Of(
                 StatusCode.Unavailable, "the store is starting, ask again", new Metadata { { LeaderTrailer, "" } })

@@ -9,7 +9,7 @@ using Kv.Server.Ports;
 namespace Kv.Server.Client;
 
 internal sealed partial class KvService(
-    DoorSwitch door, ServerOptions options, StoreClient client, Func<PlacementDriver?> placement)
+    DoorSwitch door, ServerOptions options, CallMemory memory, StoreClient client, Func<PlacementDriver?> placement)
     : Protocol.V1.Kv.KvBase
 {
     /// <summary>Pages of routes waiting for one watcher before it counts as too slow.</summary>
@@ -160,6 +160,7 @@ internal sealed partial class KvService(
         await context.WriteResponseHeadersAsync([]);
         using var stream = new PipelineStream(
             door,
+            memory,
             options.Store.Limits,
             options.PipelineInFlightMax,
             options.PipelineWaitingBytesMax,
@@ -184,6 +185,12 @@ internal sealed partial class KvService(
         if (response.ResultCase == Response.ResultOneofCase.Error)
         {
             CheckInput(response.Error);
+        }
+
+        (response, IDisposable? reservation) = memory.Reserve(response, PipelineStream.SizeOf(response));
+        if (reservation is not null)
+        {
+            context.GetHttpContext().Response.RegisterForDispose(reservation);
         }
 
         return response;

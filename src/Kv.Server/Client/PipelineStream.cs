@@ -1,6 +1,7 @@
 // Owns one Pipeline stream. One task reads and submits, one writes; responses come from any thread and are handed over
 // by a channel whose bound is the number of requests under way (a request has exactly one response). A client that does
 // not read is first read from no more, and cut off when too many bytes wait for it.
+using System.IO.Pipelines;
 using System.Threading.Channels;
 using Grpc.Core;
 using Kv.Protocol;
@@ -19,10 +20,15 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private const int SmallResponseBytes = 64;
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(5);
 
-    private readonly Channel<Response> _ready = Channel.CreateUnbounded<Response>(
-        new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = false });
+    private readonly Channel<(Response Response, IDisposable? Reservation)> _ready =
+        Channel.CreateUnbounded<(Response, IDisposable?)>(
+            new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = false });
+
+    /// <summary>Of the responses in the message that the writer is building or sending.</summary>
+    private readonly List<IDisposable> _reservations = [];
 
     private readonly DoorSwitch _door;
+    private readonly CallMemory _memory;
     private readonly Limits _limits;
     private readonly int _inFlightMax;
     private readonly long _waitingBytesMax;
@@ -37,9 +43,10 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private long _waitingBytes;
 
     public PipelineStream(
-        DoorSwitch door, Limits limits, int inFlightMax, long waitingBytesMax, StreamContext context)
+        DoorSwitch door, CallMemory memory, Limits limits, int inFlightMax, long waitingBytesMax, StreamContext context)
     {
         _door = door;
+        _memory = memory;
         _limits = limits;
         _inFlightMax = inFlightMax;
         _waitingBytesMax = waitingBytesMax;
@@ -74,6 +81,11 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         {
             _ready.Writer.TryComplete();
             await EndAsync(reading, writing);
+            _reservations.ForEach(static reservation => reservation.Dispose());
+            while (_ready.Reader.TryRead(out (Response, IDisposable? Reservation) unsent))
+            {
+                unsent.Reservation?.Dispose();
+            }
 
             // The call's context is another's once this returns: nothing may abort it then.
             _tooSlow.TrySetCanceled();
@@ -85,7 +97,13 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     {
         // Taken first: another thread may send it at once. Fails only when the stream has ended: then nobody wants it.
         int size = SizeOf(response);
-        if (_ready.Writer.TryWrite(response) && Interlocked.Add(ref _waitingBytes, size) > _waitingBytesMax)
+        (Response Response, IDisposable? Reservation) reserved = _memory.Reserve(response, size);
+        size = ReferenceEquals(reserved.Response, response) ? size : SizeOf(reserved.Response);
+        if (!_ready.Writer.TryWrite(reserved))
+        {
+            reserved.Reservation?.Dispose();
+        }
+        else if (Interlocked.Add(ref _waitingBytes, size) > _waitingBytesMax)
         {
             _tooSlow.TrySetResult();
         }
@@ -117,8 +135,15 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     private async Task ReadAsync(IAsyncStreamReader<PipelineRequest> requests, CancellationToken cancellationToken)
     {
-        while (await requests.MoveNext(cancellationToken))
+        PipeReader body = _context.Body;
+        while (true)
         {
+            using IDisposable? reservation = await _memory.ReserveNextAsync(body, cancellationToken);
+            if (!await requests.MoveNext(cancellationToken))
+            {
+                break;
+            }
+
             PipelineRequest batch = requests.Current;
             if (batch.Requests.Count > _limits.PipelineCountMax)
             {
@@ -175,14 +200,15 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private async Task WriteAsync(
         IServerStreamWriter<PipelineResponse> responses, CancellationToken cancellationToken)
     {
-        ChannelReader<Response> ready = _ready.Reader;
+        ChannelReader<(Response, IDisposable?)> ready = _ready.Reader;
         var message = new PipelineResponse();
         while (await ready.WaitToReadAsync(cancellationToken))
         {
             int taken = 0;
             long bytes = 0;
-            while (ready.TryRead(out Response? response))
+            while (ready.TryPeek(out (Response Response, IDisposable? Reservation) next))
             {
+                Response response = next.Response;
                 int size = SizeOf(response);
                 if (message.Responses.Count > 0
                     && (bytes + size > MessageBytesTarget || message.Responses.Count >= ResponsesPerMessageMax))
@@ -190,6 +216,12 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
                     taken += message.Responses.Count;
                     await SendAsync(responses, message, bytes);
                     bytes = 0;
+                }
+
+                ready.TryRead(out _);
+                if (next.Reservation is not null)
+                {
+                    _reservations.Add(next.Reservation);
                 }
 
                 message.Responses.Add(response);
@@ -217,10 +249,12 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         Interlocked.Add(ref _waitingBytes, -bytes);
         await sending;
         message.Responses.Clear();
+        _reservations.ForEach(static reservation => reservation.Dispose());
+        _reservations.Clear();
     }
 
     /// <summary>Rough size: exact where values are, so that the bound holds, and cheap where nothing is.</summary>
-    private static int SizeOf(Response response) => response.ResultCase switch
+    public static int SizeOf(Response response) => response.ResultCase switch
     {
         Response.ResultOneofCase.Get => SmallResponseBytes + response.Get.Value.Length,
         Response.ResultOneofCase.Write when response.Write.Results.Count == 0 => SmallResponseBytes,

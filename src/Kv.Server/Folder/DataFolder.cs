@@ -106,11 +106,11 @@ internal sealed class DataFolder : IDisposable
             IEngine engine = EngineFolder.Open(files, path, defaults with
             {
                 CreateIfMissing = kind == FolderKind.Empty,
-                BlockCacheBytes = options.RocksDbCacheBytes,
+                BlockCacheBytes = options.Memory.CacheBytes(options.RocksDbCacheBytes),
                 DataWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.DataWriteBufferBytes),
                 AuxWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.AuxWriteBufferBytes),
                 MetaWriteBufferBytes = Math.Clamp(volume / 64, 1 << 20, defaults.MetaWriteBufferBytes),
-                WriteBuffersBytesMax = VolumeSizes.WriteBuffersBytes(volume),
+                WriteBuffersBytesMax = Math.Min(VolumeSizes.WriteBuffersBytes(volume), options.Memory.WriteBufferBytes),
                 WalBytesMax = VolumeSizes.WalBytes(volume),
                 TableBytes = VolumeSizes.TableBytes(volume),
                 NewTablesMax = VolumeSizes.NewTables(volume),

@@ -33,7 +33,26 @@ internal static partial class GarbageBudget
             $"{Variable}={Bytes}",
             null,
         ];
-        _ = Execute("/proc/self/exe", [.. arguments, null], environment);
+        RemoveDiagnosticFiles();
+
+        // By its real path, from which the kernel takes the name that ps shows.
+        _ = Execute(Environment.ProcessPath ?? "/proc/self/exe", [.. arguments, null], environment);
+    }
+
+    /// <summary>
+    /// The runtime names its diagnostics socket and debugger pipes after the id and start time of the process. Both
+    /// stay the same, and the new runtime cannot listen on files that exist.
+    /// </summary>
+    private static void RemoveDiagnosticFiles()
+    {
+        const int StartTimeAfterName = 19;
+        string stat = File.ReadAllText("/proc/self/stat");
+        string key = $"{Environment.ProcessId}-{stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[StartTimeAfterName]}";
+        string[] names = [$"dotnet-diagnostic-{key}-socket", $"clr-debug-pipe-{key}-in", $"clr-debug-pipe-{key}-out"];
+        foreach (string path in names.Select(static name => Path.Combine(Path.GetTempPath(), name)).Where(File.Exists))
+        {
+            File.Delete(path);
+        }
     }
 
     [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]

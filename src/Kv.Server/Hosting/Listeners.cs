@@ -2,6 +2,7 @@
 // connections without touching the stores'.
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using Kv.Server.Http;
 using Kv.Server.Options;
 using Kv.Server.Ports;
@@ -23,7 +24,11 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     private readonly List<GrpcListener> _grpc = [];
     private WebApplication? _http;
 
-    public Task ListenPeerAsync(ServerOptions options, GrpcService[] services, ILoggerFactory loggers) =>
+    public Task ListenPeerAsync(
+        ServerOptions options,
+        GrpcService[] services,
+        Func<X509Certificate2, string?> whyNotStore,
+        ILoggerFactory loggers) =>
         ListenAsync(
             "listen.peer",
             new GrpcPort
@@ -33,13 +38,14 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 Services = services,
                 Switch = options.Switch,
                 Meters = meters,
-                Tls = tls?.PeerPort,
+                Tls = tls is null ? null : tls.PeerPort with { WhyNotCaller = whyNotStore },
                 ReceiveMessageBytesMax = PeerMessageBytesMax,
                 ConnectionsMax = Share(options).Peer,
             },
             loggers);
 
-    public Task ListenClientAsync(ServerOptions options, GrpcService[] services, ILoggerFactory loggers) =>
+    public Task ListenClientAsync(
+        ServerOptions options, GrpcService[] services, CallMemory memory, ILoggerFactory loggers) =>
         ListenAsync(
             "listen.client",
             new GrpcPort
@@ -52,7 +58,9 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 HasReflection = true,
                 Tls = tls?.ClientPort,
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
-                ConnectionsMax = Share(options).Client,
+                ConnectionsMax = Math.Min(Share(options).Client, options.Memory.ConnectionsMax),
+                StreamWindowBytes = options.Memory.StreamWindowBytes,
+                Memory = memory,
             },
             loggers);
 
@@ -114,7 +122,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         WebApplicationBuilder builder = PortHost.NewBuilder(meters);
         builder.Services.AddSingleton(loggers);
         builder.WebHost.UseKestrelHttpsConfiguration();
-        builder.Services.AddConnectionLimits([new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System)]);
+        builder.Services.AddConnectionLimits(
+            [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System) { EvictsOldest = true }]);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;

@@ -1,15 +1,51 @@
+using Grpc.Health.V1;
+using Grpc.HealthCheck;
+
 namespace Kv.Server.Hosting;
 
-/// <summary>Whether this store serves, and if not, why. Read by health checks from any thread.</summary>
+/// <summary>Whether this store serves and is ready, and if not, why. Safe from any thread.</summary>
 internal sealed class Readiness
 {
     /// <summary>It is a store of a cluster, and opens what it has: it serves in a moment.</summary>
     public const string Starting = "starting";
 
-    private volatile string? _whyNot = Starting;
+    private readonly Lock _lock = new();
+    private volatile string? _whyNotServing = Starting;
+    private volatile string? _whyBehind = Starting;
 
-    /// <summary>Null = serving.</summary>
-    public string? WhyNot => _whyNot;
+    public Readiness() => Publish();
 
-    public void Set(string? whyNot) => _whyNot = whyNot;
+    /// <summary>The gRPC health service, which answers as <see cref="WhyNot"/> does.</summary>
+    public HealthServiceImpl Health { get; } = new();
+
+    /// <summary>Null = the store accepts requests.</summary>
+    public string? WhyNotServing => _whyNotServing;
+
+    /// <summary>Null = the store serves, is in contact with its cluster, and has caught up.</summary>
+    public string? WhyNot => _whyNotServing ?? _whyBehind;
+
+    public void Set(string? whyNotServing)
+    {
+        _whyNotServing = whyNotServing;
+        Publish();
+    }
+
+    /// <summary>Takes the store's own verdict on its contact and its replicas.</summary>
+    public void SetBehind(string? why)
+    {
+        _whyBehind = why;
+        Publish();
+    }
+
+    private void Publish()
+    {
+        lock (_lock)
+        {
+            HealthCheckResponse.Types.ServingStatus status = WhyNot is null
+                ? HealthCheckResponse.Types.ServingStatus.Serving
+                : HealthCheckResponse.Types.ServingStatus.NotServing;
+            Health.SetStatus("", status);
+            Health.SetStatus("kv.v1.Kv", status);
+        }
+    }
 }

@@ -1,8 +1,8 @@
 // Owns the life of the process: folder, ports, founding or joining, the store, and the stop. One instance per process;
 // the order of the steps is the order of the methods.
+using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Health.V1;
-using Grpc.HealthCheck;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
@@ -38,7 +38,7 @@ internal sealed class ServerProcess : IDisposable
     private readonly DataFolder _folder;
     private readonly StoreInfo _self;
     private readonly Readiness _readiness = new();
-    private readonly HealthServiceImpl _health = new();
+    private readonly CallMemory _memory;
     private readonly DoorSwitch _door = new();
     private readonly StoreTls? _tls;
     private readonly FoundingCalls _calls;
@@ -68,6 +68,7 @@ internal sealed class ServerProcess : IDisposable
         _tls = tls;
         _calls = new FoundingCalls(tls?.Calls);
         _options = options;
+        _memory = new CallMemory(options.Memory.RequestBytesMax, options.Memory.ResponseBytesMax);
         _client = new StoreClient(options, loggers);
         _loggers = loggers;
         _log = loggers.CreateLogger("server");
@@ -127,7 +128,11 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
-    public void Dispose() => _calls.Dispose();
+    public void Dispose()
+    {
+        _calls.Dispose();
+        _memory.Dispose();
+    }
 
     /// <summary>The faults that a test asked for; null in every other life.</summary>
     private static FaultPlan? ReadFaults(ILogger log)
@@ -154,6 +159,7 @@ internal sealed class ServerProcess : IDisposable
     {
         using var collector = new MetricsCollector();
         var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
+        metrics.AddMemory(_options.Memory.Bytes, _memory);
         var listeners = new Listeners(_tls, collector);
         int? code = null;
         try
@@ -182,13 +188,23 @@ internal sealed class ServerProcess : IDisposable
         var endpoints = new HttpEndpoints(_options, _folder.Display, _readiness, () => _serving, metrics, collector);
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);
-        await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], _loggers);
-        var kv = new KvService(_door, _options, _client, () => _serving?.Placement);
+        await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _loggers);
+        var kv = new KvService(_door, _options, _memory, _client, () => _serving?.Placement);
         var admin = new AdminService(_options, _founding, () => _serving, _readiness);
-        SetHealth(isServing: false);
-        var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _health));
-        await listeners.ListenClientAsync(_options, [kv.Bind(), admin.Bind(), health], _loggers);
+        var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
+        GrpcService[] services = [kv.Bind(), admin.Bind(_loggers.CreateLogger("admin")), health];
+        await listeners.ListenClientAsync(_options, services, _memory, _loggers);
     }
+
+    /// <summary>A store that does not serve yet knows no other store, and gives no data to a caller.</summary>
+    private string? WhyNotStore(X509Certificate2 caller) => _serving is not { } serving
+        ? null
+        : StoreTls.WhyNotStore(caller, serving.Store.OtherStores()
+            .Where(store => !serving.Store.IsLost(new StoreId(store.Id)))
+            .Select(static store => store.PeerAddress)
+            .Concat([_options.PeerAddress, .. _options.Join])
+            .Select(StoreTls.HostOf)
+            .Concat(_options.TlsPeerHosts));
 
     private async Task<int> RunUntilEndAsync(CancellationToken stop)
     {
@@ -374,7 +390,8 @@ internal sealed class ServerProcess : IDisposable
         ServingStore store;
         try
         {
-            store = ServingStore.Start(_options, _folder, _self, known, _calls, _tls, _client, OnPumpFailed, _loggers);
+            store = ServingStore.Start(
+                _options, _folder, _self, known, _calls, _tls, _client, _readiness, OnPumpFailed, _loggers);
         }
         catch (StoreLostException e)
         {
@@ -387,17 +404,15 @@ internal sealed class ServerProcess : IDisposable
         _exchange.Open(store.Identity, store.Store, store.OnCalledBy);
         _door.Open(store.Store.Door, store.Identity.Cluster);
         _readiness.Set(null);
-        SetHealth(isServing: true);
         _options.Switch?.OnServing();
         _log.LogInformation("{Start}: serving", StartLine(store));
-    }
-
-    private void SetHealth(bool isServing)
-    {
-        HealthCheckResponse.Types.ServingStatus status = isServing
-            ? HealthCheckResponse.Types.ServingStatus.Serving : HealthCheckResponse.Types.ServingStatus.NotServing;
-        _health.SetStatus("", status);
-        _health.SetStatus("kv.v1.Kv", status);
+        if (_options.Memory.Bytes < MemoryBudget.BytesMin)
+        {
+            _log.LogWarning(
+                "this process may use {MiB} MiB of memory, and a store needs {Min} MiB under load",
+                _options.Memory.Bytes >> 20,
+                MemoryBudget.BytesMin >> 20);
+        }
     }
 
     private string StartLine(ServingStore? store) =>
@@ -410,7 +425,6 @@ internal sealed class ServerProcess : IDisposable
     private async Task<int> EndAsync(StartException end)
     {
         _readiness.Set($"stopping: {end.Message}");
-        SetHealth(isServing: false);
         ServingStore? store = _serving;
         if (end.ExitCode == ExitCode.Stopped && store is not null)
         {

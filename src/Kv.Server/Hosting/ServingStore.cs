@@ -74,6 +74,7 @@ internal sealed class ServingStore : IAsyncDisposable
         FoundingCalls calls,
         StoreTls? tls,
         StoreClient client,
+        Readiness readiness,
         Action<Pump, Exception> onFailure,
         ILoggerFactory loggers)
     {
@@ -107,15 +108,10 @@ internal sealed class ServingStore : IAsyncDisposable
             Logger = loggers.CreateLogger("store"),
             SystemListener = binding,
             TransactionLeft = client.End,
+            OnReadiness = readiness.SetBehind,
             FreeBytes = folder.IsOnDisk ? folder.FreeBytes : null,
         });
-        var driver = new PlacementDriver(
-            options.Placement,
-            BootTimeProvider.Instance,
-            binding,
-            binding,
-            SeedOf(folder.Meta.Load()),
-            loggers.CreateLogger("placement"));
+        PlacementDriver driver = NewDriver(options, folder, binding, loggers);
         binding.Connect(store, driver);
         transport.Receiver = store;
         foreach (StoreInfo other in known)
@@ -143,6 +139,15 @@ internal sealed class ServingStore : IAsyncDisposable
         LeaseMs = (long)record.LeaseMs,
         LeaseDriftMs = (long)record.LeaseDriftMs,
     };
+
+    private static PlacementDriver NewDriver(
+        ServerOptions options, DataFolder folder, PlacementBinding binding, ILoggerFactory loggers) => new(
+        options.Placement,
+        BootTimeProvider.Instance,
+        binding,
+        binding,
+        SeedOf(folder.Meta.Load()),
+        loggers.CreateLogger("placement"));
 
     private static GrpcTransport NewTransport(
         ServerOptions options, StoreIdentity identity, StoreTls? tls, ILoggerFactory loggers) =>

@@ -1,5 +1,5 @@
-// Owns the HTTP port: health, readiness, status and metrics. Read-only. Requests that name a foreign host are refused,
-// so that a page in a browser cannot reach a store on loopback by a name of its own (DNS rebinding).
+// Owns the HTTP port: health, readiness, status and metrics. Read-only. Plaintext requests over loopback that name a
+// foreign host are refused, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
 using System.Net;
 using System.Text;
 using System.Text.Json;
@@ -23,10 +23,10 @@ internal sealed class HttpEndpoints(
 
     public Task HandleAsync(HttpContext http)
     {
-        if (!IsOurHost(http.Request.Host.Host))
+        if (!http.Request.IsHttps && IsLoopback(http.Connection.LocalIpAddress) && !IsOurHost(http.Request.Host.Host))
         {
             return WriteAsync(http, StatusCodes.Status421MisdirectedRequest, Plain,
-                "this is a KvStore status port, not that host\n");
+                "over loopback, call this KvStore port by localhost, an IP address or the host in advertise.http\n");
         }
 
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))
@@ -54,9 +54,12 @@ internal sealed class HttpEndpoints(
         };
     }
 
+    private static bool IsLoopback(IPAddress? address) => address is null
+        || IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+
     private bool IsOurHost(string host) =>
         host.Length == 0
-        || host == "localhost"
+        || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || IPAddress.TryParse(host.Trim('[', ']'), out _)
         || options.HttpAddress.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase);
 
@@ -81,7 +84,8 @@ internal sealed class HttpEndpoints(
             json.WriteString("version", ProductVersion.Current);
             json.WriteString("runtime", Environment.Version.ToString());
             json.WriteNumber("processId", Environment.ProcessId);
-            json.WriteString("state", readiness.WhyNot ?? "serving");
+            json.WriteString("state", readiness.WhyNotServing ?? "serving");
+            json.WriteString("notReady", readiness.WhyNot);
             json.WriteString("clusterId", store?.Identity.Cluster.ToString());
             json.WriteNumber("storeId", store?.Identity.Self.Id ?? 0);
             json.WriteNumber("incarnation", store?.Identity.Self.Incarnation ?? 0);

@@ -21,6 +21,7 @@ internal sealed class MetricsCollector : IMeterFactory
 
     private readonly MeterListener _listener = new();
     private readonly Lock _lock = new();
+    private readonly Lock _rendering = new();
     private readonly Dictionary<Instrument, Dictionary<string, Series>> _instruments = [];
     private readonly ConcurrentQueue<Meter> _meters = new();
 
@@ -57,7 +58,24 @@ internal sealed class MetricsCollector : IMeterFactory
 
     public string Render()
     {
-        _listener.RecordObservableInstruments();
+        lock (_rendering)
+        {
+            lock (_lock)
+            {
+                // A series that its instrument no longer reports must not keep its last value.
+                foreach ((_, Dictionary<string, Series> all) in _instruments.Where(static one => one.Key.IsObservable))
+                {
+                    all.Clear();
+                }
+            }
+
+            _listener.RecordObservableInstruments();
+            return RenderRecorded();
+        }
+    }
+
+    private string RenderRecorded()
+    {
         var text = new PrometheusText();
         lock (_lock)
         {

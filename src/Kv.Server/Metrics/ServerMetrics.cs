@@ -3,6 +3,7 @@ using Kv.Base;
 using Kv.Placement;
 using Kv.Protocol.Raft.V1;
 using Kv.Server.Hosting;
+using Kv.Server.Ports;
 using Kv.Store;
 using Kv.Store.Disk;
 using MutationKind = Kv.Protocol.V1.MutationKind;
@@ -28,7 +29,7 @@ internal sealed class ServerMetrics
         _meter = meters.Create("Kv.Server");
         _serving = serving;
         _meter.CreateObservableGauge(
-            "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while this store serves");
+            "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while /readyz answers 200");
         _meter.CreateObservableGauge(
             "kv.tls.certificate.expiry",
             () => certificateUntil() is { } until ? [new Measurement<long>(until.ToUnixTimeSeconds())] : Nothing,
@@ -65,6 +66,7 @@ internal sealed class ServerMetrics
         Counter("kv.values.expired", static s => s.ExpiredCount, "values removed because their time to live was over");
         Gauge("kv.transactions.keys", static s => s.MarkedKeyCount, "keys that transactions hold in regions led here");
         AddReads();
+        AddNetwork();
         _meter.CreateObservableCounter(
             "kv.mutations", GuardedMutations, null, "mutations of writes that are more than puts and deletes, by kind");
         Counter("kv.writes.refused", static s => s.WritesRefusedCount,
@@ -98,6 +100,20 @@ internal sealed class ServerMetrics
         {
             _status = status;
         }
+    }
+
+    public void AddMemory(long budgetBytes, CallMemory calls)
+    {
+        _meter.CreateObservableGauge("kv.memory.budget", () => budgetBytes, "By", "the memory that the store may use");
+        _meter.CreateObservableCounter(
+            "kv.memory.rejected", () => calls.RejectedCount, null, "large messages rejected for lack of memory");
+    }
+
+    private void AddNetwork()
+    {
+        Gauge("kv.stores.silent", static s => s.SilentStoreCount, "other stores that this store does not hear");
+        Gauge("kv.links.unstable", static s => s.UnstableLinkCount, "links to other stores that lose packets or flap");
+        Counter("kv.requests.forwarded", static s => s.ForwardedCount, "requests forwarded to their region's leader");
     }
 
     private void AddReads()

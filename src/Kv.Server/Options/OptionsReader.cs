@@ -2,13 +2,14 @@
 // name wherever it stands; a wrong value by key, with what is allowed.
 using System.Collections;
 using System.Net;
+using System.Text.RegularExpressions;
 using Kv.Engine.Log;
 using Kv.Protocol.Commands;
 
 namespace Kv.Server.Options;
 
 /// <summary>Reads everything the process is told.</summary>
-internal static class OptionsReader
+internal static partial class OptionsReader
 {
     private const string Prefix = "KV_";
 
@@ -70,6 +71,7 @@ internal static class OptionsReader
             options = VolumeSizes.Fit(options, VolumeSizes.VolumeBytes(options.Data), given);
         }
 
+        options = MemoryBudget.Fit(options, given);
         Check(options);
         return options;
     }
@@ -96,10 +98,16 @@ internal static class OptionsReader
 
     private static IEnumerable<string> Variables(IDictionary environment) => environment.Keys
         .Cast<string>()
-        .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)
+        .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)
+            && !ServiceLink().IsMatch($"{name}={environment[name]}")
             && !OtherVariables.Contains(name, StringComparer.Ordinal)
             && !name.StartsWith("KV_TEST_", StringComparison.Ordinal))
         .Order(StringComparer.Ordinal);
+
+    /// <summary>The variables that Kubernetes sets in every pod for each Service, as NAME=VALUE.</summary>
+    [GeneratedRegex(@"^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT=(tcp|udp|sctp)://"
+        + @"|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=)")]
+    private static partial Regex ServiceLink();
 
     private static IReadOnlyList<string> Split(Setting setting, string value) => setting.IsList
         ? value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
@@ -131,11 +139,11 @@ internal static class OptionsReader
 
     private static string Nearest(string key)
     {
-        string? near = SettingTable.All
+        string near = string.Join(" or ", SettingTable.All
             .Select(static setting => setting.Key)
-            .FirstOrDefault(known => string.Equals(known, key, StringComparison.OrdinalIgnoreCase)
-                || known.EndsWith("." + key, StringComparison.OrdinalIgnoreCase));
-        return near is null ? "" : $" (did you mean {near}?)";
+            .Where(known => string.Equals(known, key, StringComparison.OrdinalIgnoreCase)
+                || known.EndsWith("." + key, StringComparison.OrdinalIgnoreCase)));
+        return near.Length == 0 ? "" : $" (did you mean {near}?)";
     }
 
     private static void Check(ServerOptions options)
@@ -184,12 +192,6 @@ internal static class OptionsReader
                     ExitCode.Configuration, $"{keys[i]} is {points[i]}: say in "
                         + $"{keys[i].Replace("listen", "advertise")} what others shall call");
             }
-        }
-
-        if (options.Join.Count > 0 && options.WaitForInit)
-        {
-            throw new StartException(ExitCode.Configuration,
-                "cluster.join and cluster.founding wait exclude each other");
         }
 
         if (options.Engine == EngineKind.Memory && (options.Join.Count > 0 || options.WaitForInit))

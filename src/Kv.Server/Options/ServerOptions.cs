@@ -31,6 +31,9 @@ public sealed record ServerOptions
 
     internal bool TlsOfClients { get; init; }
 
+    /// <summary>Hosts of stores that are not members yet, for certificates without an extended key usage.</summary>
+    internal IReadOnlyList<string> TlsPeerHosts { get; init; } = [];
+
     /// <summary>Null = all ports speak in the clear.</summary>
     internal TlsSettings? Tls => TlsCertificate is null || TlsAuthorities is null
         ? null : new TlsSettings(TlsCertificate, TlsAuthorities, TlsKey, TlsOfClients);
@@ -86,6 +89,11 @@ public sealed record ServerOptions
 
     /// <summary>0 = it follows the memory that the process may have.</summary>
     public long RocksDbCacheBytes { get; init; }
+
+    /// <summary>The memory budget; 0 = the limit of the cgroup or the machine.</summary>
+    public long MemoryBytesMax { get; init; }
+
+    internal MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     /// <summary>The process runs in the kernel's batch class (decision 0007); false = it stays in its own.</summary>
     public bool UsesBatchClass { get; init; } = true;

@@ -34,6 +34,8 @@ internal static class SettingTable
             (o, v) => o with { TlsAuthorities = NotEmpty(v, "a file") }),
         One("tls.clients", "open: clients need no certificate; certificate: they show one of these authorities",
             (o, v) => o with { TlsOfClients = SettingText.OneOf(v, "open", "certificate") == "certificate" }),
+        Many("tls.peerHosts", "hosts of joining or moved stores whose certificates have no extended key usage",
+            (o, v) => o with { TlsPeerHosts = [.. v.Select(Host)] }),
         One("advertise.client", "what clients are told to call", (o, v) =>
             o with { AdvertiseClient = SettingText.Address(v) }),
         One("advertise.peer", "what other stores are told to call", (o, v) =>
@@ -61,10 +63,12 @@ internal static class SettingTable
             (o, v) => o with { PipelineInFlightMax = (int)SettingText.Count(v, 1, 1_000_000) }),
         One("pipeline.waitingBytesMax", "answers waiting for a client that does not read",
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
-        One("rocksdb.cacheBytes", "block cache; 0 = an eighth of the memory that the process may have", (o, v) =>
+        One("rocksdb.cacheBytes", "block cache; 0 = an eighth of memory.bytesMax", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
         One("cpu.scheduling", "batch: most throughput on cores of its own; normal: quicker beside busy programs",
             (o, v) => o with { UsesBatchClass = SettingText.OneOf(v, "batch", "normal") == "batch" }),
+        One("memory.bytesMax", "memory budget of the process; 0 = the limit of its cgroup, or the machine's memory",
+            (o, v) => o with { MemoryBytesMax = v == "0" ? 0 : SettingText.Bytes(v, MemoryBudget.BytesMin, 1L << 50) }),
         One("memory.hugePages", "move memory that is in use onto huge pages, where the kernel offers them",
             (o, v) => o with { UsesHugePages = SettingText.Flag(v) }),
         One("recovery.acceptOldCopy", "start a folder that was refused as an older copy: nothing in it votes",
@@ -181,6 +185,10 @@ internal static class SettingTable
 
     private static string NotEmpty(string text, string what) =>
         text.Length > 0 ? text : throw new FormatException(what);
+
+    private static string Host(string text) => Uri.CheckHostName(text) != UriHostNameType.Unknown
+        ? text
+        : throw new FormatException("host names and IP addresses, without ports");
 
     private static LogLevel Level(string text) =>
         SettingText.OneOf(text, "trace", "debug", "info", "warn", "error") switch

@@ -32,6 +32,8 @@ internal sealed class GrpcTransport(
         Switch is not { IsCutOff: true }
         && _links.TryGetValue(to, out Link? link) && link.Lanes[(int)lane].TrySend(envelope);
 
+    public bool IsLossy(StoreId store) => _links.TryGetValue(store, out Link? link) && link.Loss.IsLossy;
+
     public void SetStore(StoreInfo store)
     {
         if (store.Id == identity.Self.Id || Placement.PeerAddress.Normalise(store.PeerAddress) is null)
@@ -55,9 +57,9 @@ internal sealed class GrpcTransport(
                 return;
             }
 
-            _links[id] = new Link(
-                store,
-                [.. Lanes.Select(lane => new PeerLane(identity, store, lane, log, backOffMsMin, OnWelcome, tls))]);
+            var loss = new PacketLoss(BootTimeProvider.Instance);
+            PeerLane NewLane(Lane lane) => new(identity, store, lane, log, backOffMsMin, OnWelcome, tls, loss);
+            _links[id] = new Link(store, [.. Lanes.Select(NewLane)], loss);
             if (known is not null)
             {
                 _closing.RemoveAll(static task => task.IsCompleted);
@@ -109,7 +111,7 @@ internal sealed class GrpcTransport(
         }
     }
 
-    private sealed record Link(StoreInfo Store, PeerLane[] Lanes)
+    private sealed record Link(StoreInfo Store, PeerLane[] Lanes, PacketLoss Loss)
     {
         private ulong _incarnation = Store.Incarnation;
 

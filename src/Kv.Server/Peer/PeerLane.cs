@@ -55,7 +55,8 @@ internal sealed class PeerLane : IAsyncDisposable
         ILogger log,
         int backOffMsMin = BackOffMsMin,
         Action<Welcome>? onWelcome = null,
-        GrpcChannelTls? tls = null)
+        GrpcChannelTls? tls = null,
+        PacketLoss? loss = null)
     {
         _onWelcome = onWelcome;
         _backOffMsMin = backOffMsMin;
@@ -70,6 +71,7 @@ internal sealed class PeerLane : IAsyncDisposable
             Tls = tls,
             ConnectTimeout = TimeSpan.FromSeconds(2),
             AcknowledgeTimeout = TimeSpan.FromSeconds(4),
+            OnSegmentsSent = loss is null ? null : loss.Count,
             KeepAlivePingDelay = Timeout.InfiniteTimeSpan,
             KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,
         });
@@ -133,6 +135,11 @@ internal sealed class PeerLane : IAsyncDisposable
         foreach (SnapshotChunk chunk in envelope.SnapshotChunks)
         {
             size += Fixed + chunk.Data.Length;
+        }
+
+        for (int i = 0; i < envelope.Forwarded.Count; i++)
+        {
+            size += Fixed + envelope.Forwarded[i].CalculateSize();
         }
 
         return size + (envelope.Report is null ? 0 : Fixed * (1 + envelope.Report.Regions.Count));

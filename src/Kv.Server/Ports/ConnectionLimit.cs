@@ -28,8 +28,8 @@ internal sealed class ConnectionLimit
     private readonly TimeProvider _time;
     private readonly KeyValuePair<string, object?> _port;
 
-    // Written by the threads that close connections as well.
-    private int _count;
+    // The oldest first. Locked: the threads that close connections remove them.
+    private readonly LinkedList<ConnectionContext> _open = [];
 
     // Of the one loop that accepts.
     private long _refused;
@@ -55,6 +55,12 @@ internal sealed class ConnectionLimit
 
     public int Max { get; }
 
+    /// <summary>
+    /// At the limit the oldest connection is closed instead of the new one. For a port with short requests, where idle
+    /// connections must not block health checks.
+    /// </summary>
+    public bool EvictsOldest { get; init; }
+
     /// <summary>Shows the port in the metrics from its beginning, with nothing refused yet.</summary>
     public void Begin()
     {
@@ -66,13 +72,34 @@ internal sealed class ConnectionLimit
     /// <summary>The connection with its place, which it keeps until it is disposed; null when there is none.</summary>
     public ConnectionContext? TryTake(ConnectionContext accepted, ILogger logger)
     {
-        if (Interlocked.Increment(ref _count) <= Max)
+        ConnectionContext? evicted = null;
+        LinkedListNode<ConnectionContext>? place = null;
+        lock (_open)
         {
-            Open.Add(1, _port);
-            return new CountedConnection(accepted, Leave);
+            if (_open.Count == Max && EvictsOldest)
+            {
+                evicted = _open.First!.Value;
+                Leave(_open.First);
+            }
+
+            if (_open.Count < Max)
+            {
+                place = _open.AddLast(accepted);
+                Open.Add(1, _port);
+            }
         }
 
-        Interlocked.Decrement(ref _count);
+        evicted?.Abort();
+        if (place is null || evicted is not null)
+        {
+            NoteRefused(logger);
+        }
+
+        return place is null ? null : new CountedConnection(accepted, () => Leave(place));
+    }
+
+    private void NoteRefused(ILogger logger)
+    {
         Refused.Add(1, _port);
         _refused++;
         long now = _time.GetTimestamp();
@@ -81,13 +108,17 @@ internal sealed class ConnectionLimit
             _toldAt = now;
             PortLog.PortIsFull(logger, Name, Max, _refused);
         }
-
-        return null;
     }
 
-    private void Leave()
+    private void Leave(LinkedListNode<ConnectionContext> place)
     {
-        Interlocked.Decrement(ref _count);
-        Open.Add(-1, _port);
+        lock (_open)
+        {
+            if (place.List is not null)
+            {
+                _open.Remove(place);
+                Open.Add(-1, _port);
+            }
+        }
     }
 }

@@ -36,6 +36,14 @@ internal sealed class GrpcCalls
         _messageBytesMax = messageBytesMax;
     }
 
+    /// <summary>Ends a call before its handler has run.</summary>
+    public static Task RejectAsync(HttpContext http, StatusCode code, string text)
+    {
+        http.Response.Headers.ContentType = ContentType;
+        Set(http.Response.Headers, code, Uri.EscapeDataString(text));
+        return Task.CompletedTask;
+    }
+
     public Task AnswerAsync(HttpContext http)
     {
         if (!HttpMethods.IsPost(http.Request.Method))

@@ -49,11 +49,12 @@ internal sealed class GrpcListener : IAsyncDisposable
         }
 
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlockPoolFactory>();
-        builder.WebHost.UseSockets(static sockets =>
+        builder.WebHost.UseSockets(sockets =>
         {
             // Handlers only hand messages over and never block, so a message is parsed on the thread that received it.
             sockets.UnsafePreferInlineScheduling = true;
             sockets.WaitForDataBeforeAllocatingBuffer = false;
+            sockets.MaxReadBufferSize = Math.Min(port.StreamWindowBytes / 2, 1024 * 1024);
         });
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(port.EndPoint, port.Name, port.ConnectionsMax, TimeProvider.System)]);
@@ -61,13 +62,25 @@ internal sealed class GrpcListener : IAsyncDisposable
         ILogger log = loggers.CreateLogger("Kv.Rpc");
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            SetLimits(kestrel);
+            SetLimits(kestrel, port.StreamWindowBytes);
             kestrel.Listen(port.EndPoint, options => Configure(listen = options, port, log));
         });
         WebApplication application = builder.Build();
         try
         {
             GrpcCalls calls = new(Map(application, port, log), port.ReceiveMessageBytesMax);
+            if (port.Tls?.WhyNotCaller is { } whyNotCaller)
+            {
+                application.Use((http, next) => whyNotCaller(http.Connection.ClientCertificate!) is { } whyNot
+                    ? RejectCallerAsync(http, whyNot, log)
+                    : next(http));
+            }
+
+            if (port.Memory is { } memory)
+            {
+                application.Use(memory.AdmitAsync);
+            }
+
             application.Run(calls.AnswerAsync);
             await application.StartAsync(cancellationToken);
         }
@@ -89,6 +102,12 @@ internal sealed class GrpcListener : IAsyncDisposable
         using CancellationTokenSource patience = new(StopPatience);
         await StopAsync(patience.Token);
         await _application.DisposeAsync();
+    }
+
+    private static Task RejectCallerAsync(HttpContext http, string whyNot, ILogger log)
+    {
+        PortLog.CertificateRefused(log, http.Connection.RemoteIpAddress?.ToString(), whyNot);
+        return GrpcCalls.RejectAsync(http, StatusCode.PermissionDenied, $"the caller's certificate {whyNot}");
     }
 
     private static IEnumerable<RouteEndpoint> Map(WebApplication application, GrpcPort port, ILogger log)
@@ -125,7 +144,7 @@ internal sealed class GrpcListener : IAsyncDisposable
     }
 
     /// <summary>What streams of batches need.</summary>
-    private static void SetLimits(KestrelServerOptions kestrel)
+    private static void SetLimits(KestrelServerOptions kestrel, int windowBytes)
     {
         kestrel.AddServerHeader = false;
         KestrelServerLimits limits = kestrel.Limits;
@@ -135,10 +154,10 @@ internal sealed class GrpcListener : IAsyncDisposable
         limits.MaxRequestBodySize = null;
         limits.MinRequestBodyDataRate = null;
         limits.KeepAliveTimeout = TimeSpan.FromMinutes(10);
-        limits.MaxResponseBufferSize = 1024 * 1024;
-        limits.Http2.InitialConnectionWindowSize = 8 * 1024 * 1024;
-        limits.Http2.InitialStreamWindowSize = 4 * 1024 * 1024;
-        limits.Http2.MaxFrameSize = 256 * 1024;
+        limits.MaxResponseBufferSize = windowBytes / 4;
+        limits.Http2.InitialConnectionWindowSize = 2 * windowBytes;
+        limits.Http2.InitialStreamWindowSize = windowBytes;
+        limits.Http2.MaxFrameSize = Math.Clamp(windowBytes / 8, 16 * 1024, 256 * 1024);
         limits.Http2.MaxStreamsPerConnection = 1024;
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(20);
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(10);

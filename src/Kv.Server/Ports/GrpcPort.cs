@@ -25,6 +25,12 @@ internal sealed record GrpcPort
     /// RESOURCE_EXHAUSTED.</summary>
     public int ReceiveMessageBytesMax { get; init; } = 4 * 1024 * 1024;
 
+    /// <summary>Bytes that the client of one call may send before the server has read them.</summary>
+    public int StreamWindowBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>Limits the memory of all calls together; null = no limit.</summary>
+    public CallMemory? Memory { get; init; }
+
     /// <summary>Connections at once; more are closed at once.</summary>
     public int ConnectionsMax { get; init; } = 10_000;
 

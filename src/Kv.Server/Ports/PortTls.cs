@@ -41,6 +41,9 @@ internal sealed record PortTls
 
     public CallerCertificate Callers { get; init; }
 
+    /// <summary>Checks the caller's certificate again at each call; returns why it is rejected, or null.</summary>
+    public Func<X509Certificate2, string?>? WhyNotCaller { get; init; }
+
     public void Apply(ListenOptions listen, ILogger log) => listen.UseHttps(new TlsHandshakeCallbackOptions
     {
         HandshakeTimeout = TimeSpan.FromSeconds(10),
@@ -49,6 +52,10 @@ internal sealed record PortTls
             ServerCertificateContext = Certificate(),
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ClientCertificateRequired = Callers != CallerCertificate.None,
+            CertificateChainPolicy = CertificateCheck.OfflinePolicy(Authorities()),
+
+            // A resumed session carries no intermediate certificates, so its caller could not be checked.
+            AllowTlsResume = Callers == CallerCertificate.None,
             RemoteCertificateValidationCallback = Callers == CallerCertificate.None
                 ? null
                 : (_, shown, chain, _) => IsWelcome(shown, chain, context.Connection.RemoteEndPoint?.ToString(), log),

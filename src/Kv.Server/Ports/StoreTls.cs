@@ -40,52 +40,61 @@ internal sealed class StoreTls
 
     /// <summary>
     /// Null where the settings name no certificate. Throws <see cref="StartException"/> for one that clients or other
-    /// stores would refuse.
+    /// stores would refuse. A renewed certificate has to pass the same checks.
     /// </summary>
-    public static StoreTls? Open(ServerOptions options, ILogger log)
+    public static StoreTls? Open(ServerOptions options, ILogger log, TimeProvider? clock = null)
     {
         if (options.Tls is not { } settings)
         {
             return null;
         }
 
-        CertificateFiles files;
         try
         {
-            files = new CertificateFiles(
+            var files = new CertificateFiles(
                 new CertificatePaths(settings.Authorities, settings.Certificate, settings.Key),
-                TimeProvider.System,
-                log);
+                clock ?? TimeProvider.System,
+                log,
+                (own, authorities) => WhyNotUsable(own.TargetCertificate, [.. own.IntermediateCertificates],
+                    authorities!, options));
+            return new StoreTls(files, settings.ClientsShowCertificates);
         }
         catch (InvalidDataException e)
         {
-            throw Refused(e.Message);
+            throw new StartException(ExitCode.Configuration, $"tls: {e.Message}");
         }
-
-        X509Certificate2 own = files.Certificate!;
-        if (CertificateCheck.WhyNot(
-            own,
-            files.Authorities!,
-            [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication],
-            [.. files.Context!.IntermediateCertificates]) is { } whyNot)
-        {
-            throw Refused($"the certificate in {settings.Certificate} {whyNot}: other stores would refuse it");
-        }
-
-        RequireName(own, "peer", options.PeerAddress);
-        RequireName(own, "client", options.ClientAddress);
-        return new StoreTls(files, settings.ClientsShowCertificates);
     }
 
-    private static void RequireName(X509Certificate2 own, string port, string address)
+    /// <summary>
+    /// Why a caller whose certificate passed the peer port's handshake is not a store; null = it is one. A certificate
+    /// without an extended key usage is valid for everything, so an application's would pass too.
+    /// </summary>
+    /// <param name="caller">The caller's certificate.</param>
+    /// <param name="storeHosts">Host names and IP addresses of stores.</param>
+    public static string? WhyNotStore(X509Certificate2 caller, IEnumerable<string> storeHosts) =>
+        CertificateCheck.NamesUsage(caller, CertificateCheck.ServerAuthentication)
+        || storeHosts.Any(host => Uri.CheckHostName(host) != UriHostNameType.Unknown && caller.MatchesHostname(host))
+            ? null
+            : $"has no extended key usage and is for {CertificateNames.Of(caller)}, which is no known store: issue it "
+                + "with serverAuth and clientAuth, or add its host to tls.peerHosts on the cluster's stores";
+
+    public static string HostOf(string address) => address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']');
+
+    private static string? WhyNotUsable(
+        X509Certificate2 own,
+        X509Certificate2Collection intermediates,
+        X509Certificate2Collection authorities,
+        ServerOptions options)
     {
-        string host = address[..address.LastIndexOf(':')].Trim('[', ']');
-        if (!own.MatchesHostname(host))
-        {
-            throw Refused($"the certificate is for {CertificateNames.Of(own)}, and others are told to call {address}: "
-                + $"have one made that names {host}, or set advertise.{port} to a name that it has");
-        }
+        string[] usages = [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication];
+        return CertificateCheck.WhyNot(own, authorities, usages, intermediates) is { } whyNot
+            ? $"the certificate in {options.TlsCertificate} {whyNot}: other stores would refuse it"
+            : WhyNotNamed(own, "peer", options.PeerAddress) ?? WhyNotNamed(own, "client", options.ClientAddress);
     }
 
-    private static StartException Refused(string why) => new(ExitCode.Configuration, $"tls: {why}");
+    private static string? WhyNotNamed(X509Certificate2 own, string port, string address) =>
+        own.MatchesHostname(HostOf(address))
+            ? null
+            : $"the certificate is for {CertificateNames.Of(own)}, and others are told to call {address}: "
+                + $"have one made that names {HostOf(address)}, or set advertise.{port} to a name that it has";
 }

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Grpc.Core;
 
 namespace Kv.Server.Ports;
@@ -11,6 +12,9 @@ internal sealed class StreamContext(ServerCallContext inner, CancellationToken s
 {
     private readonly CancellationTokenSource _ended =
         CancellationTokenSource.CreateLinkedTokenSource(inner.CancellationToken, stopping);
+
+    /// <summary>The bytes of the requests.</summary>
+    public PipeReader Body => inner.GetHttpContext().Request.BodyReader;
 
     protected override string MethodCore => inner.Method;
 

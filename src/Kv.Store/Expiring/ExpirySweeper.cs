@@ -16,6 +16,12 @@ internal sealed class ExpirySweeper : Pump
     /// <summary>Between two steps of a walk: with a step of a millisecond that is a hundredth of one CPU.</summary>
     private const int StepMs = 100;
 
+    /// <summary>Between two steps of a walk that removes many values.</summary>
+    private const int BulkStepMs = 20;
+
+    /// <summary>So many expired values are worth waking a region for: they slow its scans down.</summary>
+    private const int BulkCountMin = 256;
+
     private const int RowsPerStep = 1_000;
 
     /// <summary>An entry of the usual size.</summary>
@@ -78,7 +84,7 @@ internal sealed class ExpirySweeper : Pump
         }
 
         _walk ??= Begin();
-        _next = now.PlusMs(_walk is null ? LookMs : StepMs);
+        _next = now.PlusMs(_walk is null ? LookMs : _walk.IsBulk ? BulkStepMs : StepMs);
         if (_walk is null || _waits)
         {
             return any;
@@ -116,7 +122,7 @@ internal sealed class ExpirySweeper : Pump
             try
             {
                 using IEngineSnapshot view = _engine.Snapshot();
-                if (Judge(view, region, since, key, out _) is { } due)
+                if (Judge(view, region, since, key, isBulk: false, out _) is { } due)
                 {
                     _sweep!(region, since, [due], static _ => { });
                 }
@@ -138,7 +144,7 @@ internal sealed class ExpirySweeper : Pump
             _turn = (_turn + 1) % all.Count;
             RegionHandle region = all[_turn];
             ulong next = region.NextExpiry;
-            if (next != ulong.MaxValue && IsLed(region) && next <= _regionClock.Now(region) - WaitOf(region))
+            if (next != ulong.MaxValue && IsLed(region) && IsDue(region, next))
             {
                 region.TakeNextExpiry();
                 return new Walk(region, region.Descriptor.Start);
@@ -146,6 +152,14 @@ internal sealed class ExpirySweeper : Pump
         }
 
         return null;
+    }
+
+    /// <summary>A sleeping region is also walked when many values may be due. The walk itself wakes nobody.</summary>
+    private bool IsDue(RegionHandle region, ulong next)
+    {
+        ulong now = _regionClock.Now(region);
+        (LogIndex applied, ulong bulk) = region.BulkExpiry;
+        return next <= now - WaitOf(region) || (next <= now && (applied != region.Applied || bulk <= now));
     }
 
     /// <summary>
@@ -179,18 +193,19 @@ internal sealed class ExpirySweeper : Pump
                 continue;
             }
 
-            if (Judge(view, region, since, rows.Key.ToArray(), out ulong end) is { } over)
+            if (Judge(view, region, since, rows.Key.ToArray(), walk.IsBulk, out ulong end) is { } over)
             {
                 due.Add(over);
                 bytes += over.Key.Length;
             }
             else
             {
-                walk.Next = Math.Min(walk.Next, end);
+                walk.Keep(end);
             }
         }
 
         walk.From = rows.Valid ? rows.Key.ToArray() : null;
+        walk.EndStep(due.Count, _regionClock.Now(region));
         if (due.Count > 0)
         {
             Ask(walk, since, due);
@@ -198,6 +213,7 @@ internal sealed class ExpirySweeper : Pump
 
         if (walk.From is null)
         {
+            region.BulkExpiry = (walk.Applied, walk.BulkDue);
             End(walk, walk.Next);
         }
     }
@@ -205,7 +221,8 @@ internal sealed class ExpirySweeper : Pump
     /// <summary>
     /// What is to be removed at the key; null = nothing before <paramref name="end"/>, in region time.
     /// </summary>
-    private DueValue? Judge(IEngineReader view, RegionHandle region, LeaseStart? since, byte[] key, out ulong end)
+    private DueValue? Judge(
+        IEngineReader view, RegionHandle region, LeaseStart? since, byte[] key, bool isBulk, out ulong end)
     {
         end = AuxRecord.ReadExpiry(view.Get(ColumnFamily.Aux, key));
         ulong now = _regionClock.Now(region);
@@ -224,7 +241,7 @@ internal sealed class ExpirySweeper : Pump
 
         if ((expiry & StoredValue.Lease) == 0)
         {
-            ulong wait = IsAwake(region) ? 0 : AsleepMicroseconds;
+            ulong wait = isBulk || IsAwake(region) ? 0 : AsleepMicroseconds;
             return end <= now - wait ? new DueValue(key, revision) : null;
         }
 
@@ -262,12 +279,47 @@ internal sealed class ExpirySweeper : Pump
     /// <summary>A look at all of a region.</summary>
     private sealed class Walk(RegionHandle region, byte[] from)
     {
+        /// <summary>The earliest ends of the values that stay, the latest of them first.</summary>
+        private readonly PriorityQueue<ulong, ulong> _earliest = new();
+
         public RegionHandle Region => region;
+
+        /// <summary>What the region had applied when the walk began.</summary>
+        public LogIndex Applied { get; } = region.Applied;
+
+        /// <summary>It has met so many expired values that it removes them although the region sleeps.</summary>
+        public bool IsBulk { get; private set; }
+
+        /// <summary>When so many of the values that stay will have expired.</summary>
+        public ulong BulkDue => _earliest.Count < BulkCountMin ? ulong.MaxValue : _earliest.Peek();
 
         /// <summary>Where the next step begins; null = it is at the end.</summary>
         public byte[]? From { get; set; } = from;
 
         /// <summary>The earliest end that is still to come.</summary>
-        public ulong Next { get; set; } = ulong.MaxValue;
+        public ulong Next { get; private set; } = ulong.MaxValue;
+
+        /// <summary>Notes a value that stays for now.</summary>
+        public void Keep(ulong end)
+        {
+            Next = Math.Min(Next, end);
+            _earliest.Enqueue(end, ulong.MaxValue - end);
+            if (_earliest.Count > BulkCountMin)
+            {
+                _earliest.Dequeue();
+            }
+        }
+
+        /// <summary>If the expired values that were kept have become many, begins again and removes them.</summary>
+        public void EndStep(int removedCount, ulong now)
+        {
+            if (!IsBulk && BulkDue <= now)
+            {
+                (IsBulk, From, Next) = (true, region.Descriptor.Start, ulong.MaxValue);
+                _earliest.Clear();
+            }
+
+            IsBulk |= removedCount >= BulkCountMin;
+        }
     }
 }

@@ -36,6 +36,9 @@ internal sealed class DurabilityPump(
     /// </summary>
     private const long EstimateAgainMs = 10_000;
 
+    /// <summary>Compactions go on shrinking a region after its last write, so it is estimated for so long.</summary>
+    private const long SettleMs = 300_000;
+
     /// <summary>Above this the keys of a region are estimated anew only when its bytes have changed much.</summary>
     private const ulong CountedBytesMin = 1 << 20;
 
@@ -120,7 +123,8 @@ internal sealed class DurabilityPump(
             RegionHandle region = all[_estimateAt];
             LogIndex applied = region.Applied;
             SizeNote note = _sizes.GetValueOrDefault(region.Id);
-            if (applied == note.Estimated)
+            bool isSettling = now >= note.Due && now < note.SettledAt && region.EstimatedBytes > CountedBytesMin;
+            if (applied == note.Estimated && !isSettling)
             {
                 continue;
             }
@@ -130,7 +134,12 @@ internal sealed class DurabilityPump(
                 region.EstimatedBytes = (ulong)DataSize.Estimate(
                     engine, region.Descriptor.Start, region.Descriptor.End, (long)region.EstimatedBytes);
                 ulong bytes = region.EstimatedBytes;
-                note = note with { Estimated = applied, Due = now.PlusMs(EstimateAgainMs) };
+                note = note with
+                {
+                    Estimated = applied,
+                    Due = now.PlusMs(EstimateAgainMs),
+                    SettledAt = applied == note.Estimated ? note.SettledAt : now.PlusMs(SettleMs),
+                };
 
                 // A snapshot replaces the peer, and nothing is known of the new one.
                 bool countsKeys = bytes <= CountedBytesMin || region.EstimatedKeys == 0
@@ -167,5 +176,7 @@ internal sealed class DurabilityPump(
     /// <param name="Seen">Applied when it was looked at last.</param>
     /// <param name="Due">When its bytes are estimated again though it is still written to.</param>
     /// <param name="Counted">Its bytes when its keys were estimated.</param>
-    private readonly record struct SizeNote(LogIndex Estimated, LogIndex Seen, Instant Due, ulong Counted);
+    /// <param name="SettledAt">Until then it is estimated again although nothing is written.</param>
+    private readonly record struct SizeNote(
+        LogIndex Estimated, LogIndex Seen, Instant Due, ulong Counted, Instant SettledAt);
 }

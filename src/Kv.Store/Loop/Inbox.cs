@@ -37,6 +37,10 @@ internal sealed class Inbox(LoopParts loop)
         else if (loop.Greetings.Hears(from, incarnation, envelope))
         {
             OnMessagesFrom(from, envelope);
+            for (int i = 0; i < envelope.Forwarded.Count; i++)
+            {
+                loop.Forwarding.OnMessage(from, incarnation, envelope.Forwarded[i]);
+            }
         }
         else
         {

@@ -22,4 +22,7 @@ internal sealed record LoopInputs
     public required StoreMarks Marks { get; init; }
 
     public required RegionClock RegionClock { get; init; }
+
+    /// <summary>Submits a request to this store without forwarding it.</summary>
+    public required Action<Protocol.V1.Request, IResponseSink> SubmitHere { get; init; }
 }

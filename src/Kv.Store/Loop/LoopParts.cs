@@ -54,6 +54,8 @@ internal sealed class LoopParts
         Reports = new Reports(this);
         Orders = new Orders(this);
         Inspection = new Inspection(this);
+        Readiness = new ReadinessCheck(Context, Stores, Contacts, Peers, Reads);
+        Forwarding = new Forwarding(Context, Stores, Contacts, inputs.SubmitHere);
     }
 
     public LoopInputs Inputs { get; }
@@ -170,6 +172,10 @@ internal sealed class LoopParts
     public Orders Orders { get; }
 
     public Inspection Inspection { get; }
+
+    public ReadinessCheck Readiness { get; }
+
+    public Forwarding Forwarding { get; }
 
     public void BeginTurn() => Now = Instant.Now(Context.Clock);
 

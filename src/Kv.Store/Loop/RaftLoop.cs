@@ -19,6 +19,7 @@ internal sealed class RaftLoop : Pump
     private readonly Mailbox<ApplyDone> _applyDoneMail;
     private readonly Mailbox<List<DurableApplied>> _durableMail;
     private readonly Mailbox<Action<Instant>> _controlMail;
+    private readonly Mailbox<Action<Instant>> _forwardMail;
     private readonly Mailbox<RegionHandle> _sizedMail;
     private Instant _nextTick;
 
@@ -30,6 +31,7 @@ internal sealed class RaftLoop : Pump
         StoreOptions options = inputs.Context.Options;
         _writeMail = new(this, options.RequestsWaitingMax);
         _readMail = new(this, options.RequestsWaitingMax);
+        _forwardMail = new(this, options.RequestsWaitingMax);
 
         // Envelopes are bounded by bytes (see OnEnvelope); the others are completions of bounded work, or control.
         _envelopeMail = new(this, int.MaxValue);
@@ -72,6 +74,9 @@ internal sealed class RaftLoop : Pump
     }
 
     public bool TryPostRead(ReadRequest read) => _readMail.TryPost(read);
+
+    /// <summary>Bounded as the reads are: false = too many wait.</summary>
+    public bool TryPostForward(Action<Instant> forward) => _forwardMail.TryPost(forward);
 
     public void PostLogDone(LogWork work) => _logDoneMail.Post(work);
 
@@ -134,7 +139,8 @@ internal sealed class RaftLoop : Pump
         worked |= Parts.Applied.Take(_applyDoneMail.Drain());
         worked |= DrainEnvelopes();
         worked |= Parts.Cuts.TakeDurable(_durableMail.Drain());
-        worked |= DrainControl();
+        worked |= Run(_controlMail.Drain());
+        worked |= Run(_forwardMail.Drain());
         worked |= Parts.Writes.Take(_writeMail.Drain());
         worked |= Parts.Reads.Take(_readMail.Drain());
         worked |= TickWhenDue();
@@ -172,9 +178,8 @@ internal sealed class RaftLoop : Pump
         return mail.Count > 0;
     }
 
-    private bool DrainControl()
+    private bool Run(List<Action<Instant>> actions)
     {
-        List<Action<Instant>> actions = _controlMail.Drain();
         foreach (Action<Instant> action in actions)
         {
             action(Parts.Now);
@@ -202,6 +207,8 @@ internal sealed class RaftLoop : Pump
         Parts.Healing.Tick();
         Parts.Comparisons.Tick();
         Parts.Reports.Tick();
+        Parts.Forwarding.Tick(Parts.Now);
+        Parts.Readiness.Tick(Parts.Now, Parts.Progress.IsStalled, Parts.Stopped.All.Count);
         return true;
     }
 }

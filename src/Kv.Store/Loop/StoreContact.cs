@@ -13,6 +13,12 @@ internal sealed class StoreContact
 
     public bool Silent { get; set; }
 
+    /// <summary>When the same incarnation was last heard again after a silence; null = never.</summary>
+    public Instant? ReturnedAt { get; set; }
+
+    /// <summary>Until then the link counts as flapping.</summary>
+    public Instant FlapsUntil { get; set; }
+
     public DiskState Disk { get; set; }
 
     /// <summary>When it was answered last what is remembered of it.</summary>

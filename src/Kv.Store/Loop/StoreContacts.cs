@@ -19,6 +19,9 @@ internal sealed class StoreContacts(LoopParts loop)
     /// <summary>Messages that follow each other faster than this do not all take a heartbeat along.</summary>
     private const int RideAgainMs = 10;
 
+    /// <summary>A link flaps if it returns twice within this time, and stays flapping for as long.</summary>
+    private const int FlapMs = 15_000;
+
     private readonly SortedDictionary<StoreId, StoreContact> _contacts = [];
     private readonly Queue<StorePeer> _toWake = new();
     private Instant _lastTick;
@@ -34,6 +37,18 @@ internal sealed class StoreContacts(LoopParts loop)
 
     public bool IsAlive(StoreId store) =>
         store == loop.Context.Id || !_contacts.TryGetValue(store, out StoreContact? contact) || !contact.Silent;
+
+    /// <summary>Rises whenever this store may have missed messages: after a silence, or a pause of its own.</summary>
+    public long Generation { get; private set; } = 1;
+
+    /// <summary>Unlike <see cref="IsAlive"/>, false for a store that was not heard since this one started.</summary>
+    public bool Hears(StoreId store) =>
+        store == loop.Context.Id || _contacts.GetValueOrDefault(store) is { Silent: false, Incarnation: > 0 };
+
+    /// <summary>The stores whose links lose packets or flap.</summary>
+    public IEnumerable<ulong> Unstable() => _contacts
+        .Where(one => loop.Now < one.Value.FlapsUntil || (!one.Value.Silent && loop.Context.Transport.IsLossy(one.Key)))
+        .Select(static one => one.Key.Value);
 
     public void OnHeartbeat(StoreId from, StoreHeartbeat heartbeat)
     {
@@ -69,6 +84,10 @@ internal sealed class StoreContacts(LoopParts loop)
         loop.Stores.LearnSystemLeader(new StoreId(heartbeat.SystemLeaderStore), heartbeat.SystemTerm);
         if (wasSilent)
         {
+            Generation++;
+            bool flaps = !startedAnew && contact.ReturnedAt is { } before && loop.Now.MsSince(before) < FlapMs;
+            contact.FlapsUntil = flaps ? loop.Now.PlusMs(FlapMs) : Instant.Zero;
+            contact.ReturnedAt = startedAnew ? null : loop.Now;
             loop.Context.SystemListener?.OnContact(from, silent: false);
         }
 
@@ -141,9 +160,10 @@ internal sealed class StoreContacts(LoopParts loop)
         {
             foreach (StoreContact contact in _contacts.Values)
             {
-                contact.LastHeard = loop.Now;
+                contact.LastHeard = contact.Silent ? contact.LastHeard : loop.Now;
             }
 
+            Generation++;
             loop.Progress.ForgivePause();
             loop.Log.ForgivePause();
         }

@@ -38,6 +38,8 @@ internal sealed class StorePeer(
 
     public ReportNote Reported { get; } = new();
 
+    public CatchUpState CatchUp { get; } = new();
+
     /// <summary>The log knows nothing of the region yet: this peer has promised nothing to anyone.</summary>
     public bool IsNewborn { get; init; }
 

@@ -207,6 +207,11 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// </summary>
     public ulong NextExpiry => Volatile.Read(ref _nextExpiry);
 
+    /// <summary>
+    /// The region time from which many values have expired, as of an applied index. Used by the sweeper alone.
+    /// </summary>
+    public (LogIndex Applied, ulong Due) BulkExpiry { get; set; }
+
     /// <summary>When region time was last seen to be ahead of the store's clock; null = never.</summary>
     public TimeMark? Ahead
     {

@@ -203,6 +203,12 @@ internal sealed class Reports(LoopParts loop)
             NewestProtocol = loop.Context.Protocol.Newest,
             ForgotPeers = loop.Forgotten.IsAsking,
         };
+        foreach ((StoreId store, StoreContact contact) in loop.Contacts.All.Where(one => !loop.Stores.IsLost(one.Key)))
+        {
+            (contact.Silent ? report.SilentStores : report.HeardStores).Add(store.Value);
+        }
+
+        report.UnstableStores.AddRange(loop.Contacts.Unstable());
         report.StoppedPeers.AddRange(loop.Stopped.Report());
         report.StoppedPeers.AddRange(loop.Forgotten.Report());
         report.Refusals.AddRange(loop.Orders.TakeRefusals());

@@ -48,6 +48,11 @@ internal sealed partial class Door
             return refused;
         }
 
+        if (ends is not null && CoversAll(keys, ends, descriptor))
+        {
+            StoreLog.RegionCleared(_context.Logger, descriptor.Id.Value);
+        }
+
         byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         return Propose(region, version, command, request, sink, Term.Zero);
@@ -68,6 +73,9 @@ internal sealed partial class Door
 
         return ends;
     }
+
+    private static bool CoversAll(List<byte[]> starts, byte[]?[] ends, RegionDescriptor region) => starts.Zip(ends).Any(
+        range => range.First.AsSpan().SequenceEqual(region.Start) && range.Second.AsSpan().SequenceEqual(region.End));
 
     private static byte[]? BeyondEnd(byte[]?[] ends, RegionDescriptor descriptor)
     {

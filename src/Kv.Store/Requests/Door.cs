@@ -21,6 +21,7 @@ internal sealed partial class Door : IRequestDoor
     private readonly RaftLoop _raft;
     private readonly ReadLoops _reads;
     private readonly ViewDoor _views;
+    private readonly RouteDoor _routes;
     private readonly KnownStores _stores;
     private readonly ProposalCredits _credits;
     private readonly RegionClock _regionClock;
@@ -45,6 +46,7 @@ internal sealed partial class Door : IRequestDoor
         _raft = raft;
         _reads = reads;
         _views = views;
+        _routes = new RouteDoor(context, table, stores, regionClock);
         _stores = stores;
         _credits = credits;
         _regionClock = regionClock;
@@ -71,12 +73,21 @@ internal sealed partial class Door : IRequestDoor
 
     public void Submit(Request request, IResponseSink sink)
     {
+        if (request.Unreachable is not { } leader || !TryForward(request, sink, new StoreId(leader.StoreId)))
+        {
+            SubmitHere(request, sink);
+        }
+    }
+
+    /// <summary>As <see cref="Submit"/>, but never forwards.</summary>
+    public void SubmitHere(Request request, IResponseSink sink)
+    {
         RegionError? error = request.CommandCase switch
         {
             Request.CommandOneofCase.Get => Get(request, sink),
             Request.CommandOneofCase.Write => Write(request, sink),
             Request.CommandOneofCase.Scan => Scan(request, sink),
-            Request.CommandOneofCase.Routes => Routes(request, sink),
+            Request.CommandOneofCase.Routes => _routes.Answer(request, sink),
             Request.CommandOneofCase.Step => Step(request, sink),
             Request.CommandOneofCase.MultiGet => MultiGet(request, sink),
             Request.CommandOneofCase.View => _views.Step(request, sink),
@@ -146,27 +157,10 @@ internal sealed partial class Door : IRequestDoor
     /// <inheritdoc cref="Errors.LedElsewhere"/>
     private RegionError? LedElsewhere(RegionHandle region) => Errors.LedElsewhere(region, _stores.Find);
 
-    private RegionError? Routes(Request request, IResponseSink sink)
-    {
-        if (_context.SystemListener is not { } placement)
-        {
-            return new RegionError
-            {
-                Message = "this store does not run placement",
-                NotPlacementLeader = new NotPlacementLeader { LeaderStore = _stores.Find(_stores.SystemLeader.Store) },
-            };
-        }
-
-        ulong id = request.Id;
-        placement.OnRoutes(request.Routes, routes =>
-        {
-            // A client's first stamp: an idle region's own time may lie far back, below other regions' floors (Once
-            // law).
-            routes.RegionTime = Math.Max(routes.RegionTime, _regionClock.Now());
-            sink.OnResponse(new Response { Id = id, RegionTime = routes.RegionTime, Routes = routes });
-        });
-        return null;
-    }
+    private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
+        leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region
+        && region.Leader.Store == leader
+        && _raft.TryPostForward(now => _raft.Parts.Forwarding.Take(request, sink, region, now));
 
     /// <summary>The region that holds the key, and the version of it that was looked at.</summary>
     private RegionError? Locate(

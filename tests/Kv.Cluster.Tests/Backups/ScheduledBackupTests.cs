@@ -15,6 +15,7 @@ public sealed class ScheduledBackupTests
         string metric = folder["kv_backup.prom"];
         string unfinished = Path.Combine(backups, "kv-20200101T000000Z");
         string foreign = Path.Combine(backups, "kv-20200102T000000Z");
+        Directory.CreateSymbolicLink(backups, Directory.CreateDirectory(folder["volume"]).FullName);
         Directory.CreateDirectory(unfinished);
         Directory.CreateDirectory(foreign);
         await File.WriteAllTextAsync(

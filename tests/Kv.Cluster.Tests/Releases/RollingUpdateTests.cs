@@ -12,11 +12,6 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
 {
     private const int Regions = 4;
 
-    /// <summary>
-    /// A store that stops in order hands its leaderships over; with a busy machine that takes a while.
-    /// </summary>
-    private const long RestartMsMax = 4_000;
-
     private static readonly TimeSpan Patience = Timeout.InfiniteTimeSpan;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -26,14 +21,55 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Long]
     public Task StoresUpdatedOneByOne_FailNoWrite_AndThenUseTheNewProtocol(string version) => UpgradeAsync(version);
 
+    /// <summary>A store of 0.1.0 does not hand its leaderships over as quickly.</summary>
     [Theory]
-    [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
+    [InlineData("0.1.0", 4_000)]
+    [InlineData("0.2.0", 500)]
     [Soak]
-    public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version) =>
-        Assert.InRange(await UpgradeAsync(version), 0, RestartMsMax);
+    public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
+        Assert.InRange(await UpgradeAsync(version), 0, pauseMsMax);
+
+    [Fact]
+    [Long]
+    public Task HeldUpgrade_IsRolledBackWithEveryRow_AndFinalizedLater() => RunAsync("0.2.0", RollBackAsync);
+
+    private async Task RollBackAsync(LocalCluster old, LocalCluster updated, KvClient client)
+    {
+        using var backups = new TemporaryFolder();
+        (await Kvctl.RunAsync(old.Seeds, "upgrade", "hold")).Succeeded();
+        await RollAsync(client, [(old, updated, 0)]);
+        (await Kvctl.RunAsync(old.Seeds, "backup", backups["mixed"])).Succeeded();
+        await RollAsync(client, [(old, updated, 1), (old, updated, 2)]);
+        await client.TransactAsync(Write, cancellationToken: Token);
+        string status = (await Kvctl.RunAsync(old.Seeds, "upgrade", "status")).Succeeded().Output;
+        Assert.StartsWith("finalized\tfalse\nheld\ttrue\n", status, StringComparison.Ordinal);
+
+        await RollAsync(client, [(updated, old, 0), (updated, old, 1), (updated, old, 2)]);
+        Assert.Equal("held", await client.GetTextAsync("1st", Token));
+        Assert.Equal("held", await client.GetTextAsync("second", Token));
+
+        await RollAsync(client, [(old, updated, 0), (old, updated, 1), (old, updated, 2)]);
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(old.Seeds, "upgrade", "finalize") is { ExitCode: not 0 } no ? no.Error : null);
+
+        static void Write(KvTransaction transaction)
+        {
+            transaction.Put("1st", "held");
+            transaction.Put("second", "held");
+        }
+    }
 
     /// <summary>Returns the longest pause of a writer in milliseconds, less the machine's own stalls.</summary>
     private async Task<long> UpgradeAsync(string version)
+    {
+        long longestMs = 0;
+        await RunAsync(version, async (old, updated, client) => longestMs = await RollAsync(
+            client, [.. Enumerable.Range(0, 3).SelectMany(i => new[] { (old, updated, i), (updated, updated, i) })]));
+        return longestMs;
+    }
+
+    /// <summary>Bootstraps a cluster of the release. After the steps it has to use the newest protocol.</summary>
+    private static async Task RunAsync(string version, Func<LocalCluster, LocalCluster, KvClient, Task> steps)
     {
         using var folder = new TemporaryFolder();
         using LocalCluster old = Release.OpenCluster(version, folder["stores"]);
@@ -49,10 +85,9 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             await using KvClient client = await KvClient.ConnectAsync(
                 new KvClientOptions { Seeds = old.Seeds, OperationTimeout = TimeSpan.FromMinutes(2) }, Token);
             await client.PutAsync("before", version, Token);
-            long longestMs = await UpdateAsync(old, updated, client);
+            await steps(old, updated, client);
             Assert.Equal(version, await client.GetTextAsync("before", Token));
             await WaitForProtocolAsync(updated);
-            return longestMs;
         }
         finally
         {
@@ -61,46 +96,51 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         }
     }
 
-    private async Task<long> UpdateAsync(LocalCluster old, LocalCluster updated, KvClient client)
+    /// <summary>Restarts stores one at a time under load, each with the binary of its second cluster.</summary>
+    private async Task<long> RollAsync(KvClient client, (LocalCluster From, LocalCluster To, int Store)[] restarts)
     {
         var load = new PauseLoad(client, Regions, writersPerRegion: 2);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
         Task writing = load.RunAsync(stop.Token);
+        await load.WaitForAllWritersAsync();
         long longestMs = 0;
-        for (int i = 0; i < old.Stores.Count; i++)
+        foreach ((LocalCluster from, LocalCluster to, int store) in restarts)
         {
             load.Begin();
             using var stalls = new StallMeter();
-            old.Stores[i].Terminate();
-            await old.Stores[i].WaitAsync(Patience);
-            updated.Stores[i].Start();
-            await WaitUntilHeardAsync(updated, updated.Stores[i].Addresses.Peer);
-            await load.WaitForAllWritersAsync();
+            from.Stores[store].Terminate();
+            await from.Stores[store].WaitAsync(Patience);
+            to.Stores[store].Start();
+            await WaitUntilReadyAsync(to.Stores[store]);
             output.WriteLine(
-                $"{old.Stores[i].Name}: longest pause {load.LongestMs} ms, {load.Written} writes, stalls "
+                $"{to.Stores[store].Name}: longest pause {load.LongestMs} ms, {load.Written} writes, stalls "
                 + $"{stalls.StalledMs} ms");
             longestMs = Math.Max(longestMs, load.LongestMs - stalls.StalledMs);
         }
 
+        await load.WaitForAllWritersAsync();
         await stop.CancelAsync();
         await writing;
         Assert.Equal(0, load.Failed);
         return longestMs;
     }
 
-    /// <summary>In its new life, by placement: until then it counts as up because it was a moment ago.</summary>
-    private static async Task WaitUntilHeardAsync(LocalCluster cluster, string peerAddress)
+    private static async Task WaitUntilReadyAsync(LocalStoreProcess store)
     {
-        await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(20));
+        using var http = new HttpClient();
         await Wait.UntilAsync(async () =>
         {
-            ClusterStatusResponse now = await admin.ClusterStatusAsync(Token);
-            return now.Stores.Any(store => store.Store.PeerAddress == peerAddress && store.Store.Incarnation > 1
-                && store.State == StoreState.Up)
-                ? null
-                : $"the store at {peerAddress} was not heard again";
+            Assert.True(store.IsRunning, store.LastLogLine());
+            try
+            {
+                using HttpResponseMessage ready = await http.GetAsync($"http://{store.Addresses.Http}/readyz", Token);
+                return ready.IsSuccessStatusCode ? null : await ready.Content.ReadAsStringAsync(Token);
+            }
+            catch (HttpRequestException e)
+            {
+                return e.Message;
+            }
         });
-        await cluster.WaitReadyAsync(Patience, Token);
     }
 
     private static async Task WaitForProtocolAsync(LocalCluster cluster)

@@ -57,7 +57,11 @@ public sealed class TlsClusterTests : IAsyncLifetime
 
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = Trust() });
         string page = "https://" + Cluster.Stores[0].Addresses.Http;
-        Assert.Equal("ready\n", await http.GetStringAsync(page + "/readyz", Token));
+        await Wait.UntilAsync(async () =>
+        {
+            using HttpResponseMessage ready = await http.GetAsync(page + "/readyz", Token);
+            return ready.IsSuccessStatusCode ? null : await ready.Content.ReadAsStringAsync(Token);
+        });
         using HttpResponseMessage status = await http.GetAsync(page + "/status", Token);
         Assert.Equal(System.Net.HttpStatusCode.Forbidden, status.StatusCode);
 
@@ -65,7 +69,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
         await MakeAsync("certs", "store", "127.0.0.1", "--overwrite");
         await Wait.UntilAsync(
             async () => await ShownAsync() == before ? "the store shows its old certificate" : null);
-        Assert.Equal("ready\n", await http.GetStringAsync(page + "/readyz", Token));
+        Assert.Equal("ok\n", await http.GetStringAsync(page + "/healthz", Token));
     }
 
     /// <summary>Each store is asked at its own address, and that by TLS as well.</summary>

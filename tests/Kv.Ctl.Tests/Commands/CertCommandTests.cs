@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Rpc.Tls;
@@ -52,6 +53,21 @@ public sealed class CertCommandTests : IDisposable
         Assert.Equal(first, Load("a").SerialNumber);
         await MakeAsync("store", "a", "--overwrite", "--days", "36500");
         Assert.NotEqual(first, Load("a").SerialNumber);
+    }
+
+    [Fact]
+    public async Task CompanyCaWithAnRsaKey_SignsToo()
+    {
+        using var key = RSA.Create(2_048);
+        var request = new CertificateRequest("CN=company", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        using X509Certificate2 ca = request.CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(9));
+        File.WriteAllText(Path.Combine(_folder, "ca.crt"), ca.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(_folder, "ca.key"), key.ExportRSAPrivateKeyPem());
+
+        await MakeAsync("store", "a");
+
+        Assert.Null(CertificateCheck.WhyNot(Load("a"), [ca], [CertificateCheck.ServerAuthentication]));
     }
 
     [Theory]

@@ -76,7 +76,13 @@ public sealed class LostMajorityTests
     /// <summary>What a store of three with a voter of the system region each says.</summary>
     private static UnsafeSurveyResponse Survey(ulong store, params ulong[] silent)
     {
-        var region = new Region { Id = 1, Epoch = new RegionEpoch { ConfVersion = 1, Version = 1 } };
+        var region = new Region
+        {
+            Id = 1,
+            StartKey = Google.Protobuf.ByteString.CopyFrom(Protocol.KeySpace.SystemStart),
+            EndKey = Google.Protobuf.ByteString.CopyFrom(Protocol.KeySpace.SystemEnd),
+            Epoch = new RegionEpoch { ConfVersion = 1, Version = 1 },
+        };
         region.Peers.AddRange(new ulong[] { 1, 2, 3 }.Select(static id => new Peer { Id = 10 + id, StoreId = id }));
         var survey = new UnsafeSurveyResponse { Store = new StoreInfo { Id = store } };
         survey.SilentStores.AddRange(silent);

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kv.Rpc.Tls;
@@ -38,6 +39,8 @@ public sealed class CertificateFilesTests : IDisposable
             Encoding.UTF8.GetBytes($"subject=server\n{pem}\n"),
             Encoding.UTF8.GetBytes(root + "\n" + pem),
             own.RawData,
+            Encoding.UTF8.GetBytes($"0 s:CN = server\n{pem}"),
+            Encoding.UTF8.GetBytes(pem.ReplaceLineEndings(" ")),
         ];
         File.WriteAllText(KeyPath, key);
         foreach (byte[] form in forms)
@@ -71,6 +74,15 @@ public sealed class CertificateFilesTests : IDisposable
             (Text(pem), Text(TestCertificates.KeyPem(_certificates.Client())), "own.key does not belong"),
             (Text(pem), Text("-----BEGIN ENCRYPTED PRIVATE KEY-----\n"), "own.key holds a key with a password"),
             (Text(pem), [0x30, 0x82, 1, 2], "own.key is binary"),
+            (Text(Convert.ToBase64String(Text(pem))), Text(key), "it is base64-encoded"),
+            (Text(pem), Text(key.ReplaceLineEndings(@"\n")), "its line breaks are escaped"),
+            (Text("{ \"data\": {} }"), Text(key), "it is JSON"),
+            (Text($"{pem}\n{pem[..200]}"), Text(key), "own.pem holds a broken certificate"),
+            (Text(pem), Text(key[..100]), "truncated or corrupt"),
+            (Text(pem), [], "the file is empty"),
+            (Text(pem.Replace("CERTIFICATE", "CERTIFICATE REQUEST")), Text(key), "it is a signing request"),
+            (new X509Certificate2Collection(own).Export(X509ContentType.Pkcs7)!, Text(key), "is a PKCS #7 file"),
+            (Text(WithEd25519Key()), Text(key), "has an Ed25519 key"),
         ];
         foreach ((byte[] certificate, byte[] keyBytes, string said) in bad)
         {
@@ -79,6 +91,10 @@ public sealed class CertificateFilesTests : IDisposable
             InvalidDataException e = Assert.Throws<InvalidDataException>(Open);
             Assert.Contains(said, e.Message, StringComparison.Ordinal);
         }
+
+        File.Delete(OwnPath);
+        Directory.CreateDirectory(OwnPath);
+        Assert.Contains("is a directory", Assert.Throws<InvalidDataException>(Open).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,6 +118,19 @@ public sealed class CertificateFilesTests : IDisposable
         File.Delete(OwnPath);
         _clock.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(renewed.SerialNumber, files.Certificate!.SerialNumber);
+    }
+
+    private string WithEd25519Key()
+    {
+        var key = new PublicKey(new Oid("1.3.101.112"), null, new AsnEncodedData(new byte[32]));
+        using ECDsa signer = _certificates.Root.GetECDsaPrivateKey()!;
+        using X509Certificate2 made = new CertificateRequest(new("CN=edwards"), key, HashAlgorithmName.SHA256).Create(
+            _certificates.Root.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(signer),
+            DateTimeOffset.UtcNow,
+            DateTimeOffset.UtcNow.AddDays(1),
+            [1]);
+        return made.ExportCertificatePem();
     }
 
     private static byte[] Text(string text) => Encoding.UTF8.GetBytes(text);

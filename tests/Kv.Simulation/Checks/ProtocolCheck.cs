@@ -44,6 +44,11 @@ internal static class ProtocolCheck
             return null;
         }
 
+        if (envelope.Forwarded.Count > 0 && program < ProtocolVersion.Forwarding)
+        {
+            return $"a forwarded request needs protocol {ProtocolVersion.Forwarding}";
+        }
+
         foreach (RaftEntry entry in envelope.Messages.SelectMany(static message => message.Entries))
         {
             // A damaged one is refused by its checksum.

@@ -61,22 +61,6 @@ public sealed partial class FaultDriver
         }
     }
 
-    /// <summary>Every store gets a newer program, one after the other, if they began with an older one.</summary>
-    public void BeginUpdates()
-    {
-        foreach (SimStore store in _options.UpdatedWithinMs > 0 ? _stores : [])
-        {
-            AfterUnlessHealed(_random.Next(_options.UpdatedWithinMs), $"s{store.Id} is updated", () =>
-            {
-                store.IsToBeUpdated = true;
-                if (store.IsUp)
-                {
-                    EndAndReturn(store, LifeEnd.ProcessKill, _random.Next(50, 2_000));
-                }
-            });
-        }
-    }
-
     /// <summary>
     /// A disk has failed under a loop: the process lives on for a moment, then it ends and comes back.
     /// </summary>

@@ -15,11 +15,11 @@ public sealed class ProtocolInForceTests : IDisposable
 
     /// <summary>Folders without a row are those of programs that knew one version.</summary>
     [Fact]
-    public void FolderOfAnEarlierProgram_IsKnownByItsLives()
+    public void FolderWithoutTheRow_IsOfTheOldestVersion_AlsoAfterANewerBinaryHasRun()
     {
         Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
         Write(batch => batch.Put(ColumnFamily.Meta, MetaKeys.Life(new Incarnation(3)), new byte[18]));
-        Assert.Equal(ProtocolVersion.Lives, ProtocolInForce.Load(_engine).Current);
+        Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
         Write(static batch => ProtocolInForce.Add(batch, 0));
         Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
         Write(static batch => batch.Put(ColumnFamily.Meta, MetaKeys.Protocol, [9, 1, 0, 0, 0]));

@@ -23,6 +23,7 @@ internal sealed class StoreGroup : IDisposable
     private readonly HashSet<(ulong From, ulong To)> _cuts = [];
     private readonly ManualClock _clock = new();
     private readonly SharedLogOptions _logOptions;
+    private readonly bool _checksReadiness;
     private ulong _requestId;
 
     /// <param name="stores">How many stores there are.</param>
@@ -30,10 +31,12 @@ internal sealed class StoreGroup : IDisposable
     /// <param name="configure">Changes the usual options.</param>
     /// <param name="peers">How many stores, from the first on, have a peer of each region; null = all.</param>
     /// <param name="log">Sizes of their logs; null = the usual ones.</param>
+    /// <param name="checksReadiness">Whether the stores check their readiness, which sends messages.</param>
     public StoreGroup(
         int stores, int regions = 1, Func<StoreOptions, StoreOptions>? configure = null, int? peers = null,
-        SharedLogOptions? log = null)
+        SharedLogOptions? log = null, bool checksReadiness = false)
     {
+        _checksReadiness = checksReadiness;
         Options = (configure ?? (options => options))(StoreOptions.Default);
         _logOptions = log ?? SharedLogOptions.Default;
         Regions =
@@ -315,6 +318,8 @@ internal sealed class StoreGroup : IDisposable
 
         public SharedLog? Log { get; private set; }
 
+        public string? WhyNotReady { get; private set; }
+
         /// <summary>What a loop died of.</summary>
         public Exception? Failure { get; private set; }
 
@@ -359,6 +364,7 @@ internal sealed class StoreGroup : IDisposable
         {
             Incarnation++;
             Failure = null;
+            WhyNotReady = "starting";
             _engine = MemoryEngine.Open(_engineDisk);
             Log = SharedLog.Open(files, "/log", group._logOptions with { LogId = id });
             Store = LocalStore.Open(new StoreContext
@@ -381,6 +387,7 @@ internal sealed class StoreGroup : IDisposable
                 Seed = (id * 1_000) + Incarnation,
                 Logger = NullLogger.Instance,
                 SystemListener = this,
+                OnReadiness = group._checksReadiness ? why => WhyNotReady = why : null,
             });
             foreach (ulong other in group._stores.Keys)
             {

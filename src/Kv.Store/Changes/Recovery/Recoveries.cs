@@ -32,7 +32,14 @@ internal sealed class Recoveries(LoopParts loop)
     /// <summary>What this store knows of its peers: enough to choose the one that lost least.</summary>
     public UnsafeSurveyResponse Survey()
     {
-        var survey = new UnsafeSurveyResponse { Store = loop.Context.Self };
+        var survey = new UnsafeSurveyResponse
+        {
+            Store = loop.Context.Self,
+            ClusterId = loop.Context.Cluster.Value,
+            UnstableStores = { loop.Contacts.Unstable() },
+            DiskFull = loop.Context.Room.Picture.State == Protocol.Raft.V1.DiskState.Full,
+            DiskCrowded = loop.Context.Room.Picture.State != Protocol.Raft.V1.DiskState.Roomy,
+        };
         foreach (StoreInfo other in loop.Stores.Others())
         {
             var id = new StoreId(other.Id);
@@ -46,6 +53,7 @@ internal sealed class Recoveries(LoopParts loop)
             if (!loop.Contacts.IsAlive(id))
             {
                 survey.SilentStores.Add(other.Id);
+                survey.SilentMs[other.Id] = (ulong)loop.Now.MsSince(loop.Contacts.ContactOf(id).LastHeard);
             }
         }
 
@@ -60,6 +68,10 @@ internal sealed class Recoveries(LoopParts loop)
                 LastTerm = term.Value,
                 Applied = peer.Handle.Applied.Value,
                 Led = peer.Core.IsLeader,
+                Behind = loop.Readiness.IsBehind(peer, loop.Now),
+                LeaderStoreId = peer.Handle.Leader.Store.Value,
+                Bytes = peer.Handle.EstimatedBytes,
+                Keys = peer.Handle.EstimatedKeys,
             });
         }
 

@@ -1,0 +1,99 @@
+using System.CommandLine;
+using Kv.Client;
+using Kv.Ctl.Health;
+using Kv.Ctl.Output;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>Commands that ask each store directly, so they work without placement and without a quorum.</summary>
+internal static class HealthCommands
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    public static Command BuildCheck(CommandRunner runner)
+    {
+        var command = new Command(
+            "check", "Checks stores, links and quorums, and what one more failure would cost. Exit code 7: a fault.");
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            var health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
+            if (!health.IsHealthy && health.Findings.All(static one => one.Stores.Length == 0 || one.Kind == "at-risk"))
+            {
+                // The stores answer at different moments: a split or a leader transfer may lie in between.
+                await Task.Delay(PollInterval, cancellationToken);
+                health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
+            }
+
+            context.Print(HealthReports.Check(health));
+            return health.IsHealthy ? ExitCode.Success : ExitCode.Unhealthy;
+        });
+        return command;
+    }
+
+    public static Command BuildCanStop(CommandRunner runner)
+    {
+        var command = new Command(
+            "can-stop", "Checks that every region keeps its quorum if the store stops now. Exit code 7: no.");
+        IdInput store = IdInput.Store(command);
+        Option<bool> wait = Polling.Option("Waits until the store can stop");
+        command.Options.Add(wait);
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            ulong id = store.Of(context.Parsed);
+            string? whyNot = await Polling.UntilAsync(
+                context, context.Parsed.GetValue(wait), WhyNotAsync, static why => why is null, cancellationToken);
+            context.Print(new Report()
+                .Fact("store", "id", Cell.Id(id))
+                .Fact("can stop", "can_stop", Cell.Of(whyNot is null))
+                .Fact("reason", "reason", Cell.OfOrNone(whyNot ?? "")));
+            return whyNot is null ? ExitCode.Success : ExitCode.Unhealthy;
+
+            async Task<string?> WhyNotAsync()
+            {
+                ClusterSurvey survey = await SurveyAsync(context, cancellationToken);
+                return survey.Stores.Any(known => known.Id == id)
+                    ? new ClusterHealth(survey).WhyNotStop(id)
+                    : throw CtlException.Failure($"there is no store {id}; 'kvctl store list' lists them");
+            }
+        });
+        return command;
+    }
+
+    /// <summary>
+    /// Prints placement's report. If placement does not answer, prints the stores' own, and fails all the same.
+    /// </summary>
+    public static async Task<int> PrintAsync(
+        CommandContext context,
+        Func<Task<Report>> fromPlacement,
+        Func<ClusterSurvey, Report> fromStores,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            context.Print(await fromPlacement());
+            return ExitCode.Success;
+        }
+        catch (KvException cause) when (cause is KvUnavailableException or KvTimeoutException)
+        {
+            ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
+            if (survey.Answers.Count == 0)
+            {
+                throw;
+            }
+
+            context.Print(fromStores(survey));
+            throw CtlException.Failure(
+                "placement does not answer, so the output is what each store reports itself: "
+                    + CtlFailures.Explain(cause, survey).Message,
+                cause);
+        }
+    }
+
+    private static async Task<ClusterSurvey> SurveyAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
+        return survey.Answers.Count > 0
+            ? survey
+            : throw new KvUnavailableException($"no store answered: {string.Join(", ", survey.Failures.Values)}");
+    }
+}

@@ -1,0 +1,66 @@
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>
+/// A split that survives a move of placement. It names the region's version, so sending it again cannot split twice.
+/// </summary>
+internal static class ResumedSplit
+{
+    private const int AttemptsMax = 4;
+
+    public static async ValueTask<SplitRegionResponse> RunAsync(
+        KvAdmin admin, SplitRegionRequest wish, CancellationToken cancellationToken)
+    {
+        Region? before = wish.DryRun ? null : await FindAsync(admin, wish, cancellationToken);
+        if (before is null)
+        {
+            return await admin.SplitRegionAsync(wish, cancellationToken);
+        }
+
+        SplitRegionRequest request = wish.Clone();
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await admin.SplitRegionAsync(request, cancellationToken);
+            }
+            catch (KvException cause) when (attempt > 1 || cause is KvUndeterminedException)
+            {
+                // A new placement learns of a split a moment after the stores.
+                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
+                ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+                RegionStatus[] parts =
+                    [.. (await admin.RegionsAsync(cancellationToken)).Where(part => IsPartOf(part, before))];
+                if (parts.Length > 1 && parts.All(static part => part.LeaderStoreId != 0)
+                    && wish.SplitKeys.All(key => parts.Any(part => part.Region.StartKey == key)))
+                {
+                    return new SplitRegionResponse { Regions = { parts } };
+                }
+
+                // Placement of an earlier release would ignore the version.
+                if (attempt == AttemptsMax || status.NewestProtocol == 0)
+                {
+                    throw;
+                }
+
+                request.Version = before.Epoch.Version;
+            }
+        }
+    }
+
+    private static bool IsPartOf(RegionStatus part, Region whole) => !part.System
+        && part.Region.StartKey.Span.SequenceCompareTo(whole.StartKey.Span) >= 0
+        && (whole.EndKey.IsEmpty || part.Region.StartKey.Span.SequenceCompareTo(whole.EndKey.Span) < 0);
+
+    /// <summary>The region before the split; null = placement does not name one.</summary>
+    private static async Task<Region?> FindAsync(
+        KvAdmin admin, SplitRegionRequest wish, CancellationToken cancellationToken)
+    {
+        SplitRegionRequest check = wish.Clone();
+        check.DryRun = true;
+        return (await admin.SplitRegionAsync(check, cancellationToken)).Regions is [var only] ? only.Region : null;
+    }
+}

@@ -1,0 +1,118 @@
+using Kv.Protocol;
+
+namespace Kv.Ctl.Health;
+
+/// <summary>Judges a survey: what is wrong, and what one more failure would cost.</summary>
+internal sealed class ClusterHealth
+{
+    private const int RegionsNamedMax = 3;
+
+    private readonly ClusterSurvey _survey;
+    private readonly HashSet<ulong> _usable;
+
+    public ClusterHealth(ClusterSurvey survey)
+    {
+        _survey = survey;
+        var stores = new StoreFindings(survey);
+        _usable = [.. stores.Running.Where(id => !stores.IsIsolated(id))];
+        Findings = [.. stores.All().Concat(OfRegions()).OrderBy(static finding => finding.Severity)];
+    }
+
+    /// <summary>The worst first.</summary>
+    public IReadOnlyList<Finding> Findings { get; }
+
+    public bool IsHealthy => Findings.All(static finding => finding.Severity == Severity.Info);
+
+    /// <summary>healthy, degraded or unavailable.</summary>
+    public string State =>
+        IsHealthy ? "healthy" : Findings[0].Severity == Severity.Critical ? "unavailable" : "degraded";
+
+    /// <summary>The state with its causes, in one line.</summary>
+    public string Verdict => Findings.Count == 0
+        ? $"{State}: every region survives the loss of any one store"
+        : $"{State}: {string.Join("; ", Findings.Select(static finding => finding.Text))}";
+
+    /// <summary>
+    /// Why stopping the store now would cost a quorum; null = it would not. A store that is not ready, or that could
+    /// not be asked, does not count towards one.
+    /// </summary>
+    public string? WhyNotStop(ulong store)
+    {
+        bool Stays(PeerDescriptor peer) =>
+            peer.Store.Value != store && _survey.AnswerOf(peer.Store.Value) is { NotReady.Length: 0 };
+
+        SurveyedRegion[] lost =
+        [
+            .. _survey.Regions.Where(region => region.Voters.Any(peer => peer.Store.Value == store)
+                && !_survey.HasQuorum(region, peer => Stays(peer) && Counts(region, peer))),
+        ];
+        IEnumerable<string> causes = Findings
+            .Where(finding => finding.Severity == Severity.Warning && finding.Stores.Any(other => other != store))
+            .Select(static finding => finding.Text);
+        return lost.Length == 0 || !_survey.Runs(store)
+            ? null
+            : string.Join("; ", causes.Prepend($"without store {store}, {Named(lost)} would have no quorum"));
+    }
+
+    private static string Named(SurveyedRegion[] regions)
+    {
+        string ids = string.Join(", ", regions.Take(RegionsNamedMax).Select(static region => region.Descriptor.Id));
+        return regions.Length == 1
+            ? $"region {ids}"
+            : $"{regions.Length} regions ({ids}{(regions.Length > RegionsNamedMax ? ", …" : "")})";
+    }
+
+    private static string Have(SurveyedRegion[] regions) =>
+        $"{Named(regions)} {(regions.Length == 1 ? "has" : "have")}";
+
+    /// <summary>A replica on a store that only other stores can vouch for is taken to be up to date.</summary>
+    private bool Counts(SurveyedRegion region, PeerDescriptor peer) => _usable.Contains(peer.Store.Value)
+        && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is { Behind: false });
+
+    private IEnumerable<Finding> OfRegions()
+    {
+        ILookup<bool, SurveyedRegion> byQuorum = _survey.Regions.ToLookup(region => _survey.HasQuorum(
+            region,
+            peer => _survey.Runs(peer.Store.Value)
+                && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is not null)));
+        if (byQuorum[false].ToArray() is { Length: > 0 } lost)
+        {
+            yield return new Finding(
+                Severity.Critical, "no-quorum", $"{Have(lost)} no quorum", "bring the stores or their links back");
+        }
+
+        SurveyedRegion[] alive = [.. byQuorum[true]];
+        if (alive.Where(region => region.LeaderStore(_survey) == 0).ToArray() is { Length: > 0 } leaderless)
+        {
+            yield return new Finding(
+                Severity.Critical, "no-leader", $"{Have(leaderless)} no leader", "an election takes a few seconds");
+        }
+
+        foreach (IGrouping<(int Up, int All), SurveyedRegion> group in alive
+            .GroupBy(region => (Up: region.Voters.Count(peer => Counts(region, peer)), All: region.Voters.Count()))
+            .Where(static group => group.Key.Up < group.Key.All))
+        {
+            yield return new Finding(
+                Severity.Warning,
+                "replicas-missing",
+                $"{Have([.. group])} {group.Key.Up} of {group.Key.All} replicas",
+                $"kvctl explain region {group.First().Descriptor.Id}");
+        }
+
+        foreach (Finding risk in Risks(alive))
+        {
+            yield return risk;
+        }
+    }
+
+    /// <summary>Not faults themselves: a cluster of one store has such a risk at all times.</summary>
+    private IEnumerable<Finding> Risks(SurveyedRegion[] regions) => regions
+        .SelectMany(region => region.Voters
+            .Where(lost => Counts(region, lost)
+                && !_survey.HasQuorum(region, peer => peer.Id != lost.Id && Counts(region, peer)))
+            .Select(lost => (Store: lost.Store.Value, Region: region)))
+        .GroupBy(static risk => risk.Store, static risk => risk.Region)
+        .OrderBy(static group => group.Key)
+        .Select(static group => new Finding(
+            Severity.Info, "at-risk", $"losing store {group.Key} now would stop {Named([.. group])}", "", group.Key));
+}

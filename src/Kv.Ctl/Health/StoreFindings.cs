@@ -1,0 +1,100 @@
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Health;
+
+/// <summary>Names the faults of stores and of the links between them.</summary>
+internal sealed class StoreFindings(ClusterSurvey survey)
+{
+    private const string CheckNetwork = "check the network and the firewall";
+
+    public IReadOnlyList<ulong> Running { get; } =
+        [.. survey.Stores.Select(static store => store.Id).Where(survey.Runs)];
+
+    public IEnumerable<Finding> All() => survey.Stores.SelectMany(Of).Concat(OfLinks());
+
+    /// <summary>Whether the store runs and is linked to none of at least two others that run.</summary>
+    public bool IsIsolated(ulong store) =>
+        Running.Count > 2 && Running.All(other => other == store || !survey.AreLinked(store, other));
+
+    private IEnumerable<Finding> Of(StoreInfo store)
+    {
+        ulong id = store.Id;
+        UnsafeSurveyResponse? answer = survey.AnswerOf(id);
+        if (!survey.Runs(id))
+        {
+            yield return Unreachable(store);
+        }
+        else if (IsIsolated(id))
+        {
+            yield return Warn(
+                "store-isolated",
+                $"store {id} runs, but is cut off from all other stores",
+                $"{CheckNetwork}; if all stores have new addresses, restart them with --join and a new peer address",
+                id);
+        }
+        else if (answer is null)
+        {
+            yield return Warn(
+                "client-cut",
+                $"kvctl cannot reach store {id}, but other stores hear it",
+                $"{CheckNetwork}: {survey.Failures.GetValueOrDefault(store.ClientAddress, store.ClientAddress)}",
+                id);
+        }
+        else if (HasBadNetwork(id))
+        {
+            yield return Warn("bad-network", $"the links of store {id} lose packets or flap", CheckNetwork, id);
+        }
+        else if (answer.NotReady.Length > 0)
+        {
+            yield return Warn("store-not-ready", $"store {id} is not ready: {answer.NotReady}", "", id);
+        }
+
+        if (answer is { DiskCrowded: true })
+        {
+            yield return answer.DiskFull
+                ? Warn("disk-full", $"the disk of store {id} is full", "free space on it, or add a store", id)
+                : Warn("disk-low", $"the disk of store {id} is nearly full", "free space on it, or add a store", id);
+        }
+    }
+
+    private Finding Unreachable(StoreInfo store)
+    {
+        ulong seconds = survey.Answers.Max(answer => answer.SilentMs.GetValueOrDefault(store.Id)) / 1_000;
+        string text = $"store {store.Id} is unreachable{(seconds > 0 ? $" for {seconds} s" : "")}";
+        return survey.Regions.Any(region => region.Descriptor.Peers.Any(peer => peer.Store.Value == store.Id))
+            ? Warn(
+                "store-unreachable",
+                text,
+                $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}",
+                store.Id)
+            : new Finding(
+                Severity.Info, "store-unreachable", $"{text}, and holds no replicas", $"kvctl store remove {store.Id}",
+                store.Id);
+    }
+
+    private IEnumerable<Finding> OfLinks()
+    {
+        ulong[] stores = [.. Running.Where(store => !IsIsolated(store) && !HasBadNetwork(store))];
+        foreach ((ulong a, ulong b) in stores.SelectMany(a => stores.Where(b => a < b).Select(b => (a, b))))
+        {
+            if (!survey.AreLinked(a, b))
+            {
+                yield return Warn("link-cut", $"the link between stores {a} and {b} is down", CheckNetwork, a, b);
+            }
+            else if (IsUnstable(a, b))
+            {
+                yield return Warn(
+                    "link-unstable", $"the link between stores {a} and {b} loses packets or flaps", CheckNetwork, a, b);
+            }
+        }
+    }
+
+    private bool HasBadNetwork(ulong store) =>
+        Running.Count(other => IsUnstable(store, other)) is >= 2 and int bad && bad * 2 >= Running.Count;
+
+    private bool IsUnstable(ulong a, ulong b) => survey.AnswerOf(a)?.UnstableStores.Contains(b) == true
+        || survey.AnswerOf(b)?.UnstableStores.Contains(a) == true;
+
+    private static Finding Warn(string kind, string text, string next, params ulong[] stores) =>
+        new(Severity.Warning, kind, text, next, stores);
+}

@@ -1,0 +1,40 @@
+using Kv.Base;
+using Kv.Placement.Driver;
+
+namespace Kv.Placement.Cluster;
+
+/// <summary>The state of the links between stores, from what each store reports about the others.</summary>
+internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverContext driver)
+{
+    /// <summary>By then every store has noticed a store that died, and has reported that.</summary>
+    private const int NoticedMs = 2_000;
+
+    /// <summary>Whether placement does not hear the store, but another store does.</summary>
+    public bool IsCutFromPlacement(StoreEntry store) => !store.IsGivenUp && !liveness.IsUp(store)
+        && Reporting.Any(other => other.Load!.HeardStores.Contains(store.Id.Value)
+            && liveness.SilentMs(store) - driver.Now.MsSince(other.LastSign) >= NoticedMs);
+
+    /// <summary>The stores that placement hears, and this store does not or is not heard by.</summary>
+    public IReadOnlyList<StoreId> CutFrom(StoreEntry store) => !IsReporting(store)
+        ? []
+        : [.. Reporting.Where(other => Misses(store, other) || Misses(other, store)).Select(static one => one.Id)];
+
+    /// <summary>
+    /// Whether most of the store's links lose packets or flap. One bad link does not show which end is at fault.
+    /// </summary>
+    public bool HasBadNetwork(StoreEntry store)
+    {
+        int others = stores.All.Count(other => other != store && !other.IsGivenUp);
+        int bad = stores.All.Count(other => IsUnstable(store, other) || IsUnstable(other, store));
+        return bad >= 2 && bad * 2 > others;
+    }
+
+    private IEnumerable<StoreEntry> Reporting => stores.All.Where(IsReporting);
+
+    private bool IsReporting(StoreEntry store) => store.Load is not null && liveness.IsUp(store);
+
+    private static bool Misses(StoreEntry store, StoreEntry other) => store.Load!.SilentStores.Contains(other.Id.Value);
+
+    private bool IsUnstable(StoreEntry store, StoreEntry other) =>
+        IsReporting(store) && store.Load!.UnstableStores.Contains(other.Id.Value);
+}

@@ -1,0 +1,80 @@
+using Kv.Engine.RocksDb;
+using Kv.Protocol.Commands;
+using Kv.Store;
+
+namespace Kv.Server.Options;
+
+/// <summary>The memory that the process may use, and the sizes of the buffers and caches that follow from it.</summary>
+internal sealed record MemoryBudget(long Bytes)
+{
+    public const long BytesMin = 512 * Mebi;
+
+    private const long Kibi = 1L << 10;
+    private const long Mebi = 1L << 20;
+
+    /// <summary>Program code, thread stacks, and RocksDB's compactions.</summary>
+    private const long NativeBytes = 192 * Mebi;
+
+    /// <summary>.NET gives its heap this share of a container's limit.</summary>
+    private const double HeapShareMax = 0.75;
+
+    public static MemoryBudget Unlimited { get; } = new(1L << 50);
+
+    /// <summary>Large requests between their first byte and their hand-over to the store.</summary>
+    public long RequestBytesMax => Bytes / 32;
+
+    /// <summary>Large responses that clients have yet to read.</summary>
+    public long ResponseBytesMax => Bytes / 16;
+
+    /// <summary>On the client port.</summary>
+    public int ConnectionsMax => (int)Math.Min(Bytes / (512 * Kibi), int.MaxValue);
+
+    /// <summary>The HTTP/2 flow-control window of a client's call.</summary>
+    public int StreamWindowBytes => (int)Math.Clamp(Bytes / 4_096, 128 * Kibi, 4 * Mebi);
+
+    /// <summary>RocksDB's memtables.</summary>
+    public long WriteBufferBytes => Math.Min(Bytes / 16, 64 * Mebi);
+
+    /// <summary>Sizes for the budget of this process. Settings named in <paramref name="given"/> are kept.</summary>
+    public static ServerOptions Fit(ServerOptions options, IReadOnlySet<string> given)
+    {
+        long bytes = options.MemoryBytesMax > 0 ? options.MemoryBytesMax : Available();
+        StoreOptions store = options.Store;
+        long proposals = Math.Max(EntryCodec.WriteBytesMax(store.Limits), bytes / 32);
+        long Follow(string key, long now) => given.Contains(key) ? now : Math.Min(now, proposals);
+
+        return options with
+        {
+            Memory = new MemoryBudget(bytes),
+            Store = store with
+            {
+                ProposalBytesMax = Follow("raft.proposalBytesMax", store.ProposalBytesMax),
+                ProposalBytesPerRegionMax = Follow("raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax),
+                EnvelopeBytesMax = Math.Min(store.EnvelopeBytesMax, Math.Max(32 * Mebi, bytes / 16)),
+                LogWriteBytesMax = Math.Min(store.LogWriteBytesMax, Math.Max(16 * Mebi, bytes / 32)),
+            },
+        };
+    }
+
+    /// <param name="configured">The value of rocksdb.cacheBytes; 0 = follow the budget.</param>
+    public long CacheBytes(long configured) =>
+        configured > 0 ? configured : MachineLimits.BlockCacheBytesFor(Math.Min(Bytes, MachineLimits.MemoryBytes));
+
+    /// <summary>
+    /// Lowers the limit of the managed heap to what the budget leaves beside native memory, so that the garbage
+    /// collector runs before the kernel would kill the process.
+    /// </summary>
+    public void LimitHeap(long configuredCacheBytes)
+    {
+        long heap = Math.Max(Bytes - CacheBytes(configuredCacheBytes) - WriteBufferBytes - NativeBytes, 128 * Mebi);
+        if (Bytes < MachineLimits.MachineBytes && heap < GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
+        {
+            AppContext.SetData("GCHeapHardLimit", (ulong)heap);
+            GC.RefreshMemoryLimit();
+        }
+    }
+
+    /// <summary>The limit of the cgroup or the machine, or the one that a heap limit of .NET implies.</summary>
+    private static long Available() =>
+        Math.Min(MachineLimits.MemoryBytes, (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapShareMax));
+}

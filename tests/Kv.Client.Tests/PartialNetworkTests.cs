@@ -1,0 +1,50 @@
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+
+namespace Kv.Client.Tests;
+
+/// <summary>The client cannot reach one store, and the other stores can.</summary>
+public sealed class PartialNetworkTests
+{
+    [Fact]
+    public void LeaderIsUnreachable_AnotherStoreIsAskedToForward_WithTheSameIdentity()
+    {
+        var rig = new Rig();
+        WriteOperation put = rig.Put("a");
+        Request direct = rig.Expect(storeId: 1);
+
+        rig.Disconnect(1);
+
+        (string address, Request forwarded) = rig.ExpectAnySoon();
+        Assert.Null(direct.Unreachable);
+        Assert.Equal(1UL, forwarded.Unreachable.StoreId);
+        Assert.Equal(direct.Write.Identity, forwarded.Write.Identity);
+        rig.ReplyWrite(RegionErrorTests.StoreOf(address), forwarded, revision: 9);
+        Assert.Equal(9UL, put.Revision);
+    }
+
+    [Fact]
+    public void PlacementIsUnreachable_ANewClientTakesTheRoutesOfAStore()
+    {
+        var rig = new Rig { AnswersRoutes = false };
+        rig.Get("a");
+        Request first = rig.Expect(storeId: 1);
+        Assert.False(first.Routes.FromStore);
+        var elsewhere = new NotPlacementLeader { LeaderStore = Messages.Store(3) };
+        rig.ReplyError(1, first, new RegionError { NotPlacementLeader = elsewhere });
+        rig.Expect(storeId: 3);
+
+        rig.RefuseLast();
+
+        Request again = rig.ExpectSoon(storeId: 1);
+        Assert.True(again.Routes.FromStore);
+        var routes = new RoutesResponse
+        {
+            FromStore = true,
+            Stores = { Messages.Store(1) },
+            Routes = { Messages.Route(10, "", "", leader: 1) },
+        };
+        rig.Reply(1, new Response { Id = again.Id, Routes = routes });
+        Assert.NotNull(rig.Expect(storeId: 1).Get);
+    }
+}

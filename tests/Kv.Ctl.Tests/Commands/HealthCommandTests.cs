@@ -1,0 +1,158 @@
+using System.Text.Json;
+using Kv.Base;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Ctl.Tests.Fakes;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Tests.Commands;
+
+/// <summary>Three stores with two regions, both led by store 1, and no placement to ask.</summary>
+public sealed class HealthCommandTests
+{
+    private readonly CtlRun _ctl = new();
+    private readonly Dictionary<ulong, UnsafeSurveyResponse> _stores = new[] { 1UL, 2UL, 3UL }.ToDictionary(
+        static id => id, Survey);
+
+    public HealthCommandTests()
+    {
+        _ctl.Variables["KVCTL_SEEDS"] = "store1:7400";
+        _ctl.Administration.Answer(
+            AdminMethods.UnsafeSurvey,
+            _ => _stores.Values.FirstOrDefault(store => store.Store.ClientAddress == _ctl.Connection!.Seeds[0])
+                ?? throw new KvUnavailableException("cannot connect"));
+    }
+
+    [Fact]
+    public async Task HealthyCluster_Passes_AndAnyStoreCanStop()
+    {
+        Assert.Equal((ExitCode.Success, "healthy", ""), await CheckAsync());
+        Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "3")).ExitCode);
+        (await _ctl.RunAsync("store", "can-stop", "9")).FailedWith(ExitCode.Failure, "there is no store 9");
+    }
+
+    [Fact]
+    public async Task StoreIsDown_TheVerdictNamesWhatOneMoreFailureCosts()
+    {
+        Down(3);
+
+        CtlResult check = await _ctl.RunAsync("cluster", "check", "-o", "plain");
+
+        Assert.Equal(ExitCode.Unhealthy, check.ExitCode);
+        Assert.Contains(
+            "degraded: store 3 is unreachable for 40 s; 2 regions (1, 2) have 2 of 3 replicas; losing store 1 now "
+                + "would stop 2 regions (1, 2)",
+            check.Output,
+            StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "--store", "1")).ExitCode);
+        Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "3")).ExitCode);
+    }
+
+    [Fact]
+    public async Task LinkIsCut_OnlyItsEndsCanStop()
+    {
+        _stores[2].SilentStores.Add(3);
+
+        Assert.Equal((ExitCode.Unhealthy, "degraded", "link-cut at-risk"), await CheckAsync());
+        Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "1")).ExitCode);
+        Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "2")).ExitCode);
+    }
+
+    [Fact]
+    public async Task FaultsThatLookAlike_AreToldApart()
+    {
+        _stores[3].UnstableStores.Add([1, 2]);
+        Assert.Equal("bad-network", (await CheckAsync()).Kinds);
+
+        _stores[3].SilentStores.Add([1, 2]);
+        Assert.StartsWith("store-isolated replicas-missing", (await CheckAsync()).Kinds, StringComparison.Ordinal);
+
+        _stores.Remove(3);
+        Assert.Equal("client-cut", (await CheckAsync()).Kinds);
+        Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "1")).ExitCode);
+    }
+
+    [Fact]
+    public async Task PeerIsBehind_CanStopWaitsForIt()
+    {
+        _stores[3].Peers[1].Behind = true;
+        CtlResult early = await _ctl.RunAsync("store", "can-stop", "1");
+        Assert.Contains("without store 1, region 2 would have no quorum", early.Output, StringComparison.Ordinal);
+
+        int asked = 0;
+        _ctl.Administration.Answer(AdminMethods.UnsafeSurvey, _ =>
+        {
+            _stores[3].Peers[1].Behind = ++asked <= 3;
+            return _stores.Values.Single(store => store.Store.ClientAddress == _ctl.Connection!.Seeds[0]).Clone();
+        });
+
+        Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "1", "--wait")).ExitCode);
+        Assert.Equal(6, asked);
+    }
+
+    [Theory]
+    [InlineData("unavailable: 2 regions (1, 2) have no quorum", "cluster", "status")]
+    [InlineData("silent", "store", "list")]
+    [InlineData("no leader", "region", "list")]
+    [InlineData("store 3 is unreachable", "explain", "region", "2")]
+    public async Task WithoutAQuorum_CommandsShowWhatTheStoresKnow_AndFail(string shown, params string[] command)
+    {
+        Down(2);
+        Down(3);
+        _stores[1].Peers.ToList().ForEach(static peer => peer.Led = false);
+
+        CtlResult result = await _ctl.RunAsync([.. command, "-o", "table"]);
+
+        result.FailedWith(ExitCode.Failure, "what each store reports itself", "--failed-stores 2,3", "--join");
+        Assert.Contains(shown, result.Output, StringComparison.Ordinal);
+    }
+
+    private static StoreInfo Info(ulong id) => new() { Id = id, ClientAddress = $"store{id}:7400" };
+
+    private static UnsafeSurveyResponse Survey(ulong id) => new()
+    {
+        Store = Info(id),
+        KnownStores = { new[] { 1UL, 2UL, 3UL }.Where(other => other != id).Select(Info) },
+        Peers =
+        {
+            PeerOf(1, id, KeySpace.SystemStart, KeySpace.SystemEnd),
+            PeerOf(2, id, KeySpace.UserStart, KeySpace.UserEnd),
+        },
+    };
+
+    private static UnsafePeer PeerOf(ulong region, ulong store, byte[] start, byte[] end) => new()
+    {
+        Region = new RegionDescriptor(
+            new RegionId(region),
+            start,
+            end,
+            Epoch.First,
+            [
+                .. new[] { 1UL, 2UL, 3UL }.Select(
+                    on => new PeerDescriptor(new PeerId((region * 10) + on), new StoreId(on), PeerRole.Voter)),
+            ]).ToMessage(),
+        PeerId = (region * 10) + store,
+        Led = store == 1,
+        LeaderStoreId = 1,
+    };
+
+    private void Down(ulong store)
+    {
+        _stores.Remove(store);
+        foreach (UnsafeSurveyResponse other in _stores.Values)
+        {
+            other.SilentStores.Add(store);
+            other.SilentMs[store] = 40_500;
+        }
+    }
+
+    private async Task<(int ExitCode, string State, string Kinds)> CheckAsync()
+    {
+        CtlResult result = await _ctl.RunAsync("cluster", "check", "-o", "json");
+        using var json = JsonDocument.Parse(result.Output);
+        IEnumerable<string?> kinds = json.RootElement.GetProperty("findings").EnumerateArray()
+            .Select(static finding => finding.GetProperty("kind").GetString());
+        return (result.ExitCode, json.RootElement.GetProperty("state").GetString()!, string.Join(' ', kinds));
+    }
+}

@@ -1,0 +1,67 @@
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Tests;
+
+public sealed class LinkTests
+{
+    private readonly ObedientWorld _world = new(3);
+
+    public LinkTests()
+    {
+        for (ulong i = 0; i < 6; i++)
+        {
+            _world.Add(1 + (i % 3), 1 + ((i + 1) % 3), 1 + ((i + 2) % 3));
+        }
+
+        _world.Start();
+    }
+
+    [Fact]
+    public void StoreWithBadLinks_LosesItsLeaders_AndGetsThemBack()
+    {
+        _world[3].Change = static report => report.UnstableStores.Add([1, 2]);
+        _world.Run(10);
+        Assert.Equal(0, _world.LedBy(3));
+        Assert.Equal(["bad network"], _world.World.Status().Stores[2].Troubles);
+
+        _world[3].Change = static _ => { };
+        _world.Run(120);
+        Assert.NotEqual(0, _world.LedBy(3));
+    }
+
+    [Fact]
+    public void OneBadLink_MovesNoLeader()
+    {
+        _world[3].Change = static report => report.UnstableStores.Add(2);
+        _world.Run(10);
+
+        Assert.Equal((2, 2), (_world.LedBy(2), _world.LedBy(3)));
+    }
+
+    [Fact]
+    public void CutLink_IsShownAtBothEnds()
+    {
+        _world[3].Change = static report => report.SilentStores.Add(2);
+        _world.Run(2);
+
+        Assert.Equal(
+            ["", "cut link", "cut link"],
+            _world.World.Status().Stores.Select(static store => string.Join(',', store.Troubles)));
+    }
+
+    [Fact]
+    public void StoreThatOnlyPlacementMisses_IsUpAndLeads_AndNoRestartIsAdvised()
+    {
+        _world[2].Change = static report => report.HeardStores.Add(3);
+        _world[3].IsUp = false;
+        _world.Run(15);
+
+        ClusterStatusResponse status = _world.World.Status();
+        Assert.Equal((StoreState.Up, 0U), (status.Stores[2].State, status.RegionsWithoutLeader));
+        Assert.Equal(["cut from placement"], status.Stores[2].Troubles);
+        Assert.All(
+            _world.Explain(new ExplainRequest { StoreId = 3 }).Explanations
+                .Concat(_world.Explain(new ExplainRequest { RegionId = 12 }).Explanations),
+            static why => Assert.DoesNotMatch("start store|unsafe", why.Next));
+    }
+}

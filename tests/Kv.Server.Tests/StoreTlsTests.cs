@@ -1,0 +1,105 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Grpc.Core;
+using Kv.Protocol.Placement.V1;
+using Kv.Rpc;
+using Kv.Rpc.Client;
+using Kv.Rpc.Tls;
+using Kv.Server.Options;
+using Kv.Server.Ports;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Kv.Server.Tests;
+
+public sealed class StoreTlsTests : IDisposable
+{
+    private static readonly GrpcMethod<InspectRequest, InspectResponse> Inspect =
+        new(PlacementReflection.Descriptor.Services[0], "Inspect");
+
+    private readonly TestFolder _folder = new();
+    private readonly X509Certificate2 _ca;
+
+    public StoreTlsTests()
+    {
+        using var key = ECDsa.Create();
+        var request = new CertificateRequest("CN=ca", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        _ca = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-30), DateTimeOffset.UtcNow.AddDays(30));
+        File.WriteAllText(_folder["ca.pem"], _ca.ExportCertificatePem());
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string[] Settings => ["--tls-cert", _folder["store.pem"], "--tls-ca", _folder["ca.pem"]];
+
+    public void Dispose()
+    {
+        _ca.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", -1, false)]
+    [InlineData("other.test", 9, false)]
+    [InlineData("127.0.0.1", 9, true)]
+    public void Reload_TakesOnlyWhatAStartWouldTake(string host, int days, bool isTaken)
+    {
+        Issue("store.pem", "127.0.0.1", days: 5);
+        var clock = new StepClock();
+        ServerOptions options = OptionsReader.Read(CommandLine.Parse(Settings), new System.Collections.Hashtable());
+        StoreTls tls = StoreTls.Open(options, NullLogger.Instance, clock)!;
+        DateTimeOffset before = tls.ValidUntil;
+
+        Issue("store.pem", host, days);
+        clock.Seconds += 5;
+
+        Assert.Equal(isTaken, tls.ValidUntil != before);
+    }
+
+    [Theory]
+    [InlineData("app.test", StatusCode.PermissionDenied)]
+    [InlineData("127.0.0.1", StatusCode.OK)]
+    [InlineData("joining.test", StatusCode.OK)]
+    public async Task PeerPort_TakesACertificateWithoutKeyUsage_OnlyForAStoresHost(string host, StatusCode expected)
+    {
+        Issue("store.pem", "127.0.0.1", days: 5);
+        Issue("caller.pem", host, days: 5);
+        await using var server = new RunningServer(
+            _folder["data"],
+            TestPorts.Addresses(3),
+            [.. Settings, "--engine", "memory", "--set", "tls.peerHosts=joining.test"]);
+        await Wait.UntilAsync(() => server.Said.Contains(": serving", StringComparison.Ordinal));
+        var files = new CertificateFiles(
+            new CertificatePaths(_folder["ca.pem"], _folder["caller.pem"]), TimeProvider.System);
+        using var channel = GrpcChannel.To(
+            server.Options.PeerAddress,
+            new GrpcChannelOptions { Tls = GrpcChannelTls.From(files), ConnectTimeout = Timeout.InfiniteTimeSpan });
+
+        Exception? failure = await Record.ExceptionAsync(
+            async () => await channel.CallUnaryAsync(Inspect, new InspectRequest(), cancellationToken: Token));
+
+        Assert.Equal(expected, ((RpcException?)failure)?.StatusCode ?? StatusCode.OK);
+        Assert.True(failure?.Message.Contains("add its host to tls.peerHosts", StringComparison.Ordinal) ?? true);
+    }
+
+    /// <summary>Without an extended key usage, as plain openssl makes them.</summary>
+    private void Issue(string file, string host, int days)
+    {
+        using var key = ECDsa.Create();
+        var request = new CertificateRequest($"CN={host}", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        if (System.Net.IPAddress.TryParse(host, out System.Net.IPAddress? address))
+        {
+            names.AddIpAddress(address);
+        }
+        else
+        {
+            names.AddDnsName(host);
+        }
+
+        request.CertificateExtensions.Add(names.Build());
+        using X509Certificate2 made = request.Create(
+            _ca, DateTimeOffset.UtcNow.AddDays(-9), DateTimeOffset.UtcNow.AddDays(days), [1, 2, 3]);
+        File.WriteAllText(_folder[file], $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+    }
+}
