@@ -24,6 +24,37 @@ public sealed class PartialNetworkTests
     }
 
     [Fact]
+    public void LeaderIsFoundSilent_ARetryThatWaitsThereGoesElsewhereAtOnce()
+    {
+        var rig = new Rig();
+        rig.Put("a");
+        rig.Expect(storeId: 1);
+        rig.AdvanceMs(100);
+        rig.Get("b");
+        rig.ReplyGet(1, rig.Expect(storeId: 1), "the last response");
+        rig.Get("b");
+        rig.Expect(storeId: 1);
+
+        rig.AnswersRoutes = false;
+        rig.AdvanceMs(1_410);
+        (string address, PipelineRequest message) =
+            rig.SentMessages.Last(static sent => sent.Message.Requests.Any(static one => one.Write is not null));
+        if (address != Messages.Address(1))
+        {
+            rig.ReplyError(
+                RegionErrorTests.StoreOf(address),
+                message.Requests.Single(static one => one.Write is not null),
+                new RegionError { NotLeader = new NotLeader { LeaderStore = Messages.Store(1) } });
+        }
+
+        rig.AdvanceMs(150);
+
+        Assert.Contains(
+            rig.SentMessages.SelectMany(static sent => sent.Message.Requests),
+            static request => request is { Write: not null, Unreachable.StoreId: 1 });
+    }
+
+    [Fact]
     public void PlacementIsUnreachable_ANewClientTakesTheRoutesOfAStore()
     {
         var rig = new Rig { AnswersRoutes = false };

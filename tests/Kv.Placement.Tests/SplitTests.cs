@@ -12,6 +12,24 @@ public class SplitTests
     private static readonly PlacementOptions NoWaiting = new() { WishWaitMs = 0 };
 
     [Fact]
+    public void Split_ThatNamesAnotherVersion_IsRejected()
+    {
+        var world = new ObedientWorld(3);
+        ulong version = world.Add(1, 2, 3).Region.Epoch.Version;
+        world.Start();
+        var refusals = new List<string?>();
+
+        foreach (ulong named in new[] { version, version + 1 })
+        {
+            world.World.Driver.SplitRegion(
+                new Base.RegionId(10), [], 2, dryRun: true, result => refusals.Add(result.Refusal), named);
+        }
+
+        world.World.Run();
+        Assert.Equal([null, "region 10 was split or merged meanwhile"], refusals);
+    }
+
+    [Fact]
     public void AskedSplit_NamesEpochKeysAndFreshIds_AndEndsWhenEveryNewRegionIsLed()
     {
         DriverWorld world = World(Region(10, "", "", 2, version: 4));

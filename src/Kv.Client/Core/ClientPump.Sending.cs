@@ -153,6 +153,19 @@ public sealed partial class ClientPump
     private bool IsSilentSince(StoreLane lane, Instant sentAt) =>
         lane.LastHeardAt <= sentAt && Now.MsSince(sentAt) >= (long)_options.AttemptTimeout.TotalMilliseconds;
 
+    /// <summary>A retry has a longer timeout, which it need not sit out on a store that is found silent.</summary>
+    private void AddCallsWithAnotherWay(StoreLane lane)
+    {
+        for (Call? call = lane.Flying.First; call is not null; call = call.NextInList)
+        {
+            if (call is RegionCall { AttemptTimeoutCount: > 0, Region: { } region } && call.AttemptDeadline > Now
+                && FindAnswering(region, call.Rotation) is not null)
+            {
+                _scratch.Add(call);
+            }
+        }
+    }
+
     private bool ExpireAttempts()
     {
         bool any = false;
@@ -184,6 +197,7 @@ public sealed partial class ClientPump
             if (silent)
             {
                 FailLane(lane, "no answer within the time for one attempt");
+                AddCallsWithAnotherWay(lane);
             }
 
             foreach (Call call in _scratch)

@@ -27,27 +27,43 @@ internal static class ResumedSplit
             {
                 return await admin.SplitRegionAsync(request, cancellationToken);
             }
-            catch (KvException cause) when (attempt > 1 || cause is KvUndeterminedException)
+            catch (KvException cause) when (!IsTimeout(cause) && (attempt > 1 || cause is KvUndeterminedException))
             {
-                // A new placement learns of a split a moment after the stores.
-                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-                ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
-                RegionStatus[] parts =
-                    [.. (await admin.RegionsAsync(cancellationToken)).Where(part => IsPartOf(part, before))];
+                (RegionStatus[] parts, bool checksVersion) = await LookAsync(admin, before, cause, cancellationToken);
                 if (parts.Length > 1 && parts.All(static part => part.LeaderStoreId != 0)
                     && wish.SplitKeys.All(key => parts.Any(part => part.Region.StartKey == key)))
                 {
                     return new SplitRegionResponse { Regions = { parts } };
                 }
 
-                // Placement of an earlier release would ignore the version.
-                if (attempt == AttemptsMax || status.NewestProtocol == 0)
+                if (attempt == AttemptsMax || !checksVersion)
                 {
                     throw;
                 }
 
                 request.Version = before.Epoch.Version;
             }
+        }
+    }
+
+    private static bool IsTimeout(KvException cause) =>
+        cause.InnerException is Grpc.Core.RpcException { StatusCode: Grpc.Core.StatusCode.DeadlineExceeded };
+
+    /// <summary>The regions in the old range. Placement of an earlier release would ignore a version.</summary>
+    private static async Task<(RegionStatus[] Parts, bool ChecksVersion)> LookAsync(
+        KvAdmin admin, Region before, KvException interruption, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A new placement learns of a split a moment after the stores.
+            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
+            ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+            IReadOnlyList<RegionStatus> regions = await admin.RegionsAsync(cancellationToken);
+            return ([.. regions.Where(part => IsPartOf(part, before))], status.NewestProtocol > 0);
+        }
+        catch (KvException)
+        {
+            throw new KvUndeterminedException(interruption.Message, interruption);
         }
     }
 

@@ -163,6 +163,9 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
                 _door.Submit(request, this);
             }
+
+            // The reader keeps its last message until the next one comes, outside of any reservation.
+            batch.Requests.Clear();
         }
 
         Leave(1);

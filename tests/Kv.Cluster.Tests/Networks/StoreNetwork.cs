@@ -44,7 +44,7 @@ internal sealed class StoreNetwork : IDisposable
             TestScope.Current.OnFailure($"store {store}", () => TestScope.Tail(data + ".log"));
             await process.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken);
             await RunAsync(Client, $"ip link add v{store} up master br0 type veth peer name eth0 netns {process.Id}");
-            process.StandardInput.Close();
+            await process.StandardInput.WriteLineAsync();
         }
     }
 

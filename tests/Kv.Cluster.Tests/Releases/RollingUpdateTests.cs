@@ -19,7 +19,8 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
     [Long]
-    public Task StoresUpdatedOneByOne_FailNoWrite_AndThenUseTheNewProtocol(string version) => UpgradeAsync(version);
+    public Task StoresUpdatedOneByOne_FailNoWrite_AndThenUseTheNewProtocol(string version) =>
+        UpgradeAsync(version, crashes: true);
 
     /// <summary>A store of 0.1.0 does not hand its leaderships over as quickly.</summary>
     [Theory]
@@ -27,7 +28,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.2.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
-        Assert.InRange(await UpgradeAsync(version), 0, pauseMsMax);
+        Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
 
     [Fact]
     [Long]
@@ -44,7 +45,8 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         string status = (await Kvctl.RunAsync(old.Seeds, "upgrade", "status")).Succeeded().Output;
         Assert.StartsWith("finalized\tfalse\nheld\ttrue\n", status, StringComparison.Ordinal);
 
-        await RollAsync(client, [(updated, old, 0), (updated, old, 1), (updated, old, 2)]);
+        await RollAsync(client, [(updated, updated, 0), (updated, old, 0), (old, old, 0)], crashes: true);
+        await RollAsync(client, [(updated, old, 1), (updated, old, 2)]);
         Assert.Equal("held", await client.GetTextAsync("1st", Token));
         Assert.Equal("held", await client.GetTextAsync("second", Token));
 
@@ -60,11 +62,13 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     }
 
     /// <summary>Returns the longest pause of a writer in milliseconds, less the machine's own stalls.</summary>
-    private async Task<long> UpgradeAsync(string version)
+    private async Task<long> UpgradeAsync(string version, bool crashes)
     {
         long longestMs = 0;
         await RunAsync(version, async (old, updated, client) => longestMs = await RollAsync(
-            client, [.. Enumerable.Range(0, 3).SelectMany(i => new[] { (old, updated, i), (updated, updated, i) })]));
+            client,
+            [.. Enumerable.Range(0, 3).SelectMany(i => new[] { (old, updated, i), (updated, updated, i) })],
+            crashes));
         return longestMs;
     }
 
@@ -96,8 +100,12 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Restarts stores one at a time under load, each with the binary of its second cluster.</summary>
-    private async Task<long> RollAsync(KvClient client, (LocalCluster From, LocalCluster To, int Store)[] restarts)
+    /// <summary>
+    /// Restarts stores one at a time under load, each with the binary of its second cluster. With
+    /// <paramref name="crashes"/> a store that keeps its binary is killed.
+    /// </summary>
+    private async Task<long> RollAsync(
+        KvClient client, (LocalCluster From, LocalCluster To, int Store)[] restarts, bool crashes = false)
     {
         var load = new PauseLoad(client, Regions, writersPerRegion: 2);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
@@ -108,6 +116,11 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         {
             load.Begin();
             using var stalls = new StallMeter();
+            if (crashes && from == to)
+            {
+                await from.Stores[store].KillAsync(Token);
+            }
+
             from.Stores[store].Terminate();
             await from.Stores[store].WaitAsync(Patience);
             to.Stores[store].Start();
