@@ -116,6 +116,45 @@ public sealed class TransactionTests
         Assert.IsType<KvUndeterminedException>(commit.Error);
     }
 
+    /// <summary>Half of a Decide would commit the transaction without the other half.</summary>
+    [Fact]
+    public void Decide_WhoseRegionWasSplit_IsNeverSentInParts()
+    {
+        var rig = new Rig();
+        CommitOperation commit = rig.Submit(new CommitOperation([Put("a"), Put("n"), Put("z")]));
+        rig.ReplyWrite(1, rig.Expect(storeId: 1));
+        Request whole = rig.Expect(storeId: 2);
+        RegionRoute[] parts =
+            [Messages.Route(20, "m", "t", leader: 2, version: 2), Messages.Route(21, "t", "", leader: 3, version: 2)];
+
+        rig.ReplyError(2, whole, new RegionError { EpochNotMatch = new EpochNotMatch { CurrentRegions = { parts } } });
+
+        while (!commit.IsCompleted)
+        {
+            (string address, Request request) = rig.ExpectAnySoon();
+            Assert.False(request.Step.Kind == StepKind.Decide && request.Step.Identity.Equals(whole.Step.Identity));
+            rig.Reply(address, request.Step.Kind == StepKind.Ask
+                ? Aborted(rig, request)
+                : new Response { Id = request.Id, RegionTime = rig.RegionTime, Write = new WriteResult() });
+        }
+
+        Assert.True(commit.Committed);
+    }
+
+    /// <summary>A key may be created and deleted between two looks, which no revision would show.</summary>
+    [Fact]
+    public void ReadOnlyTransaction_ThatSawAKeyAbsent_HoldsItsKeys()
+    {
+        var draft = new TransactionDraft();
+        draft.NoteRead("a"u8, revision: 5);
+        draft.NoteRead("z"u8, revision: 0);
+        var rig = new Rig();
+
+        rig.Submit(draft.Commit(out _)!);
+
+        Assert.Equal(StepKind.Hold, rig.Expect(storeId: 1).Step?.Kind);
+    }
+
     private static Request NextGet(Rig rig)
     {
         Request request = rig.ExpectSoon(storeId: 1);

@@ -1,0 +1,45 @@
+using Kv.Base;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Tests.Loops;
+
+public sealed class LateViewTests
+{
+    /// <summary>Read law: the gate is checked again after the view is taken.</summary>
+    [Fact]
+    public void ReadLoopStallsBetweenGateAndView_ADeposedLeaderServesNoStaleValue()
+    {
+        using var group = new StoreGroup(3);
+        ulong old = group.AwaitLeader();
+        group.Put(old, "a", "stale");
+        group.Pass(100);
+        StoreGroup.Answer read = group.Ask(
+            old, new Request { MultiGet = new MultiGetRequest { Keys = { StoreGroup.KeyOf("a") } } });
+        Buggify.Arm(place =>
+        {
+            bool stalls = place == "store.read.lateView";
+            group[old].Held.UnionWith(stalls ? ["read1", "read2", "read3"] : []);
+            return stalls;
+        });
+        try
+        {
+            group.Settle();
+        }
+        finally
+        {
+            Buggify.Arm(null);
+        }
+
+        Assert.True(read.IsOpen);
+        group.Isolate(old);
+        group.Pass(2_000);
+        StoreGroup.Answer newer = group.Put(group.AwaitLeader(), "a", "newer");
+        group.Pass(100);
+        Assert.NotEqual(0UL, newer.Revision);
+
+        group[old].Held.Clear();
+        group.Pass(100);
+
+        Assert.NotNull(read.Error?.NotLeader);
+    }
+}
