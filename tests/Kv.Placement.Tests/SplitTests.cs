@@ -182,6 +182,34 @@ public class SplitTests
         Assert.Equal(2, result.Value.Regions.Count);
     }
 
+    [Theory]
+    [InlineData(true, 0, true)]
+    [InlineData(true, 5, false)]
+    [InlineData(false, 0, false)]
+    public void EmptiedRegion_ThatPlacementSplitOff_IsMergedWithoutWaiting(bool isAutomatic, ulong keys, bool merges)
+    {
+        DriverWorld world = World(new PlacementOptions { RegionBytesMax = 1_000 }, Region(10, "", "", 1));
+        RegionReport whole = Region(10, "", "", 1);
+        whole.Bytes = isAutomatic ? 1_100u : 0;
+        world.Report(1, full: false, stopping: false, whole);
+        if (!isAutomatic)
+        {
+            world.Driver.SplitRegion(new RegionId(10), Keys("m"), 0, dryRun: false, static _ => { });
+        }
+
+        world.AdvanceMs(1_100);
+        ulong right = Assert.Single(world.TakeSplits()).Order.NewRegions.Single().RegionId;
+        RegionReport[] parts = [Region(10, "", "m", 1, version: 5), Region(right, "m", "", 2, version: 5)];
+        Array.ForEach(parts, part => part.Keys = keys);
+        for (int second = 0; second < 100 && world.Operators().All(static one => one.Kind != "merge"); second++)
+        {
+            world.ReportAll(parts);
+            world.AdvanceMs(1_000);
+        }
+
+        Assert.Equal(merges, world.Operators().Any(static one => one.Kind == "merge"));
+    }
+
     [Fact]
     public void RegionAboveItsMaximum_IsSplitByItself_OnceUntilItHasRested()
     {

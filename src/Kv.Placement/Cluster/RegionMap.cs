@@ -27,6 +27,9 @@ internal sealed class RegionMap
     /// <summary>Regions without a known leader.</summary>
     public int LeaderlessCount { get; private set; }
 
+    /// <summary>Keys at which this driver's schedulers have split regions, as opposed to an administrator.</summary>
+    public SortedSet<byte[]> AutomaticBoundaries { get; } = new(KeyOrder.Instance);
+
     public RegionEntry? Find(RegionId id) => _byId.GetValueOrDefault(id);
 
     /// <summary>Peers and leaders on the store. Callers only read it.</summary>

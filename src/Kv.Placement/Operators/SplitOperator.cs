@@ -93,6 +93,11 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
         }
 
         bool isOurs = parts.Exists(part => _newRegions.Contains(part.Descriptor.Id));
+        if (isOurs && By is not null)
+        {
+            Lead.Regions.AutomaticBoundaries.UnionWith(parts.Skip(1).Select(static part => part.Descriptor.Start));
+        }
+
         End(isOurs ? null : "the region changed meanwhile");
     }
 

@@ -7,6 +7,7 @@ namespace Kv.Placement.Schedulers;
 
 /// <summary>
 /// Merges regions that have been small and unchanged for long with a neighbour that is as quiet, and small enough.
+/// A region that a scheduler split off and that has become empty does not wait: every scan would have to visit it.
 /// </summary>
 internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
 {
@@ -28,7 +29,8 @@ internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
     public void Note(RegionEntry region)
     {
         if (region.Bytes < Lead.Options.RegionBytesMin
-            && Lead.Now.MsSince(region.RangeSince) >= Lead.Options.MergeAfterMs)
+            && (Lead.Now.MsSince(region.RangeSince) >= Lead.Options.MergeAfterMs
+                || IsEmptyAt(region, region.Descriptor.Start) || IsEmptyAt(region, region.Descriptor.End)))
         {
             _small.Add(region.Descriptor.Id);
         }
@@ -47,9 +49,14 @@ internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
                 continue;
             }
 
+            byte[] boundary = BoundaryOf(region, neighbour!);
             Lead.Merges.Start(region, neighbour!, WhySmall(region), by: this, failure =>
             {
-                if (failure is not null)
+                if (failure is null)
+                {
+                    Lead.Regions.AutomaticBoundaries.Remove(boundary);
+                }
+                else
                 {
                     Lead.Operators.Rest(id, failure);
                 }
@@ -106,14 +113,23 @@ internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
             : Lead.Options.RegionKeysMax > 0 && keys > Lead.Options.RegionKeysMax / 2
                 ? $"{keys} keys, more than half of placement.regionKeysMax"
             : null;
-        return WhyNotQuiet(region) ?? WhyNotQuiet(neighbour)
+        long afterMs = IsEmptyAt(region, BoundaryOf(region, neighbour)) ? 0 : Lead.Options.MergeAfterMs;
+        return WhyNotQuiet(region, afterMs) ?? WhyNotQuiet(neighbour, afterMs)
             ?? (tooMuch is null ? null : $"with region {neighbour.Descriptor.Id} it would have {tooMuch}");
     }
 
-    private string? WhyNotQuiet(RegionEntry region)
+    private static byte[] BoundaryOf(RegionEntry region, RegionEntry neighbour) =>
+        region.Descriptor.End.AsSpan().SequenceEqual(neighbour.Descriptor.Start)
+            ? region.Descriptor.End
+            : region.Descriptor.Start;
+
+    private bool IsEmptyAt(RegionEntry region, byte[] boundary) =>
+        region.Keys == 0 && Lead.Regions.AutomaticBoundaries.Contains(boundary);
+
+    private string? WhyNotQuiet(RegionEntry region, long afterMs)
     {
         RegionId id = region.Descriptor.Id;
-        return Lead.Now.MsSince(region.RangeSince) < Lead.Options.MergeAfterMs
+        return Lead.Now.MsSince(region.RangeSince) < afterMs
                 ? $"region {id} has had its range for less than placement.mergeAfterMs"
             : region.RequestsPerSecond > RequestsMax
                 ? $"region {id} has {region.RequestsPerSecond} requests per second, more than {RequestsMax}"
