@@ -138,4 +138,12 @@ public sealed class SimulationTests
         Assert.Empty(report.Problems);
         Assert.Equal(3, report.AwakePeers);
     }
+
+    [Fact]
+    public void Follower_WhoseReadIndexTakesOverHalfASecond_BecomesReady()
+    {
+        SimReport report = new SimCluster(SimOptions.Draw(7_000_414) with { FaultSeconds = 1 }).Run();
+
+        Assert.Empty(report.Problems);
+    }
 }

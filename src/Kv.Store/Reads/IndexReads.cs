@@ -8,6 +8,7 @@ namespace Kv.Store.Reads;
 /// </summary>
 internal sealed class IndexReads(LoopParts loop)
 {
+    /// <summary>Doubles twice, or a replica whose rounds take longer than this would never complete a read.</summary>
     private const long AskAgainMs = 500;
 
     private readonly List<StorePeer> _readers = [];
@@ -159,9 +160,9 @@ internal sealed class IndexReads(LoopParts loop)
             foreach ((ulong id, AskedRound round) in peer.Rounds.Asked)
             {
                 ExpireReads(round.Reads);
-                if (round.Reads.Count == 0 || loop.Now.MsSince(round.AskedAt) >= AskAgainMs
-                    || Buggify.At("store.read.askAgain"))
+                if (round.Reads.Count == 0 || IsOverdue(round) || Buggify.At("store.read.askAgain"))
                 {
+                    round.Reads.ForEach(static read => read.UnansweredCount++);
                     _staleRounds.Add(id);
                 }
             }
@@ -175,6 +176,9 @@ internal sealed class IndexReads(LoopParts loop)
 
         StartRound(peer);
     }
+
+    private bool IsOverdue(AskedRound round) => loop.Now.MsSince(round.AskedAt)
+        >= AskAgainMs << Math.Min(round.Reads.Max(static read => read.UnansweredCount), 2);
 
     private void ExpireReads(List<ReadRequest> reads)
     {

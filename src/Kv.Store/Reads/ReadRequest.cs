@@ -42,6 +42,9 @@ internal sealed class ReadRequest
     /// <summary>A ReadIndex round has shown that a view taken from now on is linearizable.</summary>
     public bool Confirmed { get; set; }
 
+    /// <summary>ReadIndex rounds of this read that were given up without a response.</summary>
+    public int UnansweredCount { get; set; }
+
     /// <summary>The gate that a read loop saw first, while its view is still to be taken.</summary>
     public ReadGate? GateSeen { get; set; }
 

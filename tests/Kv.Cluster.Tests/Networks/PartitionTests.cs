@@ -15,6 +15,8 @@ public sealed class PartitionTests(ITestOutputHelper output) : IDisposable
 
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(12);
 
+    private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(6);
+
     private readonly StoreNetwork _network = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -148,6 +150,9 @@ public sealed class PartitionTests(ITestOutputHelper output) : IDisposable
         long pauseMs = load.LongestMs;
         await Wait.UntilAsync(async () =>
             (await admin.StoreListAsync(Token)).Stores.SelectMany(static store => store.Troubles).FirstOrDefault());
+
+        // Or the client would still be using another store when the next round begins.
+        await Task.Delay(ReconnectTime, Token);
         return (pauseMs, named, quiet);
     }
 
