@@ -28,51 +28,33 @@ internal static class FreePorts
     public static int[] Choose(int count)
     {
         int below = LowestOutgoingPort();
-        var listeners = new List<TcpListener>();
+        int[] ports =
+        [
+            .. Enumerable.Range(0, count * TriesPerPort).Select(_ => RandomNumberGenerator.GetInt32(LowestPort, below))
+                .Where(static port => IsFree(port) && Chosen.TryAdd(port, true)).Take(count),
+        ];
+        return ports.Length == count
+            ? ports
+            : throw new LocalClusterException(
+                $"no {count} free ports were found on 127.0.0.1 between {LowestPort} and {below}; stop what "
+                    + "listens there");
+    }
+
+    /// <summary>
+    /// Binds without listening. A child that another thread is starting inherits the socket until it has loaded its
+    /// program, and a listening socket would block the port for that long.
+    /// </summary>
+    private static bool IsFree(int port)
+    {
+        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // All are held until the last is found, so that none is chosen twice.
-            for (int tries = 0; listeners.Count < count && tries < count * TriesPerPort; tries++)
-            {
-                int port = RandomNumberGenerator.GetInt32(LowestPort, below);
-                if (Chosen.ContainsKey(port))
-                {
-                    continue;
-                }
-
-                var listener = new TcpListener(IPAddress.Loopback, port);
-                try
-                {
-                    listener.Start();
-                    listeners.Add(listener);
-                }
-                catch (SocketException)
-                {
-                    listener.Dispose();
-                }
-            }
-
-            if (listeners.Count < count)
-            {
-                throw new LocalClusterException(
-                    $"no {count} free ports were found on 127.0.0.1 between {LowestPort} and {below}; stop what "
-                        + "listens there");
-            }
-
-            int[] ports = [.. listeners.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-            foreach (int port in ports)
-            {
-                Chosen[port] = true;
-            }
-
-            return ports;
+            probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return true;
         }
-        finally
+        catch (SocketException)
         {
-            foreach (TcpListener listener in listeners)
-            {
-                listener.Dispose();
-            }
+            return false;
         }
     }
 
