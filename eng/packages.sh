@@ -7,7 +7,7 @@ set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
-libraries=(Kv.Client Kv.Client.Extensions Kv.Client.Admin Kv.Client.Testing)
+libraries=(Kv.Client Kv.Client.Extensions Kv.Client.AspNetCore Kv.Client.Admin Kv.Client.Testing)
 log=artifacts/pack.log
 
 pack() {

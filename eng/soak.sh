@@ -15,11 +15,13 @@ allocations |                      |         | *.ClientAndStore_Together*       
 backup      | KV_TEST_BACKUPS      | 20      | *.BackupTests.*                         | backups under 64 writers
 backup-size | KV_TEST_BACKUP_MB    | 10240   | *_NeedLittleMemory                      | MiB restored and backed up
 bank        | KV_TEST_BANK         | 600     | *.Transfers_AfterTheFaults*             | seconds of transfers under faults
+contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*                     | seconds of 32 callers on 2, 10 and 100 keys
 damage      | KV_TEST_DAMAGE       | 10000   | *_TheStoreHealsWithoutAnOperator        | corrupted places in one store
 disks       |                      |         | *.FreeSpaceChanges_*                    | volumes that fill up
 faults      | KV_TEST_FAULTS       | all     | *.DiskFaultTests.* *.EngineFaultTests.* | disk faults
 files       | KV_TEST_FILES        | all     | *.FileTableTests.*                      | accidents of files
 founding    | KV_TEST_FOUNDINGS    | 50      | *.InitTests.*                           | bootstraps under kills
+fuzz        | KV_TEST_FUZZ_SECONDS | 600     | *.ParserFuzzTests.*                     | seconds of random input for each parser
 history     | KV_TEST_HISTORY      | 50000   | *.HistoryTests.*                        | operations under faults
 idle        |                      |         | *_AndWakeWithinThreeSeconds             | 200 and 1000 idle regions
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
@@ -53,6 +55,7 @@ what="${variable:+${2:-$default} }$what"
 
 project=Kv.Cluster.Tests
 [ "$name" != allocations ] || project=Kv.Client.Extensions.Tests
+[ "$name" != fuzz ] || project=Kv.Ctl.Tests
 log=artifacts/soak.log
 arguments=()
 read -ra patterns <<<"$tests"

@@ -18,21 +18,20 @@ internal readonly record struct CacheEntry(long AbsoluteTicks, long SlidingTicks
             BinaryPrimitives.ReadInt64LittleEndian(bytes[9..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[17..]));
 
-    /// <summary>
-    /// The entry as used now. It is kept a quarter of the sliding time longer than promised, so that not every use has
-    /// to be written down.
-    /// </summary>
+    /// <summary>The entry as used now.</summary>
     public CacheEntry UsedAt(long nowTicks)
     {
-        long ends = SlidingTicks == 0 ? AbsoluteTicks : nowTicks + SlidingTicks + (SlidingTicks / 4);
+        long ends = SlidingTicks == 0 ? AbsoluteTicks : nowTicks + SlidingTicks;
         return this with { EndsAtTicks = AbsoluteTicks == 0 ? ends : Math.Min(ends, AbsoluteTicks) };
     }
 
     public bool IsOver(long nowTicks) => EndsAtTicks <= nowTicks;
 
-    /// <summary>Whether it would end too early, unless this use of it is written down.</summary>
-    public bool HasToBeRenewed(long nowTicks) =>
-        SlidingTicks != 0 && EndsAtTicks != AbsoluteTicks && EndsAtTicks - nowTicks < SlidingTicks;
+    /// <summary>
+    /// Whether a use now has to be written. One that extends the entry by at most a thousandth of its sliding time is
+    /// not, so that a busy entry is not written again by every read.
+    /// </summary>
+    public bool HasToBeRenewed(long nowTicks) => UsedAt(nowTicks).EndsAtTicks - EndsAtTicks > SlidingTicks / 1_000;
 
     public byte[] Write(ReadOnlySpan<byte> value)
     {

@@ -14,8 +14,8 @@ public sealed class KvCacheOptions
     public TimeSpan DefaultSlidingExpiration { get; set; } = TimeSpan.FromMinutes(20);
 
     /// <summary>
-    /// How often expired entries that nobody asks for are deleted, over all processes that share the prefix. It reads
-    /// every entry. More than 0.
+    /// How often expired entries without a TTL are deleted, over all processes that share the prefix. Sweeps stop once
+    /// every entry has a TTL. More than 0.
     /// </summary>
     public TimeSpan SweepInterval { get; set; } = TimeSpan.FromMinutes(30);
 }

@@ -1,16 +1,27 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text.Unicode;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Extensions;
 
 /// <summary>
-/// <see cref="IDistributedCache"/> over a cluster: sessions, output caches and the like, shared by all processes and
-/// kept over their restarts. An entry is never returned after it has expired; it is deleted when somebody asks for it,
-/// or by the next sweep. The clocks of the processes decide, so they should agree. Safe for use by any number of
-/// threads.
+/// <see cref="IDistributedCache"/> over a cluster: sessions and other entries, shared by all processes and kept over
+/// their restarts. An entry is never returned after it has expired, and its key has a TTL. The clocks of the processes
+/// decide, so they should agree. Safe for use by any number of threads.
 /// </summary>
 public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, IDisposable
 {
+    private const int KeyBytesMax = 8 * 1024;
+
+    /// <summary>The longest TTL of a key.</summary>
+    private static readonly long TicksMax = TimeSpan.FromDays(36_500).Ticks;
+
+    /// <summary>In place of the time of the last sweep: it found only keys with a TTL, so no other is needed.</summary>
+    private static readonly byte[] NothingToSweep = [1];
+
     private readonly IKvClient _client;
     private readonly KvCacheOptions _options;
     private readonly TimeProvider _clock;
@@ -20,6 +31,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     private Task _sweep = Task.CompletedTask;
     private long _sweepDueTicks;
     private int _isDisposed;
+    private volatile bool _wroteWithoutTtl;
 
     /// <summary>Makes a cache over <paramref name="client"/>, which stays the caller's.</summary>
     public KvDistributedCache(
@@ -61,8 +73,10 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         if (entry.HasToBeRenewed(now))
         {
             // Whoever wrote meanwhile has used it too.
-            byte[] renewed = entry.UsedAt(now).Write(value);
-            await _client.CompareAndPutAsync(row, revision, renewed, token).ConfigureAwait(false);
+            await WriteAsync(
+                entry.UsedAt(now), value, now,
+                (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
+                .ConfigureAwait(false);
         }
 
         return value;
@@ -76,8 +90,12 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentNullException.ThrowIfNull(options);
         string row = RowOf(key);
         MaybeSweep();
-        CacheEntry entry = NewEntry(options);
-        await _client.PutAsync(row, entry.Write(value), token).ConfigureAwait(false);
+        long now = NowTicks();
+        CacheEntry entry = NewEntry(options, now);
+        await (entry.IsOver(now)
+            ? RemoveAsync(key, token)
+            : WriteAsync(entry, value, now, (bytes, ttl) => _client.PutAsync(row, bytes, ttl, token)))
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -105,25 +123,12 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     public void Remove(string key) => Blocking.Run(() => RemoveAsync(key));
 
     /// <summary>
-    /// Deletes all expired entries now and returns how many there were. It runs by itself every
+    /// Deletes all expired entries now and returns how many there were. Only entries without a TTL need this: those
+    /// that version 0.2.0 wrote, or that are in a cluster of 0.1.0. While there are any, it runs by itself every
     /// <see cref="KvCacheOptions.SweepInterval"/>.
     /// </summary>
-    public async Task<int> SweepAsync(CancellationToken cancellationToken = default)
-    {
-        int count = 0;
-        await foreach (KeyValueEntry row in
-            _client.ScanPrefixAsync(_options.Prefix, cancellationToken).ConfigureAwait(false))
-        {
-            if (CacheEntry.Read(row.Value.Span) is { } entry && entry.IsOver(NowTicks()))
-            {
-                ConditionalReceipt receipt = await _client.CompareAndDeleteAsync(
-                    row.Key, KvExpectation.Revision(row.Revision), cancellationToken).ConfigureAwait(false);
-                count += receipt.Applied ? 1 : 0;
-            }
-        }
-
-        return count;
-    }
+    public async Task<int> SweepAsync(CancellationToken cancellationToken = default) =>
+        (await SweepAllAsync(cancellationToken).ConfigureAwait(false)).Deleted;
 
     /// <summary>Ends a sweep under way; the client stays open.</summary>
     public async ValueTask DisposeAsync()
@@ -153,27 +158,65 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         }
     }
 
+    /// <summary>A key that is too long, is not valid text, or could be taken for the sweep's own is hashed.</summary>
     private string RowOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return _options.Prefix + key;
+        string row = _options.Prefix + key;
+        Span<byte> bytes = stackalloc byte[KeyBytesMax];
+        return !key.StartsWith('\0')
+            && Utf8.FromUtf16(row, bytes, out _, out _, replaceInvalidSequences: false) == OperationStatus.Done
+            ? row
+            : $"{_options.Prefix}\0{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(key.AsSpan())))}";
     }
 
     private long NowTicks() => _clock.GetUtcNow().UtcTicks;
 
-    private CacheEntry NewEntry(DistributedCacheEntryOptions options)
+    private CacheEntry NewEntry(DistributedCacheEntryOptions options, long now)
     {
-        long now = NowTicks();
-        long absolute = options.AbsoluteExpirationRelativeToNow is { } span ? now + span.Ticks
-            : options.AbsoluteExpiration is { } at ? at.UtcTicks : 0;
-        if (absolute != 0 && absolute <= now)
+        long relative = now + Math.Min(options.AbsoluteExpirationRelativeToNow?.Ticks ?? TicksMax, TicksMax);
+        long absolute = options is { AbsoluteExpiration: null, AbsoluteExpirationRelativeToNow: null }
+            ? 0
+            : Math.Clamp(options.AbsoluteExpiration?.UtcTicks ?? long.MaxValue, 1, relative);
+        TimeSpan? sliding = options.SlidingExpiration ?? (absolute == 0 ? _options.DefaultSlidingExpiration : null);
+        return new CacheEntry(absolute, Math.Min(sliding?.Ticks ?? 0, TicksMax), 0).UsedAt(now);
+    }
+
+    private async Task WriteAsync<T>(
+        CacheEntry entry, byte[] value, long now, Func<byte[], PutOptions, ValueTask<T>> put)
+    {
+        byte[] bytes = entry.Write(value);
+        try
         {
-            throw new ArgumentOutOfRangeException(
-                nameof(options), "AbsoluteExpiration: lies in the past; remove the entry instead");
+            var ttl = TimeSpan.FromTicks(Math.Min(entry.EndsAtTicks - now, TicksMax));
+            await put(bytes, new PutOptions { TimeToLive = ttl }).ConfigureAwait(false);
+        }
+        catch (Exception noTtl)
+            when (noTtl is NotSupportedException or KvInvalidRequestException { Argument: "mutations" })
+        {
+            _wroteWithoutTtl = true;
+            await put(bytes, PutOptions.Default).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<(int Deleted, bool IsNeededAgain)> SweepAllAsync(CancellationToken cancellationToken)
+    {
+        (int deleted, bool isNeededAgain) = (0, false);
+        await foreach (KeyValueEntry row in
+            _client.ScanPrefixAsync(_options.Prefix, cancellationToken).ConfigureAwait(false))
+        {
+            if (CacheEntry.Read(row.Value.Span) is not { } entry)
+            {
+                continue;
+            }
+
+            bool isDeleted = entry.IsOver(NowTicks()) && (await _client.CompareAndDeleteAsync(
+                row.Key, KvExpectation.Revision(row.Revision), cancellationToken).ConfigureAwait(false)).Applied;
+            deleted += isDeleted ? 1 : 0;
+            isNeededAgain |= !isDeleted && row.TimeToLive is null;
         }
 
-        TimeSpan? sliding = options.SlidingExpiration ?? (absolute == 0 ? _options.DefaultSlidingExpiration : null);
-        return new CacheEntry(absolute, sliding?.Ticks ?? 0, 0).UsedAt(now);
+        return (deleted, isNeededAgain);
     }
 
     /// <summary>Begins a sweep when one is due here and none has run elsewhere.</summary>
@@ -206,14 +249,21 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
                 SweptKey,
                 held =>
                 {
-                    isMine = held is not { Length: sizeof(long) }
-                        || BitConverter.ToInt64(held) + _options.SweepInterval.Ticks <= now;
+                    isMine = held is { Length: sizeof(long) }
+                        ? BitConverter.ToInt64(held) + _options.SweepInterval.Ticks <= now
+                        : _wroteWithoutTtl || !NothingToSweep.SequenceEqual(held ?? []);
                     return isMine ? BitConverter.GetBytes(now) : held;
                 },
                 _stop.Token).ConfigureAwait(false);
             if (isMine)
             {
-                int count = await SweepAsync(_stop.Token).ConfigureAwait(false);
+                _wroteWithoutTtl = false;
+                (int count, bool isNeededAgain) = await SweepAllAsync(_stop.Token).ConfigureAwait(false);
+                if (!isNeededAgain)
+                {
+                    await _client.PutAsync(SweptKey, NothingToSweep, _stop.Token).ConfigureAwait(false);
+                }
+
                 _log?.LogDebug("deleted {Count} expired entries below {Prefix}", count, _options.Prefix);
             }
         }

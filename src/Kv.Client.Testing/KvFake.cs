@@ -80,7 +80,8 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
             }
 
             PipelineResponse answer = fake._store.Answer(message);
-            if (fake.LosesAnswers && message.Requests.Any(static request => request.Write is not null))
+            if (fake.LosesAnswers
+                && message.Requests.Any(static request => request is not { Write: null, Step: null }))
             {
                 sink.OnDisconnected(address, "the fake store lost its answers");
             }

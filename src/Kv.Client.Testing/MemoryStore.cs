@@ -19,6 +19,9 @@ internal sealed class MemoryStore
     private readonly MemoryHolds _holds;
     private readonly MemoryViews _views;
     private readonly List<MemoryRegion> _regions = [new MemoryRegion(FirstRegionId, default, default)];
+
+    // Requests that wait for held keys, oldest first. They need no timer, so a test's clock may stand still.
+    private readonly List<Request> _waiting = [];
     private ulong _regionTime = 1;
 
     public MemoryStore(TimeProvider clock)
@@ -38,11 +41,14 @@ internal sealed class MemoryStore
             _writes.Expire();
             foreach (Request request in message.Requests)
             {
-                Response response =
-                    request.Routes is null ? AnswerData(request) : new Response { Routes = Routes(request) };
-                response.Id = request.Id;
-                response.RegionTime = ++_regionTime;
-                answer.Responses.Add(response);
+                if (!TryAnswer(request, answer))
+                {
+                    _waiting.Add(request);
+                }
+                else if (request.Step is { Kind: StepKind.Settle })
+                {
+                    AnswerWaiting(answer);
+                }
             }
         }
 
@@ -92,6 +98,22 @@ internal sealed class MemoryStore
                 Peers = { peer },
             },
         };
+    }
+
+    private void AnswerWaiting(PipelineResponse answer) => _waiting.RemoveAll(waiting => TryAnswer(waiting, answer));
+
+    private bool TryAnswer(Request request, PipelineResponse answer)
+    {
+        Response response = request.Routes is null ? AnswerData(request) : new Response { Routes = Routes(request) };
+        if (response.Error is { KeyHeld: not null } or { ServerIsBusy: not null } && request.Wait is not { MaxMs: 0 })
+        {
+            return false;
+        }
+
+        response.Id = request.Id;
+        response.RegionTime = ++_regionTime;
+        answer.Responses.Add(response);
+        return true;
     }
 
     private RoutesResponse Routes(Request request)

@@ -155,9 +155,18 @@ internal sealed class MemoryWrites(TimeProvider clock)
                 }
 
                 break;
+            case MutationKind.PutKeepingTtl when Rows.ContainsKey(mutation.Key.ToByteArray()):
+                bool expires = _ends.TryGetValue(mutation.Key, out DateTimeOffset kept);
+                Set(mutation.Key.ToByteArray(), new ValueWithRevision(mutation.Value.ToByteArray(), revision));
+                if (expires)
+                {
+                    _ends[mutation.Key] = kept;
+                }
+
+                break;
             default:
                 Set(mutation.Key.ToByteArray(), new ValueWithRevision(mutation.Value.ToByteArray(), revision));
-                if (mutation.Kind is MutationKind.PutExpiring or MutationKind.PutLease)
+                if (mutation.TtlMs > 0)
                 {
                     _ends[mutation.Key] = clock.GetUtcNow().AddMilliseconds(mutation.TtlMs);
                 }

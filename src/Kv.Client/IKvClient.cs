@@ -7,7 +7,7 @@ namespace Kv.Client;
 /// Everything that <see cref="KvClient"/> does, so that code can take a fake or a decorator in its place; what each
 /// call means is said there. Who implements it writes the methods that have no body here: the others, above all those
 /// that take text, go through these. More shapes of the same calls are extension methods
-/// (<see cref="KvClientExtensions"/>).
+/// (<see cref="KvClientExtensions"/>). A decorator derives from <see cref="DelegatingKvClient"/>.
 /// </summary>
 public interface IKvClient
 {
@@ -75,7 +75,7 @@ public interface IKvClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return options.TimeToLive is null
+        return options == PutOptions.Default
             ? PutAsync(key, value, cancellationToken)
             : throw new NotSupportedException($"{GetType().Name} has no values that end");
     }

@@ -5,12 +5,20 @@ namespace Kv.Client;
 
 /// <summary>
 /// Bytes of a key, given as they are or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. It holds what it
-/// was made from and copies nothing but text. Null is no bytes.
+/// was made from and copies nothing but text. Null is an open bound of a range, and is rejected as a key or value.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
+    private readonly bool _isNull;
+
     /// <summary>Holds <paramref name="memory"/>, which must not change while this is in use.</summary>
     public KvBytes(ReadOnlyMemory<byte> memory) => Memory = memory;
+
+    private KvBytes(ReadOnlyMemory<byte> memory, bool isNull)
+    {
+        Memory = memory;
+        _isNull = isNull;
+    }
 
     /// <summary>The bytes.</summary>
     public ReadOnlyMemory<byte> Memory { get; }
@@ -34,11 +42,11 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     public static implicit operator KvBytes(ArraySegment<byte> segment) => new(segment);
 
     /// <summary>The same bytes; null is none.</summary>
-    public static implicit operator KvBytes(byte[]? array) => new(array);
+    public static implicit operator KvBytes(byte[]? array) => new(array, array is null);
 
     /// <summary>The text as UTF-8; null is no bytes. Throws <see cref="KvInvalidRequestException"/> for text that is no
     /// valid UTF-16.</summary>
-    public static implicit operator KvBytes(string? text) => new(TextBytes.Of(text ?? "", "text"));
+    public static implicit operator KvBytes(string? text) => new(TextBytes.Of(text ?? "", "text"), text is null);
 
     /// <summary>The bytes.</summary>
     public static implicit operator ReadOnlyMemory<byte>(KvBytes bytes) => bytes.Memory;
@@ -74,4 +82,6 @@ public readonly struct KvBytes : IEquatable<KvBytes>
 
     /// <summary>The bytes as UTF-8 text; what is not UTF-8 becomes U+FFFD.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Span);
+
+    internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => _isNull ? throw new ArgumentNullException(name) : Memory;
 }

@@ -6,13 +6,11 @@ namespace Kv.Client;
 // How every operation is handed to the pump and waited for: cancellation, traces, a client that was closed.
 public sealed partial class KvClient
 {
-    private const string ClosedText = "the client was closed";
-
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
     {
         if (_closing is not null)
         {
-            throw new KvUnavailableException(ClosedText);
+            throw KvUnavailableException.Closed();
         }
 
         if (cancellationToken.IsCancellationRequested)

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Kv.Base;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -14,39 +13,9 @@ public sealed partial class KvClient
     /// linearizable read; the scan as a whole is no snapshot: of keys written meanwhile it shows some. The time budget
     /// is for each page.
     /// </summary>
-    public async IAsyncEnumerable<KeyValueEntry> ScanAsync(
-        ScanOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        options ??= new ScanOptions();
-        CheckScan(options);
-        (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = ScanRange.Of(options);
-        long left = options.Limit ?? long.MaxValue;
-        bool finished = left == 0 || (!end.IsEmpty && start.Span.SequenceCompareTo(end.Span) >= 0);
-        while (!finished)
-        {
-            var page = new ScanPageOperation
-            {
-                Start = start,
-                End = end,
-                Reverse = options.Reverse,
-                Limit = PageLimit(left, options.PageRowsMax),
-                KeysOnly = options.KeysOnly,
-                Mode = options.Mode,
-            };
-            await RunAsync(page, cancellationToken).ConfigureAwait(false);
-            foreach (KeyValue row in page.Rows)
-            {
-                yield return new KeyValueEntry(row.Key.Memory, row.Value.Memory, row.Revision)
-                {
-                    TimeToLive = Results.ToTimeToLive(row.TtlMs),
-                };
-            }
-
-            left -= page.Rows.Count;
-            (start, end) = (page.Start, page.End);
-            finished = page.Finished || left <= 0;
-        }
-    }
+    public IAsyncEnumerable<KeyValueEntry> ScanAsync(
+        ScanOptions? options = null, CancellationToken cancellationToken = default) =>
+        ScanPages.ReadAsync(this, options ?? new ScanOptions(), cancellationToken);
 
     /// <summary>
     /// The regions that hold keys of [<paramref name="start"/>, <paramref name="end"/>), in order of keys; empty end =
@@ -95,34 +64,5 @@ public sealed partial class KvClient
 
         stores.Sort((a, b) => a.Id.CompareTo(b.Id));
         return stores;
-    }
-
-    private static void CheckScan(ScanOptions options)
-    {
-        if (options.Limit < 0)
-        {
-            throw new KvInvalidRequestException("limit", $"limit: {options.Limit} rows, must be 0 or more");
-        }
-
-        if (options.PageRowsMax < 0)
-        {
-            throw new KvInvalidRequestException(
-                "pageRowsMax", $"pageRowsMax: {options.PageRowsMax} rows, must be 0 or more");
-        }
-
-        bool crossed = !options.End.IsEmpty && options.Start.Span.SequenceCompareTo(options.End.Span) > 0;
-        if (crossed)
-        {
-            throw new KvInvalidRequestException(
-                "end",
-                $"end: {KeyText.Of(options.End.Span)} lies before start {KeyText.Of(options.Start.Span)}; "
-                + "give the smaller key as start");
-        }
-    }
-
-    private static uint PageLimit(long left, int pageRowsMax)
-    {
-        long most = pageRowsMax > 0 ? Math.Min(left, pageRowsMax) : left;
-        return most >= uint.MaxValue ? 0 : (uint)most;
     }
 }

@@ -17,7 +17,7 @@ public sealed partial class KvClient
     /// </summary>
     public Task<T> TransactAsync<T>(
         Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default) =>
-        TransactionRuns.RunAsync(this, work, RunAsync, Options, cancellationToken);
+        new TransactionRuns(this, cancellationToken).RunAsync(work);
 
     /// <summary>Ends a transaction that lets others wait for too long. Nobody waits for that.</summary>
     internal void EndTransaction(KeyHeld held) => _pump.EndTransaction(held);

@@ -233,8 +233,8 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 
     private async Task CloseAsync()
     {
-        await TransactionRuns.SettleAsync(_pump, Options.Clock).ConfigureAwait(false);
-        _pump.Close(new KvUnavailableException(ClosedText));
+        await TransactionRuns.SettleAsync(_pump).ConfigureAwait(false);
+        _pump.Close(KvUnavailableException.Closed());
         await _host.DisposeAsync().ConfigureAwait(false);
         await _transport.DisposeAsync().ConfigureAwait(false);
     }

@@ -7,7 +7,7 @@ namespace Kv.Client;
 /// without options before it. They stand here, and not beside the others, so that no call that compiled without them
 /// means anything else with them.
 /// </summary>
-public static class KvClientExtensions
+public static partial class KvClientExtensions
 {
     /// <inheritdoc cref="KvClient.GetAsync(string, GetOptions?, CancellationToken)"/>
     public static ValueTask<byte[]?> GetAsync(

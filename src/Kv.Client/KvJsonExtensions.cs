@@ -9,7 +9,7 @@ namespace Kv.Client;
 /// The methods that take a <see cref="JsonTypeInfo{T}"/>, as source generation makes them, also work in programs that
 /// are trimmed or compiled ahead of time. A value that is no JSON of the type throws <see cref="JsonException"/>.
 /// </summary>
-public static class KvJsonExtensions
+public static partial class KvJsonExtensions
 {
     private const string Reflects = "JSON of types that are found at run time; give a JsonTypeInfo<T> instead.";
 
@@ -56,22 +56,13 @@ public static class KvJsonExtensions
     /// See <see cref="KvUpdateExtensions.UpdateAsync(IKvClient, string, Func{byte[], byte[]}, CancellationToken)"/>:
     /// <paramref name="change"/> may be called several times.
     /// </summary>
-    public static async ValueTask<T> UpdateJsonAsync<T>(
+    public static ValueTask<T> UpdateJsonAsync<T>(
         this IKvClient client,
         string key,
         Func<T?, T> change,
         JsonTypeInfo<T> type,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        ArgumentNullException.ThrowIfNull(type);
-        T changed = default!;
-        await client.UpdateAsync(
-            key,
-            held => JsonSerializer.SerializeToUtf8Bytes(changed = change(Read(held, type)), type),
-            cancellationToken).ConfigureAwait(false);
-        return changed;
-    }
+        CancellationToken cancellationToken = default) =>
+        ChangeAsync(client, key, change, type, PutOptions.Default, cancellationToken);
 
     /// <inheritdoc cref="UpdateJsonAsync{T}(IKvClient, string, Func{T, T}, JsonTypeInfo{T}, CancellationToken)"/>
     [RequiresUnreferencedCode(Reflects)]
@@ -83,6 +74,25 @@ public static class KvJsonExtensions
         JsonSerializerOptions? options = null,
         CancellationToken cancellationToken = default) =>
         client.UpdateJsonAsync(key, change, TypeOf<T>(options), cancellationToken);
+
+    private static async ValueTask<T> ChangeAsync<T>(
+        IKvClient client,
+        KvBytes key,
+        Func<T?, T> change,
+        JsonTypeInfo<T> type,
+        PutOptions options,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        ArgumentNullException.ThrowIfNull(type);
+        T changed = default!;
+        await client.UpdateAsync(
+            key,
+            held => JsonSerializer.SerializeToUtf8Bytes(changed = change(Read(held, type)), type),
+            options,
+            cancellationToken).ConfigureAwait(false);
+        return changed;
+    }
 
     private static T? Read<T>(byte[]? value, JsonTypeInfo<T> type) =>
         value is null ? default : JsonSerializer.Deserialize(value, type);

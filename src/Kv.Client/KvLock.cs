@@ -1,6 +1,7 @@
 // Owns a lock while somebody holds it: renewal, and the moment from which on it may be another's. Invariant: that
 // moment is counted from when the last successful renewal was first sent, so the store ends the lease no earlier
 // (Expiry law).
+using Google.Protobuf;
 using Kv.Client.Core;
 
 namespace Kv.Client;
@@ -62,6 +63,14 @@ public sealed class KvLock : IAsyncDisposable
 
     /// <summary>Whether nobody else can have the lock at this moment, unless clocks differ by a twentieth.</summary>
     public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !Lost.IsCancellationRequested && Left > TimeSpan.Zero;
+
+    /// <summary>Gets how long the lock is sure to be held without another renewal; zero once it is not held.</summary>
+    public TimeSpan TimeLeft => IsHeld && Left is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+
+    /// <summary>The key with all prefixes of its client; null if that client may map keys in its own way.</summary>
+    internal ByteString? StoredKey => KeyPrefix.Of(_client) is { } prefix
+        ? UnsafeByteOperations.UnsafeWrap(prefix.Add(TextBytes.Of(Name, nameof(Name))))
+        : null;
 
     private TimeSpan Left => _timeToLive - (_timeToLive / ReserveParts)
         - _clock.GetElapsedTime(Volatile.Read(ref _renewedAt));

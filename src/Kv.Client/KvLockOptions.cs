@@ -17,6 +17,12 @@ public sealed record KvLockOptions
     /// </summary>
     public string? Owner { get; init; }
 
+    /// <summary>
+    /// Gets whether <c>LockAsync</c> keeps trying while the cluster is unavailable, until its token is canceled.
+    /// Otherwise it throws after <see cref="KvClientOptions.OperationTimeout"/>. <c>LeadAsync</c> always keeps trying.
+    /// </summary>
+    public bool WaitThroughOutages { get; init; }
+
     /// <summary>Null = the client's.</summary>
     internal TimeProvider? Clock { get; init; }
 }

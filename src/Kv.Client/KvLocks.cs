@@ -1,9 +1,11 @@
 // Takes locks, over any client. A lock is an ordinary key under a lease; its value names who holds it, with a mark of
 // the call that took it, by which that call knows its own write when the answer was lost.
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Client.Core;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
@@ -20,6 +22,9 @@ public static class KvLocks
 
     /// <summary>For taking back what may have been taken, when the caller has given up.</summary>
     private static readonly TimeSpan ForgetTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Between two attempts while the cluster is unavailable.</summary>
+    private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
     /// Waits until nobody else has the lock <paramref name="name"/>, an ordinary key, and takes it. It is for one
@@ -39,14 +44,39 @@ public static class KvLocks
         var attempt = new Attempt(client, name, options ?? KvLockOptions.Default);
         while (true)
         {
-            if (await attempt.TakeAsync(cancellationToken).ConfigureAwait(false) is { } taken)
+            try
             {
-                return taken;
-            }
+                if (await attempt.TakeAsync(cancellationToken).ConfigureAwait(false) is { } taken)
+                {
+                    return taken;
+                }
 
-            await attempt.WaitAsync(cancellationToken).ConfigureAwait(false);
+                await attempt.WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvException cause) when (options is { WaitThroughOutages: true } && IsOutage(cause))
+            {
+                await PauseAsync(client, name, options, cause, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
+
+    /// <summary>Waits for a lock and takes it, with the default options.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<KvLock> LockAsync(
+        this IKvClient client, string name, CancellationToken cancellationToken) =>
+        client.LockAsync(name, KvLockOptions.Default, cancellationToken);
+
+    /// <summary>Takes a lock with the default options if it is free; returns null if it is held.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<KvLock?> TryLockAsync(
+        this IKvClient client, string name, CancellationToken cancellationToken) =>
+        client.TryLockAsync(name, KvLockOptions.Default, cancellationToken);
+
+    /// <summary>Takes a lock with the given TTL if it is free; returns null if it is held.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<KvLock?> TryLockAsync(
+        this IKvClient client, string name, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        client.TryLockAsync(name, new KvLockOptions { TimeToLive = timeToLive }, cancellationToken);
 
     /// <summary>Takes the lock if nobody has it; null = somebody does.</summary>
     public static ValueTask<KvLock?> TryLockAsync(
@@ -77,7 +107,8 @@ public static class KvLocks
     /// Takes part in an election: of all processes that call this with the same <paramref name="name"/>, one at a time
     /// runs <paramref name="lead"/>. Its token is canceled when this process leads no more; once the function has
     /// ended, the process waits for its next turn. When the function returns while it leads, leadership is handed on
-    /// and this returns too.
+    /// and this returns too. While the cluster is unavailable it waits, until <paramref name="cancellationToken"/> is
+    /// canceled; an operation of the function that fails for that reason only ends the turn.
     /// </summary>
     public static async Task LeadAsync(
         this IKvClient client,
@@ -87,9 +118,11 @@ public static class KvLocks
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
+        options = (options ?? KvLockOptions.Default) with { WaitThroughOutages = true };
         while (true)
         {
             KvLock leadership = await client.LockAsync(name, options, cancellationToken).ConfigureAwait(false);
+            KvException? failure = null;
             await using (leadership.ConfigureAwait(false))
             {
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
@@ -106,8 +139,48 @@ public static class KvLocks
                 {
                     // The next turn follows.
                 }
+                catch (KvException cause) when (cause is KvLockLostException || IsOutage(cause))
+                {
+                    failure = cause;
+                }
+            }
+
+            if (failure is not null)
+            {
+                await PauseAsync(client, name, options, failure, cancellationToken).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>
+    /// Takes part in an election with the default options: one process at a time runs <paramref name="lead"/>.
+    /// </summary>
+    public static Task LeadAsync(
+        this IKvClient client,
+        string name,
+        Func<KvLock, CancellationToken, Task> lead,
+        CancellationToken cancellationToken = default) =>
+        client.LeadAsync(name, options: null, lead, cancellationToken);
+
+    private static bool IsOutage(Exception? cause) =>
+        cause is KvTimeoutException or KvUndeterminedException or KvDiskFullException
+            or KvUnavailableException { IsClosed: false }
+        || (cause is KvBatchException or KvMultiGetException or KvDeleteRangeException
+            && IsOutage(cause.InnerException));
+
+    private static KvClientOptions? OptionsOf(IKvClient client) =>
+        client is DelegatingKvClient decorator ? OptionsOf(decorator.Inner) : (client as KvClient)?.Options;
+
+    private static TimeProvider ClockOf(IKvClient client, KvLockOptions options) =>
+        options.Clock ?? OptionsOf(client)?.Clock ?? TimeProvider.System;
+
+    private static Task PauseAsync(
+        IKvClient client, string name, KvLockOptions options, KvException cause, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        OptionsOf(client)?.LoggerFactory?.CreateLogger("Kv.Client")
+            .LogWarning("will try again to take the lock {Name}: {Reason}", name, cause.Message);
+        return Task.Delay(OutagePause, options.Clock ?? TimeProvider.System, cancellationToken);
     }
 
     /// <summary>One call that wants a lock.</summary>
@@ -115,6 +188,7 @@ public static class KvLocks
     {
         private readonly IKvClient _client;
         private readonly TimeProvider _clock;
+        private readonly TimeProvider _pollClock;
         private readonly string _name;
         private readonly byte[] _key;
         private readonly byte[] _value;
@@ -124,7 +198,10 @@ public static class KvLocks
         {
             ArgumentNullException.ThrowIfNull(client);
             _client = client;
-            _clock = options.Clock ?? (client as KvClient)?.Options.Clock ?? TimeProvider.System;
+            _clock = ClockOf(client, options);
+
+            // In real time, so that a waiter sees a release while a test's clock stands still.
+            _pollClock = options.Clock ?? TimeProvider.System;
             _name = name;
             _key = TextBytes.Of(name, nameof(name));
             _timeToLive = options.TimeToLive;
@@ -143,7 +220,10 @@ public static class KvLocks
                 ConditionalReceipt? receipt = await PutAsync(cancellationToken).ConfigureAwait(false);
                 if (receipt is { Applied: true })
                 {
-                    return new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt);
+                    // After a slow write little of the time may be left: a renewal counts it from now.
+                    return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
+                        ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
+                        : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt);
                 }
 
                 ValueWithRevision? held = receipt is { CurrentDropped: false }
@@ -170,7 +250,7 @@ public static class KvLocks
             TimeSpan wait = WaitMin;
             while (await _client.ExistsAsync(_key, cancellationToken).ConfigureAwait(false))
             {
-                await Task.Delay(wait, _clock, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(wait, _pollClock, cancellationToken).ConfigureAwait(false);
                 wait = wait * 2 < WaitMax ? wait * 2 : WaitMax;
             }
         }

@@ -18,6 +18,11 @@ public sealed class KvUnavailableException : KvException
     /// </summary>
     public bool IsPlacementMissing { get; init; }
 
+    /// <summary>Whether the client was closed, so that no retry can succeed.</summary>
+    internal bool IsClosed { get; private init; }
+
+    internal static KvUnavailableException Closed() => new("the client was closed") { IsClosed = true };
+
     internal static KvUnavailableException NoStore(IReadOnlyList<string> seeds, Exception cause) => new(
         $"no store answered at {string.Join(", ", seeds)}; is the cluster running and founded? {cause.Message}", cause);
 

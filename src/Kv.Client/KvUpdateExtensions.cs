@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Kv.Client.Core;
 
@@ -8,7 +9,7 @@ namespace Kv.Client;
 /// <summary>
 /// Changes that depend on what a key holds: read, computed and put back on the condition that nobody else has written
 /// meanwhile, and begun anew when somebody has. Each change happens at most once; an undetermined outcome is as for a
-/// put.
+/// put. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep one.
 /// </summary>
 public static class KvUpdateExtensions
 {
@@ -28,12 +29,26 @@ public static class KvUpdateExtensions
         client.IncrementAsync(TextBytes.Of(key, nameof(key)), by, cancellationToken);
 
     /// <inheritdoc cref="IncrementAsync(IKvClient, string, long, CancellationToken)"/>
+    public static ValueTask<long> IncrementAsync(
+        this IKvClient client, ReadOnlyMemory<byte> key, long by = 1, CancellationToken cancellationToken = default) =>
+        client.IncrementAsync(key, by, PutOptions.Default, cancellationToken);
+
+    /// <summary>Adds 1 to the decimal number that a key holds, and returns the sum.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<long> IncrementAsync(
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
+        client.IncrementAsync(key, 1, PutOptions.Default, cancellationToken);
+
+    /// <summary>
+    /// Adds to the decimal number that a key holds, and returns the sum. The options set or keep the TTL.
+    /// </summary>
+    [OverloadResolutionPriority(-1)]
     public static async ValueTask<long> IncrementAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, long by = 1, CancellationToken cancellationToken = default)
+        this IKvClient client, KvBytes key, long by, PutOptions options, CancellationToken cancellationToken = default)
     {
-        byte[] own = key.ToArray();
+        byte[] own = key.NotNull().ToArray();
         byte[]? sum =
-            await client.UpdateAsync(own, held => Add(own, held, by), cancellationToken).ConfigureAwait(false);
+            await client.UpdateAsync(own, held => Add(own, held, by), options, cancellationToken).ConfigureAwait(false);
         return Parse(own, sum);
     }
 
@@ -50,20 +65,43 @@ public static class KvUpdateExtensions
         client.UpdateAsync(TextBytes.Of(key, nameof(key)), change, cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync(IKvClient, string, Func{byte[], byte[]}, CancellationToken)"/>
-    public static async ValueTask<byte[]?> UpdateAsync(
+    public static ValueTask<byte[]?> UpdateAsync(
         this IKvClient client,
         ReadOnlyMemory<byte> key,
         Func<byte[]?, byte[]?> change,
+        CancellationToken cancellationToken = default) =>
+        client.UpdateAsync(key, change, PutOptions.Default, cancellationToken);
+
+    /// <summary>
+    /// Sets a key to the result of <paramref name="change"/>, which may run several times, and returns that result.
+    /// Null stands for an absent key. <paramref name="options"/> set or keep the TTL.
+    /// </summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<byte[]?> UpdateAsync(
+        this IKvClient client,
+        KvBytes key,
+        Func<byte[]?, byte[]?> change,
+        PutOptions options,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(change);
+        return ChangeAsync(client, key.NotNull(), held => change(held?.Value), options, cancellationToken);
+    }
+
+    internal static async ValueTask<byte[]?> ChangeAsync(
+        IKvClient client,
+        ReadOnlyMemory<byte> key,
+        Func<ValueWithRevision?, byte[]?> change,
+        PutOptions options,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(client);
         byte[] own = key.ToArray();
         ValueWithRevision? held =
             await client.GetWithRevisionAsync(own, options: null, cancellationToken).ConfigureAwait(false);
         for (int race = 0; race < RacesMax; race++)
         {
-            byte[]? changed = change(held?.Value);
+            byte[]? changed = change(held);
             if (changed is null && held is null)
             {
                 return null;
@@ -72,7 +110,8 @@ public static class KvUpdateExtensions
             KvExpectation expected = held is { } old ? KvExpectation.Revision(old.Revision) : KvExpectation.Absent;
             ConditionalReceipt receipt = changed is null
                 ? await client.CompareAndDeleteAsync(own, expected, cancellationToken).ConfigureAwait(false)
-                : await client.CompareAndPutAsync(own, expected, changed, cancellationToken).ConfigureAwait(false);
+                : await client.CompareAndPutAsync(own, expected, changed, options, cancellationToken)
+                    .ConfigureAwait(false);
             if (receipt.Applied)
             {
                 return changed;

@@ -1,6 +1,7 @@
 // Owns an open view on the side of its reader: tells the stores every few seconds that it is needed, and at the end
 // that it is not. Invariant: what it returns is of the moments at which its regions were opened, or it throws.
 using System.Runtime.CompilerServices;
+using System.Text;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 
@@ -24,6 +25,7 @@ public sealed class KvView : IAsyncDisposable
     private readonly IReadOnlyList<ViewPart> _parts;
     private readonly CancellationTokenSource _closing = new();
     private readonly Task _keeping;
+    private KeyPrefix _prefix;
     private int _isClosed;
 
     internal KvView(KvClient client, KvRange range, IReadOnlyList<ViewPart> parts)
@@ -40,10 +42,43 @@ public sealed class KvView : IAsyncDisposable
     }
 
     /// <summary>The keys that it has.</summary>
-    public KvRange Range { get; }
+    public KvRange Range { get; private set; }
 
     /// <summary>Its regions, by rising keys. They follow each other without a gap.</summary>
-    public IReadOnlyList<KvViewRegion> Regions { get; }
+    public IReadOnlyList<KvViewRegion> Regions { get; private set; }
+
+    /// <summary>Reads a value as it was when the view was opened; null if the key did not exist.</summary>
+    /// <exception cref="KvInvalidRequestException">The key is empty or outside <see cref="Range"/>.</exception>
+    public async ValueTask<byte[]?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
+    {
+        byte[] own = key.NotNull().ToArray();
+        if (own.Length == 0 || !Range.Contains(own))
+        {
+            throw new KvInvalidRequestException("key", $"key: {KeyText.Of(own)} is outside the range of the view");
+        }
+
+        return await ScanAsync(new KvRange(own, (byte[])[.. own, 0]), cancellationToken)
+            .Select(static row => row.Value.ToArray()).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Reads a value as UTF-8 text, as it was when the view was opened; null if the key did not exist.
+    /// </summary>
+    /// <exception cref="KvInvalidRequestException">The key is empty or outside <see cref="Range"/>.</exception>
+    public async ValueTask<string?> GetTextAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        await GetAsync(key, cancellationToken).ConfigureAwait(false) is { } value
+            ? Encoding.UTF8.GetString(value)
+            : null;
+
+    /// <summary>Scans all keys of the view, in order.</summary>
+    [OverloadResolutionPriority(-1)]
+    public IAsyncEnumerable<KeyValueEntry> ScanAsync(CancellationToken cancellationToken) =>
+        ScanAsync(KvRange.All, cancellationToken);
+
+    /// <summary>Reads all keys of the view with their expiry, lease and sequence, in order.</summary>
+    [OverloadResolutionPriority(-1)]
+    public IAsyncEnumerable<KvViewRow> ReadRowsAsync(CancellationToken cancellationToken) =>
+        ReadRowsAsync(KvRange.All, cancellationToken);
 
     /// <summary>
     /// All keys with their values, in order, as far as they lie in <paramref name="range"/>; the default is all of the
@@ -56,7 +91,7 @@ public sealed class KvView : IAsyncDisposable
             .ConfigureAwait(false))
         {
             ulong leftMs = row.Expiry > 0 ? Math.Max(1, (row.Expiry - part.RegionTime) / 1_000) : row.LeaseMs;
-            yield return new KeyValueEntry(row.Key.Memory, row.Value.Memory, row.Revision)
+            yield return new KeyValueEntry(_prefix.Remove(row.Key.Memory), row.Value.Memory, row.Revision)
             {
                 TimeToLive = Results.ToTimeToLive(leftMs),
             };
@@ -71,7 +106,7 @@ public sealed class KvView : IAsyncDisposable
         {
             yield return new KvViewRow
             {
-                Key = row.Key.Memory,
+                Key = _prefix.Remove(row.Key.Memory),
                 Value = row.Found ? row.Value.Memory : default(ReadOnlyMemory<byte>?),
                 Revision = row.Revision,
                 Expires = row.Expiry > 0 ? TimeOf(row.Expiry) : null,
@@ -96,6 +131,15 @@ public sealed class KvView : IAsyncDisposable
         _closing.Dispose();
     }
 
+    /// <summary>Shows the keys of this view without a further prefix. Called before its reader gets it.</summary>
+    internal KvView Below(KeyPrefix prefix)
+    {
+        _prefix = _prefix.Then(prefix);
+        Range = prefix.Remove(Range);
+        Regions = [.. Regions.Select(region => region with { Range = prefix.Remove(region.Range) })];
+        return this;
+    }
+
     private static DateTimeOffset TimeOf(ulong microseconds)
     {
         // Beyond the calendar is never.
@@ -110,7 +154,7 @@ public sealed class KvView : IAsyncDisposable
     {
         foreach (ViewPart part in _parts)
         {
-            if (new KvRange(part.Start, part.End).And(range) is not { } keys)
+            if (new KvRange(part.Start, part.End).And(_prefix.Add(range)) is not { } keys)
             {
                 continue;
             }

@@ -12,4 +12,10 @@ public sealed record PutOptions
     /// the key's region. Another put without it gives the key a value that stays.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>
+    /// Gets whether an existing key keeps its expiry time; <see cref="TimeToLive"/> then applies only to a new key.
+    /// Requires protocol 7 on every store.
+    /// </summary>
+    public bool KeepTimeToLive { get; init; }
 }

@@ -15,6 +15,9 @@ public sealed class WriteBatch
 {
     private readonly List<Mutation> _mutations = [];
 
+    // Indexes of the checks of locks, whose keys have their whole prefix already.
+    private HashSet<int>? _storedKeys;
+
     /// <summary>Mutations added so far.</summary>
     public int Count => _mutations.Count;
 
@@ -59,6 +62,22 @@ public sealed class WriteBatch
     /// <summary>The same with key and value as text (UTF-8).</summary>
     public WriteBatch Put(string key, string value, PutOptions options) =>
         Put(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), options);
+
+    /// <summary>
+    /// Sets a key to a value, each given as text or bytes, with the TTL of <paramref name="options"/>.
+    /// </summary>
+    [OverloadResolutionPriority(-2)]
+    public WriteBatch Put(KvBytes key, KvBytes value, PutOptions? options = null) =>
+        Put(key.NotNull(), value.NotNull(), options ?? PutOptions.Default);
+
+    /// <summary>Sets a key unless it exists; key and value are text or bytes.</summary>
+    [OverloadResolutionPriority(-2)]
+    public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) => PutIfAbsent(key.NotNull(), value.NotNull());
+
+    /// <summary>Sets a key if it is as <paramref name="expected"/>; key and value are text or bytes.</summary>
+    [OverloadResolutionPriority(-2)]
+    public WriteBatch CompareAndPut(KvBytes key, KvExpectation expected, KvBytes value) =>
+        CompareAndPut(key.NotNull(), expected, value.NotNull());
 
     /// <summary>Deletes <paramref name="key"/>; that it does not exist is no error.</summary>
     public WriteBatch Delete(ReadOnlyMemory<byte> key) =>
@@ -146,14 +165,41 @@ public sealed class WriteBatch
     public WriteBatch Require(KvLock held)
     {
         ArgumentNullException.ThrowIfNull(held);
-        return Require(held.Name, KvExpectation.Revision(held.Token));
+        if (held.StoredKey is not { } key)
+        {
+            return Require(held.Name, KvExpectation.Revision(held.Token));
+        }
+
+        (_storedKeys ??= []).Add(Count);
+        return Require(key.Memory, KvExpectation.Revision(held.Token));
     }
 
     /// <summary>Empties the batch for use again.</summary>
     public void Clear()
     {
         _mutations.Clear();
+        _storedKeys = null;
         Bytes = 0;
+    }
+
+    /// <summary>A copy with its keys below a prefix.</summary>
+    internal WriteBatch Below(KeyPrefix prefix)
+    {
+        var copy =
+            new WriteBatch { MustBeAtomic = MustBeAtomic, _storedKeys = _storedKeys?.ToHashSet(), Bytes = Bytes };
+        foreach (Mutation original in _mutations)
+        {
+            Mutation mutation = original.Clone();
+            if (_storedKeys?.Contains(copy.Count) != true)
+            {
+                mutation.Key = UnsafeByteOperations.UnsafeWrap(prefix.Add(original.Key.Memory));
+            }
+
+            copy.Bytes += mutation.Key.Length - original.Key.Length;
+            copy._mutations.Add(mutation);
+        }
+
+        return copy;
     }
 
     private static ByteString OfKey(string key) => TextBytes.ToByteString(key, nameof(key));

@@ -26,12 +26,13 @@ internal static class CtlCommandLine
         IReadOnlyList<string> args, CtlEnvironment environment, CancellationToken cancellationToken = default)
     {
         ParseResult parsed = Build(environment).Parse(args, Parser);
-        if (parsed.Action is ParseErrorAction)
+        string? fault = parsed.Action is HelpAction ? null : ArgumentChecks.FindFault(args, parsed);
+        if (parsed.Action is ParseErrorAction || fault is not null)
         {
             string command = Path(parsed.CommandResult.Command);
             string what = parsed.UnmatchedTokens is [var unknown, ..]
                 ? $"'{unknown}' is no command, option or further argument of '{command}'"
-                : parsed.Errors[0].Message.TrimEnd('.');
+                : fault ?? parsed.Errors[0].Message.TrimEnd('.');
             await environment.Error.WriteLineAsync($"kvctl: {CtlFailures.OneLine(what)}; see '{command} --help'");
             return ExitCode.Usage;
         }
@@ -49,7 +50,7 @@ internal static class CtlCommandLine
                     Output = environment.Output,
                     Error = environment.Error,
                     EnableDefaultExceptionHandler = false,
-                    ProcessTerminationTimeout = TerminationTimeout,
+                    ProcessTerminationTimeout = LockCommand.IsGiven(parsed) ? null : TerminationTimeout,
                 },
                 cancellationToken);
             await environment.Output.FlushAsync(CancellationToken.None);

@@ -30,6 +30,7 @@ internal static class CtlFailures
         OperationCanceledException => new CtlException(ExitCode.Interrupted, "stopped before it was done", cause),
         Playground.LocalClusterException => CtlException.Failure(cause.Message, cause),
         IOException or UnauthorizedAccessException => CtlException.Failure(cause.Message, cause),
+        _ when FileFailures.Explain(cause) is { } reason => CtlException.Failure(reason, cause),
         _ => CtlException.Failure(
             $"{cause.GetType().Name}: {cause.Message} (a defect in kvctl: please report it)", cause),
     };

@@ -1,7 +1,9 @@
 using System.Text;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
+using Kv.Ctl.Locking;
 using Kv.Ctl.Output;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl;
 
@@ -9,6 +11,12 @@ internal static class Program
 {
     public static async Task<int> Main(string[] args)
     {
+        args = ArgumentBytes.Restore(args);
+        if (args is [LockGuard.Argument, _, _, _, ..])
+        {
+            return LockGuard.Run(args[1..]);
+        }
+
         await using Stream outputBytes = StandardStream.OpenOutput();
         var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
         await using var output = new StreamWriter(outputBytes, utf8) { AutoFlush = !Console.IsOutputRedirected };

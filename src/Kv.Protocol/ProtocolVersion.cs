@@ -24,6 +24,9 @@ public static class ProtocolVersion
     /// <summary>Stores forward requests to a leader that the client cannot reach.</summary>
     public const uint Forwarding = 7;
 
+    /// <summary>A put can keep the key's TTL: version 4 of commands.</summary>
+    public const uint KeptTtl = Forwarding;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = Forwarding;
 

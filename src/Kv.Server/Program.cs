@@ -15,6 +15,12 @@ internal static partial class Program
 
     public static async Task<int> Main(string[] args)
     {
+        if (!OperatingSystem.IsLinux())
+        {
+            await Console.Error.WriteLineAsync("kvserver: needs Linux; for tests on this system, use KvTestCluster");
+            return ExitCode.Environment;
+        }
+
         int code = HasTooFewHandles() ? ExitCode.Environment : await RunAsync(args);
         if (code is ExitCode.Defect or ExitCode.DiskFailed or ExitCode.Refused)
         {

@@ -79,6 +79,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, _apply, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry, _views];
+        Pumps = [.. Pumps, _door.Queues];
         if (context.TransactionLeft is { } end)
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
@@ -355,6 +356,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             GuardedMutations = _apply.Operations.ByKind(),
             MarkedKeyCount = _table.All.Sum(static region =>
                 region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0),
+            KeyWaiterCount = _door.Queues.WaitingCount,
             ExpiredCount = _apply.Operations.Expired,
             ViewCount = _views.Count,
             ViewAgeSeconds = _views.Oldest is { } oldest

@@ -50,6 +50,9 @@ public sealed record StoreStatus
     /// <summary>Keys at which transactions have left something, in the regions led here.</summary>
     public int MarkedKeyCount { get; init; }
 
+    /// <summary>Requests that wait here for a key that a transaction holds.</summary>
+    public int KeyWaiterCount { get; init; }
+
     /// <summary>Dead values removed since the start.</summary>
     public required long ExpiredCount { get; init; }
 

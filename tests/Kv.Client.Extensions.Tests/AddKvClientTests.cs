@@ -22,6 +22,23 @@ public sealed class AddKvClientTests
     }
 
     [Fact]
+    public void KeyedClient_HasItsOwnOptionsAndHealthCheck()
+    {
+        using ServiceProvider services = Services(
+            new() { ["Kv"] = "a:1", ["ConnectionStrings:Orders"] = "b:2" },
+            collection => collection.AddKeyedKvClient("Orders", options => options.OperationsMax = 8).AddKvClient());
+
+        KvClientOptions keyed = Assert.IsType<KvClient>(services.GetRequiredKeyedService<IKvClient>("Orders")).Options;
+        KvClientOptions plain = Assert.IsType<KvClient>(services.GetRequiredService<IKvClient>()).Options;
+        Assert.Equal(
+            ("b:2", 8, "a:1", 65_536), (keyed.Seeds[0], keyed.OperationsMax, plain.Seeds[0], plain.OperationsMax));
+        Assert.Equal(
+            ["kv-Orders", "kv"],
+            services.GetRequiredService<Microsoft.Extensions.Options.IOptions<HealthCheckServiceOptions>>().Value
+                .Registrations.Select(check => check.Name));
+    }
+
+    [Fact]
     public void Options_ComeFromTheSection_ThenFromCode()
     {
         using ServiceProvider services = Services(

@@ -44,8 +44,7 @@ public sealed class KvDistributedCacheTests : IAsyncDisposable
             Assert.Empty((await _cache.GetAsync("k", Ct))!);
         }
 
-        // A quarter longer than promised at most.
-        _clock.Minutes = 33;
+        _clock.Minutes = 30;
         Assert.Null(await _cache.GetAsync("k", Ct));
     }
 
@@ -86,6 +85,23 @@ public sealed class KvDistributedCacheTests : IAsyncDisposable
         Assert.Equal([1], await _cache.GetAsync("new", Ct));
         _clock.Minutes = 60;
         Assert.Equal(1, await _cache.SweepAsync(Ct));
+    }
+
+    [Fact]
+    public async Task EntriesOf020_WithoutATtl_AreReadAndSwept_ThenSweepsStop()
+    {
+        // Version, absolute end, sliding time and end, in ticks; then the value.
+        byte[] end = BitConverter.GetBytes(_clock.GetUtcNow().AddMinutes(10).UtcTicks);
+        await _fake.Client.PutAsync("cache/old", (byte[])[1, .. end, .. new byte[8], .. end, 42], Ct);
+        Assert.Equal([42], await _cache.GetAsync("old", Ct));
+
+        _clock.Minutes = 31;
+        await _cache.SetAsync("new", [1], new(), Ct);
+
+        await Wait.UntilAsync(
+            async () => await _fake.Client.GetAsync("cache/\0swept", Ct) is [1] ? null : "sweeps go on");
+        Assert.False(await _fake.Client.ExistsAsync("cache/old", Ct));
+        Assert.NotNull((await _fake.Client.GetWithRevisionAsync("cache/new", Ct))?.TimeToLive);
     }
 
     [Fact]

@@ -140,7 +140,7 @@ public sealed class TransactionTests
             Ct);
         await fake.Client.PutAsync("jobs/nightly", "somebody else", Ct);
 
-        KvException lost = await Assert.ThrowsAsync<KvException>(() => fake.Client.TransactAsync(
+        KvException lost = await Assert.ThrowsAsync<KvLockLostException>(() => fake.Client.TransactAsync(
             tx =>
             {
                 tx.Require(held);

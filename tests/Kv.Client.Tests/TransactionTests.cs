@@ -69,11 +69,8 @@ public sealed class TransactionTests
         Request first = rig.Expect(storeId: 1);
         Request second = rig.Expect(storeId: 3);
         rig.ReplyWrite(1, first);
-        for (int i = 0; i < 5; i++)
-        {
-            rig.ReplyError(3, second, HeldBySomebody("g", isLate: false));
-            second = i < 4 ? rig.ExpectSoon(storeId: 3) : second;
-        }
+        Assert.Equal((0u, 0u), (first.Wait.MaxMs, second.Wait.MaxMs));
+        rig.ReplyError(3, second, HeldBySomebody("g", isLate: false));
 
         List<Request> later = [];
         for (int waited = 0; waited < 100; waited++)
@@ -89,6 +86,9 @@ public sealed class TransactionTests
         Request again = Assert.Single(later, static sent => sent.Step.Kind == StepKind.Hold);
         Assert.Equal("a", again.Step.Mutations[0].Key.ToStringUtf8());
         Assert.Equal(1, commit.CollisionCount);
+
+        // It waits for its turn, and should the client die, others still wait only a second.
+        Assert.Equal((500u, 1_000u), (again.Wait.MaxMs, again.Step.PatienceMs));
     }
 
     /// <summary>It may have taken effect: run again, it would take effect twice.</summary>

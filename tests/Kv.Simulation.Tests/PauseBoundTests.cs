@@ -20,7 +20,7 @@ public sealed class PauseBoundTests(ITestOutputHelper output)
 
     [Fact]
     public void OneStoreIsKilled_NoTransactionTakesFiveSeconds() => Assert.InRange(
-        LongestMs(FaultKind.ProcessKill, new LoadOptions { ThreadsPerClient = 2, TransactionShare = 1 })["transfer"],
+        LongestMs(FaultKind.ProcessKill, new LoadOptions { ThreadsPerClient = 2, TransactionShare = 1 }).Values.Max(),
         500, 4_999);
 
     [Fact]

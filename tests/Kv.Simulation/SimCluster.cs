@@ -487,6 +487,7 @@ public sealed partial class SimCluster
             ByKind = CountByKind(),
             LongestMs = _book.Operations.GroupBy(static o => o.Name, static o => o.EndedAt.MsSince(o.CalledAt))
                 .ToDictionary(static kind => kind.Key, static kind => kind.Max()),
+            OvertakenMax = _options.Load.HasHotAccounts ? _ledger.OvertakenMax() : 0,
             Errors = [.. _book.Operations.Where(o => o.Outcome is SimOutcome.Undetermined or SimOutcome.Failed)
                 .Select(o => $"{o.CalledAt.Nanoseconds / 1e6:F1} to {o.EndedAt.Nanoseconds / 1e6:F1} ms: {o.Error}")],
             Schedule = _driver?.Schedule ?? [],

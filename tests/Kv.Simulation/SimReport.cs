@@ -68,6 +68,9 @@ public sealed record SimReport
     /// <summary>Simulated time of the slowest operation of each kind, from call to end.</summary>
     public required IReadOnlyDictionary<string, long> LongestMs { get; init; }
 
+    /// <summary>With hot accounts: the most transfers that began after one operation and ended before it.</summary>
+    public int OvertakenMax { get; init; }
+
     /// <summary>What operations that did not succeed were told.</summary>
     public required IReadOnlyList<string> Errors { get; init; }
 

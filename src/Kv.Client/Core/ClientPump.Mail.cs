@@ -94,12 +94,7 @@ public sealed partial class ClientPump
 
         operation.SubmittedAt = Now;
         operation.Deadline = Now.PlusMs(BudgetMs(operation));
-        if (operation.Deadline < _deadlinesDue)
-        {
-            _deadlinesDue = operation.Deadline;
-        }
-
-        Link(operation);
+        _operations.Add(operation);
         operation.Begin(this);
     }
 
@@ -115,7 +110,7 @@ public sealed partial class ClientPump
     private void OnClose(KvException reason)
     {
         _closed ??= reason;
-        while (_first is { } operation)
+        while (_operations.First is { } operation)
         {
             EndEarly(operation, "ended: the client was closed", _closed);
         }
@@ -144,7 +139,7 @@ public sealed partial class ClientPump
                 Land(call);
                 if (response.ResultCase == Response.ResultOneofCase.Get)
                 {
-                    lane.NoteAnswer(Now.Nanoseconds - call.SentAt.Nanoseconds);
+                    lane.NoteAnswer(Now.Nanoseconds - call.SentAt.Nanoseconds - (response.WaitedMs * 1_000_000L));
                 }
 
                 if (response.Routes is { RegionError: null } routes)

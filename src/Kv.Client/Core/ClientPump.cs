@@ -25,13 +25,11 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     private readonly Queue<Call> _toDispatch = new();
     private readonly PriorityQueue<(Call Call, int WaitNumber), (Instant Due, ulong Order)> _waits = new();
     private readonly Dictionary<ulong, Call> _inFlight = [];
+    private readonly OperationList _operations = new();
     private readonly List<Call> _scratch = [];
     private readonly long _operationTimeoutMs;
     private readonly ILogger? _log;
     private IClientTransport? _transport;
-    private ClientOperation? _first;
-    private ClientOperation? _last;
-    private Instant _deadlinesDue = Instant.Never;
     private ulong _lastRequestId;
 
     // The cluster of the first store that answered; 0 = none has. No other one is ever believed or written to.
@@ -73,7 +71,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     {
         get
         {
-            Instant due = _deadlinesDue;
+            Instant due = _operations.Due;
             if (_waits.TryPeek(out _, out (Instant Due, ulong Order) first) && first.Due < due)
             {
                 due = first.Due;
@@ -96,6 +94,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     /// <inheritdoc cref="StoreBook.FarthestMs"/>
     internal int FarthestMs => _stores.FarthestMs;
+
+    internal KvClientOptions Options => _options;
 
     internal WriteSession Session { get; }
 
@@ -161,9 +161,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     internal void Abort(KvException reason)
     {
         _aborted = reason;
-        while (_first is { } operation)
+        for (ClientOperation? operation = _operations.First; operation is not null; operation = operation.Next)
         {
-            _first = operation.Next;
             if (!operation.IsCompleted)
             {
                 operation.Complete(AbortError(operation, reason));
@@ -197,7 +196,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     {
         Abandoned.NoteSettling(operation, -1);
         operation.DetachCalls();
-        Unlink(operation);
+        _operations.Remove(operation);
         Interlocked.Decrement(ref _outstanding);
         ClientMetrics.OnFinished(operation, (Now.Nanoseconds - operation.SubmittedAt.Nanoseconds) / 1e6, error);
         operation.Complete(error);
@@ -288,26 +287,14 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     private bool ExpireOperations()
     {
-        if (Now < _deadlinesDue)
+        if (Now < _operations.Due)
         {
             return false;
         }
 
-        _deadlinesDue = Instant.Never;
-        ClientOperation? operation = _first;
-        while (operation is not null)
+        foreach (ClientOperation operation in _operations.TakeExpired(Now))
         {
-            ClientOperation? next = operation.Next;
-            if (operation.Deadline <= Now)
-            {
-                EndEarly(operation, "timed out", cause: null);
-            }
-            else if (operation.Deadline < _deadlinesDue)
-            {
-                _deadlinesDue = operation.Deadline;
-            }
-
-            operation = next;
+            EndEarly(operation, "timed out", cause: null);
         }
 
         return true;
@@ -324,45 +311,4 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     private long BudgetMs(ClientOperation operation) =>
         operation.TimeoutMs > 0 ? operation.TimeoutMs : _operationTimeoutMs;
-
-    private void Link(ClientOperation operation)
-    {
-        operation.Previous = _last;
-        if (_last is null)
-        {
-            _first = operation;
-        }
-        else
-        {
-            _last.Next = operation;
-        }
-
-        _last = operation;
-    }
-
-    private void Unlink(ClientOperation operation)
-    {
-        if (operation.Previous is null)
-        {
-            Invariant.Require(_first == operation);
-            _first = operation.Next;
-        }
-        else
-        {
-            operation.Previous.Next = operation.Next;
-        }
-
-        if (operation.Next is null)
-        {
-            Invariant.Require(_last == operation);
-            _last = operation.Previous;
-        }
-        else
-        {
-            operation.Next.Previous = operation.Previous;
-        }
-
-        operation.Previous = null;
-        operation.Next = null;
-    }
 }

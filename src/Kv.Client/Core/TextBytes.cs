@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
 
@@ -31,6 +32,11 @@ internal static class TextBytes
                 + $"{e.Index}; give bytes to store anything but text");
         }
     }
+
+    /// <summary>The bytes of a key or value, which the caller must not have given as null.</summary>
+    public static ReadOnlyMemory<byte> NotNull(
+        this KvBytes bytes, [CallerArgumentExpression(nameof(bytes))] string? argument = null) =>
+        bytes.ThrowIfNull(argument);
 
     /// <summary>The same for many.</summary>
     public static ReadOnlyMemory<byte>[] Of(IReadOnlyList<string> texts, string argument)

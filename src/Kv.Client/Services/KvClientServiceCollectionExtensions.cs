@@ -2,6 +2,7 @@ using Kv.Client;
 using Kv.Client.Services;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -22,9 +23,58 @@ public static class KvClientServiceCollectionExtensions
     public static IServiceCollection AddKvClient(
         this IServiceCollection services, string section = DefaultSection, Action<KvClientOptions>? configure = null)
     {
+        AddOptions(services, Options.Options.DefaultName, section, configure);
+        if (services.Any(static service => service.ServiceType == typeof(KvClient) && !service.IsKeyedService))
+        {
+            return services;
+        }
+
+        services.AddSingleton(
+            provider => Make(provider.GetRequiredService<IOptions<KvClientOptions>>().Value, section));
+        services.TryAddSingleton<IKvClient>(static provider => provider.GetRequiredService<KvClient>());
+        services.AddHealthChecks().AddCheck<KvHealthCheck>("kv", tags: ["ready"]);
+        return services;
+    }
+
+    /// <summary>The same with options from <paramref name="configure"/> after those of the section "Kv".</summary>
+    public static IServiceCollection AddKvClient(
+        this IServiceCollection services, Action<KvClientOptions> configure) =>
+        services.AddKvClient(DefaultSection, configure);
+
+    /// <summary>
+    /// Adds a client of another cluster as the keyed service <paramref name="name"/>, and a health check
+    /// "kv-<paramref name="name"/>". Its options are the named options of that name: from the configuration section or
+    /// connection string <paramref name="name"/>, then from <paramref name="configure"/>.
+    /// </summary>
+    public static IServiceCollection AddKeyedKvClient(
+        this IServiceCollection services, string name, Action<KvClientOptions>? configure = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        AddOptions(services, name, name, configure);
+        if (services.Any(service => service.ServiceType == typeof(KvClient) && name.Equals(service.ServiceKey)))
+        {
+            return services;
+        }
+
+        services.AddKeyedSingleton(
+            name,
+            (provider, _) => Make(provider.GetRequiredService<IOptionsMonitor<KvClientOptions>>().Get(name), name));
+        services.TryAddKeyedSingleton<IKvClient>(
+            name, (provider, _) => provider.GetRequiredKeyedService<KvClient>(name));
+        services.AddHealthChecks().Add(new HealthCheckRegistration(
+            $"kv-{name}",
+            provider => new KvHealthCheck(provider.GetRequiredKeyedService<IKvClient>(name)),
+            failureStatus: null,
+            tags: ["ready"]));
+        return services;
+    }
+
+    private static void AddOptions(
+        IServiceCollection services, string name, string section, Action<KvClientOptions>? configure)
+    {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(section);
-        OptionsBuilder<KvClientOptions> options = services.AddOptions<KvClientOptions>()
+        OptionsBuilder<KvClientOptions> options = services.AddOptions<KvClientOptions>(name)
             .Configure<IServiceProvider>((target, provider) =>
             {
                 target.ConnectLazily = true;
@@ -39,26 +89,10 @@ public static class KvClientServiceCollectionExtensions
         {
             options.Configure(configure);
         }
-
-        if (services.Any(static service => service.ServiceType == typeof(KvClient)))
-        {
-            return services;
-        }
-
-        services.AddSingleton(provider => Make(provider, section));
-        services.TryAddSingleton<IKvClient>(static provider => provider.GetRequiredService<KvClient>());
-        services.AddHealthChecks().AddCheck<KvHealthCheck>("kv", tags: ["ready"]);
-        return services;
     }
 
-    /// <summary>The same with options from <paramref name="configure"/> after those of the section "Kv".</summary>
-    public static IServiceCollection AddKvClient(
-        this IServiceCollection services, Action<KvClientOptions> configure) =>
-        services.AddKvClient(DefaultSection, configure);
-
-    private static KvClient Make(IServiceProvider provider, string section)
+    private static KvClient Make(KvClientOptions options, string section)
     {
-        KvClientOptions options = provider.GetRequiredService<IOptions<KvClientOptions>>().Value;
         return options.Seeds.Count > 0
             ? new KvClient(options)
             : throw new InvalidOperationException(

@@ -27,6 +27,7 @@ internal sealed class FinishedBackup
     {
         if (!files.FileExists(Path.Combine(folder, BackupFormat.ManifestName)))
         {
+            FileFailures.RequireAccess(Path.Combine(folder, BackupFormat.ManifestName));
             throw CtlException.Failure(
                 !files.DirectoryExists(folder) ? $"{folder} is no folder"
                     : files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName))

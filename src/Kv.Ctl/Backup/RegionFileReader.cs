@@ -42,7 +42,7 @@ internal static class RegionFileReader
                 ? files.Open(path, create: false)
                 : throw new DamagedBackupException(name, "it is missing");
         }
-        catch (StorageException e)
+        catch (StorageException e) when (e.Error.Split(' ')[0] is not ("EACCES" or "EPERM" or "EMFILE" or "ENFILE"))
         {
             throw new DamagedBackupException(name, $"it cannot be opened: {e.Error}");
         }

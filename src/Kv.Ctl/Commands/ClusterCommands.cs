@@ -54,7 +54,7 @@ internal static class ClusterCommands
 
             if (context.Parsed.GetValue(splitKeysFile) is { } path)
             {
-                request.InitialSplitKeys.AddRange(ReadKeys(path));
+                request.InitialSplitKeys.AddRange(ReadKeys(path, context.Environment.Error));
             }
 
             await using KvAdmin admin = context.OpenAdministration(InitPatience);
@@ -129,7 +129,7 @@ internal static class ClusterCommands
         }
     }
 
-    private static IEnumerable<ByteString> ReadKeys(string path)
+    private static IEnumerable<ByteString> ReadKeys(string path, TextWriter warnings)
     {
         IReadOnlyList<string> lines;
         try
@@ -142,12 +142,18 @@ internal static class ClusterCommands
         }
 
         int number = 0;
-        foreach (string line in lines)
+        foreach (string written in lines)
         {
             number++;
+            string line = written.StartsWith(ByteText.TextPrefix, StringComparison.Ordinal) ? written : written.Trim();
             if (line.Length == 0)
             {
                 continue;
+            }
+
+            if (line != written)
+            {
+                warnings.WriteLine($"{path}:{number}: the blanks around the key were dropped; text:… keeps them");
             }
 
             ByteString key;

@@ -41,7 +41,8 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
         {
             CtlException failure = await ExplainAsync(cause, parsed);
             await environment.Output.FlushAsync(CancellationToken.None);
-            await environment.Error.WriteLineAsync("kvctl: " + CtlFailures.OneLine(failure.Message));
+            await environment.Error.WriteLineAsync(
+                "kvctl: " + CtlFailures.OneLine(FileFailures.Correct(failure.Message)));
             return failure.ExitCode;
         }
     }

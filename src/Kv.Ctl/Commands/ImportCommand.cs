@@ -25,7 +25,7 @@ internal static class ImportCommand
         var notation = new Option<Notation>("--notation")
         {
             Description = "What strings are that begin with 0x, b64: or text:. text: themselves; kvctl: bytes, as on "
-                + "the command line (default: found out; import stops when the rows do not tell).",
+                + "the command line (default: detected; kvctl, with a warning, if the rows fit both).",
             HelpName = "text|kvctl",
             CustomParser = result => CommandArguments.Parse(result, NotationText.Parse),
         };
@@ -77,6 +77,13 @@ internal static class ImportCommand
             ? new Report().Fact("imported", "done", Cell.Of(false))
                 .Fact("good lines", "good", Cell.Of((ulong)summary.ImportedCount))
             : new Report().Fact("imported", "imported", Cell.Of((ulong)summary.ImportedCount));
+        if (summary.ExpiredCount > 0)
+        {
+            report.Fact("expired, skipped", "expired", Cell.Of((ulong)summary.ExpiredCount));
+            string rows = QuantityText.Of(summary.ExpiredCount, "row", "rows");
+            await environment.Error.WriteLineAsync($"{options.InputName}: skipped {rows} that had expired");
+        }
+
         context.Print(report
             .Fact("done before, up to line", "resumed_line", Cell.Of((ulong)summary.ResumedLine))
             .Fact("bad lines", "bad", Cell.Of((ulong)summary.BadCount))

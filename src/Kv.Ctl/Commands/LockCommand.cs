@@ -1,10 +1,8 @@
 using System.CommandLine;
-using System.ComponentModel;
-using System.Diagnostics;
-using System.Globalization;
+using System.CommandLine.Parsing;
 using Kv.Client;
 using Kv.Ctl.Data;
-using Kv.Ctl.Playground;
+using Kv.Ctl.Locking;
 using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
@@ -12,120 +10,97 @@ namespace Kv.Ctl.Commands;
 /// <summary>Runs another program while a lock is held.</summary>
 internal static class LockCommand
 {
-    /// <summary>The token of <see cref="KvLock"/>, for the program.</summary>
-    private const string TokenVariable = "KVCTL_LOCK_TOKEN";
+    private const string Name = "lock";
+    private const string ProgramName = "command";
 
-    /// <summary>From SIGTERM to SIGKILL, when the lock is lost: it may be another's soon.</summary>
-    private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(1);
+    /// <summary>Whether this is the command that was given. It passes signals on instead of ending by them.</summary>
+    public static bool IsGiven(ParseResult parsed) => parsed.CommandResult.Command.Name == Name;
+
+    /// <summary>The program to run and its arguments; empty for other commands.</summary>
+    public static IReadOnlyList<Token> ProgramWords(ParseResult parsed) =>
+        (IsGiven(parsed) ? parsed.GetResult(ProgramName)?.Tokens : null) ?? [];
 
     public static Command Build(CommandRunner runner)
     {
         var name = new Argument<string>("name") { Description = "The lock: an ordinary key, as text." };
-        var program = new Argument<string[]>("command")
+        var program = new Argument<string[]>(ProgramName)
         {
-            Description = "The program and its arguments, behind --.",
+            Description = "The program and its arguments, after --.",
             Arity = ArgumentArity.OneOrMore,
         };
         Option<TimeSpan?> ttl = Time(
-            "--ttl", "How long others wait when this process dies without letting go (default: 10s).");
+            "--ttl", "How long others wait if this process dies (default: 10s).", DurationText.Parse);
         Option<TimeSpan?> wait = Time(
-            "--wait", "How long to wait for whoever has the lock; exit code 5 when it is over (default: for ever).");
+            "--wait",
+            "How long to wait for the holder, then exit with code 5; 0 tries once (default: no limit).",
+            static text => text is "0" or "0s" or "0ms" ? TimeSpan.Zero : DurationText.Parse(text));
         var command = new Command(
-            "lock",
-            "Runs a command while it has a lock, and ends with its exit code. It is ended when the lock is lost.")
+            Name, "Runs a command under a lock, and exits with its exit code. None of its processes outlives the lock.")
         {
             name, program, ttl, wait,
         };
-        runner.Attach(command, async (context, cancellationToken) =>
+        runner.Attach(command, async (context, _) =>
         {
-            string key = context.Parsed.GetRequiredValue(name);
+            LinuxOnly.Require("kvctl lock");
             var options = new KvLockOptions
             {
                 TimeToLive = context.Parsed.GetValue(ttl) ?? KvLockOptions.Default.TimeToLive,
             };
-            await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            await using KvLock held = await TakeAsync(
-                data.Client, key, options, context.Parsed.GetValue(wait), cancellationToken);
-            return await RunAsync(context.Parsed.GetRequiredValue(program), held, cancellationToken);
+            using var guarded = new GuardedCommand();
+            int exitCode;
+            await using (IKvData data = await context.OpenDataAsync(guarded.Stopping))
+            {
+                await using KvLock held = await TakeAsync(
+                    data.Client, context.Parsed.GetRequiredValue(name), options, context.Parsed.GetValue(wait),
+                    guarded.Stopping);
+                exitCode = await Task.Factory.StartNew(
+                    () => guarded.Run(context.Parsed.GetRequiredValue(program), held, options.TimeToLive),
+                    CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            }
+
+            if (guarded.WasInterrupted)
+            {
+                // A shell leaves a loop only if its child has died of the signal.
+                Posix.DieBy(Playground.UnixSignal.Interrupt);
+            }
+
+            return exitCode;
         });
         return command;
     }
 
-    private static Option<TimeSpan?> Time(string option, string description) => new(option)
+    private static Option<TimeSpan?> Time(string name, string description, Func<string, TimeSpan> parse) => new(name)
     {
         Description = description,
         HelpName = "time",
-        CustomParser = static result =>
-            CommandArguments.Parse(result, static text => (TimeSpan?)DurationText.Parse(text)),
+        CustomParser = result => CommandArguments.Parse(result, text => (TimeSpan?)parse(text)),
     };
 
+    /// <summary>The limit applies to the wait for a holder, never to an attempt to take the lock.</summary>
     private static async Task<KvLock> TakeAsync(
         IKvClient client, string name, KvLockOptions options, TimeSpan? wait, CancellationToken cancellationToken)
     {
+        if (await client.TryLockAsync(name, options, cancellationToken) is { } free)
+        {
+            return free;
+        }
+
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        if (wait is { } time)
-        {
-            ending.CancelAfter(time);
-        }
-
+        ending.CancelAfter(wait ?? Timeout.InfiniteTimeSpan);
         try
         {
-            return await client.LockAsync(name, options, ending.Token);
-        }
-        catch (Exception cause) when (
-            cause is OperationCanceledException or KvException && ending.IsCancellationRequested
-            && !cancellationToken.IsCancellationRequested)
-        {
-            string owner = await client.LockOwnerAsync(name, cancellationToken) ?? "nobody any more";
-            throw new CtlException(ExitCode.ConditionFailed, $"lock {name} is held by {owner}; nothing was run", cause);
-        }
-    }
-
-    private static async Task<int> RunAsync(string[] words, KvLock held, CancellationToken cancellationToken)
-    {
-        var start = new ProcessStartInfo(words[0], words[1..]) { UseShellExecute = false };
-        start.Environment[TokenVariable] = held.Token.ToString(CultureInfo.InvariantCulture);
-        using Process process = Start(start);
-
-        // Ctrl-C reaches it by itself; then it decides when to end.
-        using CancellationTokenRegistration stopped = cancellationToken.Register(() => Signal(process));
-        using CancellationTokenRegistration lost = held.Lost.Register(() => Signal(process));
-        using (CancellationTokenSource ending = new())
-        {
-            using CancellationTokenRegistration late = held.Lost.Register(() => ending.CancelAfter(EndTime));
-            try
+            if (wait != TimeSpan.Zero)
             {
-                await process.WaitForExitAsync(ending.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                process.Kill(entireProcessTree: true);
-                await process.WaitForExitAsync(CancellationToken.None);
+                return await client.LockAsync(name, options, ending.Token);
             }
         }
-
-        return held.Lost.IsCancellationRequested
-            ? throw CtlException.Failure($"lock {held.Name} was lost, and the command was ended")
-            : process.ExitCode;
-    }
-
-    private static Process Start(ProcessStartInfo start)
-    {
-        try
+        catch (Exception cause)
+            when (cause is OperationCanceledException or KvException && ending.IsCancellationRequested)
         {
-            return Process.Start(start)!;
+            cancellationToken.ThrowIfCancellationRequested();
         }
-        catch (Win32Exception cause)
-        {
-            throw new CtlException(ExitCode.Usage, $"{start.FileName} cannot be run: {cause.Message}", cause);
-        }
-    }
 
-    private static void Signal(Process process)
-    {
-        if (!process.HasExited)
-        {
-            UnixSignal.Send(process.Id, UnixSignal.Terminate);
-        }
+        string owner = await client.LockOwnerAsync(name, cancellationToken) ?? "nobody any more";
+        throw new CtlException(ExitCode.ConditionFailed, $"lock {name} is held by {owner}; nothing was run");
     }
 }

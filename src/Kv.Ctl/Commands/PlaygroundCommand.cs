@@ -30,6 +30,7 @@ internal static class PlaygroundCommand
             "playground", "Runs a cluster on this machine until Ctrl-C or SIGTERM.") { stores, folder };
         runner.Attach(command, async (context, cancellationToken) =>
         {
+            LinuxOnly.Require("kvctl playground");
             string program = KvServerProgram.Find(
                 AppContext.BaseDirectory, context.Environment.Variable(KvServerProgram.Variable));
             using LocalCluster cluster = LocalCluster.Open(

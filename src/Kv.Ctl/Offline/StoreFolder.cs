@@ -33,6 +33,7 @@ internal sealed class StoreFolder : IDisposable
     public static StoreFolder Open(string path)
     {
         string full = System.IO.Path.GetFullPath(path);
+        FileFailures.RequireAccess(System.IO.Path.Combine(full, "FORMAT"));
         if (!Directory.Exists(full))
         {
             throw CtlException.Failure($"{path} is no folder; name the data folder of a store");

@@ -9,7 +9,7 @@ internal static class DurationText
 {
     public static readonly TimeSpan Max = TimeSpan.FromHours(24);
 
-    private static readonly TimeSpan MaxToLive = TimeSpan.FromDays(36_500);
+    public static readonly TimeSpan MaxToLive = TimeSpan.FromDays(36_500);
 
     /// <summary>
     /// Throws <see cref="FormatException"/> for what is no duration, not above zero, or above <see cref="Max"/>.

@@ -7,13 +7,19 @@ internal sealed class CsvColumns
 {
     private readonly string[] _names;
 
-    private CsvColumns(byte delimiter, string[] names)
+    private CsvColumns(byte delimiter, string[] names, bool isPadded)
     {
+        IsPadded = isPadded;
         Delimiter = delimiter;
         _names = names;
     }
 
     public byte Delimiter { get; }
+
+    /// <summary>
+    /// Whether the first line has a space after its delimiter, so that those of the rows are no data.
+    /// </summary>
+    public bool IsPadded { get; }
 
     /// <summary>
     /// A column that no row has a place for; null = there is none. Columns without a name may be there.
@@ -28,7 +34,7 @@ internal sealed class CsvColumns
             List<string> fields;
             try
             {
-                fields = CsvCutter.Split(Encoding.UTF8.GetBytes(header), delimiter);
+                fields = CsvCutter.Split(Encoding.UTF8.GetBytes(header), delimiter, isPadded: true);
             }
             catch (FormatException)
             {
@@ -38,7 +44,8 @@ internal sealed class CsvColumns
             string[] names = [.. fields.Select(static field => field.Trim().ToLowerInvariant())];
             if (names.Count(static name => name == "key") == 1 && names.Count(static name => name == "value") == 1)
             {
-                return new CsvColumns(delimiter, names);
+                return new CsvColumns(
+                    delimiter, names, header.Contains($"{(char)delimiter} ", StringComparison.Ordinal));
             }
         }
 
@@ -54,7 +61,7 @@ internal sealed class CsvColumns
         error = null;
         try
         {
-            List<string> fields = CsvCutter.Split(row, Delimiter);
+            List<string> fields = CsvCutter.Split(row, Delimiter, IsPadded);
             if (fields.TrueForAll(string.IsNullOrEmpty))
             {
                 return null;
@@ -81,7 +88,11 @@ internal sealed class CsvColumns
                 }
             }
 
-            return new RowText(new(key, Encoding: null), new(value, Encoding: null));
+            return new RowText(new(key, Encoding: null), new(value, Encoding: null))
+            {
+                Warning =
+                    HasStrayBlank(row, fields) ? "a field begins or ends with a space, which is imported too" : null,
+            };
         }
         catch (FormatException cause)
         {
@@ -89,4 +100,10 @@ internal sealed class CsvColumns
             return null;
         }
     }
+
+    /// <summary>A space inside quotes is meant; one next to a delimiter or the end of the line may not be.</summary>
+    private bool HasStrayBlank(ReadOnlySpan<byte> row, List<string> fields) =>
+        fields.Exists(static field => field.StartsWith(' ') || field.EndsWith(' '))
+        && (row[^1] == ' ' || row.IndexOf([(byte)' ', Delimiter]) >= 0
+            || (!IsPadded && (row[0] == ' ' || row.IndexOf([Delimiter, (byte)' ']) >= 0)));
 }

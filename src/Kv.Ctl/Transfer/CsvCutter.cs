@@ -4,9 +4,9 @@ namespace Kv.Ctl.Transfer;
 
 /// <summary>
 /// Rows of CSV as RFC 4180 has them: a field that begins with a quote goes on to the next single one, over delimiters
-/// and line ends.
+/// and line ends. In a padded file, spaces at the start of a field do not belong to it.
 /// </summary>
-internal sealed class CsvCutter(byte delimiter) : IRecordCutter
+internal sealed class CsvCutter(byte delimiter, bool isPadded = false) : IRecordCutter
 {
     private bool _isFieldStart;
     private bool _isQuoted;
@@ -34,7 +34,7 @@ internal sealed class CsvCutter(byte delimiter) : IRecordCutter
             bool wasQuoted = _isQuoted;
             _isQuoted = next == (byte)'"' ? !_isQuoted && (_isFieldStart || _isQuoteClosed) : _isQuoted;
             _isQuoteClosed = next == (byte)'"' && wasQuoted;
-            _isFieldStart = next == delimiter && !_isQuoted;
+            _isFieldStart = (next == delimiter && !_isQuoted) || (isPadded && _isFieldStart && next == (byte)' ');
         }
 
         return -1;
@@ -42,10 +42,10 @@ internal sealed class CsvCutter(byte delimiter) : IRecordCutter
 
     public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> record) => record.TrimEnd("\r\n"u8);
 
-    public IRecordCutter Another() => new CsvCutter(delimiter);
+    public IRecordCutter Another() => new CsvCutter(delimiter, isPadded);
 
     /// <summary>The fields of one row. Throws <see cref="FormatException"/> when they are not UTF-8.</summary>
-    public static List<string> Split(ReadOnlySpan<byte> row, byte delimiter)
+    public static List<string> Split(ReadOnlySpan<byte> row, byte delimiter, bool isPadded = false)
     {
         string text;
         try
@@ -61,14 +61,20 @@ internal sealed class CsvCutter(byte delimiter) : IRecordCutter
         int start = 0;
         while (true)
         {
-            if (start < text.Length && text[start] == '"')
+            while (isPadded && start < text.Length && text[start] == ' ')
+            {
+                start++;
+            }
+
+            bool isQuoted = start < text.Length && text[start] == '"';
+            if (isQuoted)
             {
                 fields.Add(Quoted(text, ref start));
             }
 
             int end = text.IndexOf((char)delimiter, start);
             string plain = end < 0 ? text[start..] : text[start..end];
-            if (start == 0 || text[start - 1] == (char)delimiter)
+            if (!isQuoted)
             {
                 fields.Add(plain);
             }

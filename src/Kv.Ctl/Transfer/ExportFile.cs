@@ -19,6 +19,10 @@ internal static class ExportFile
                 overwrite ? FileMode.Create : FileMode.CreateNew,
                 FileAccess.Write, FileShare.Read, BufferBytes, useAsync: true);
         }
+        catch (IOException) when (Directory.Exists(path))
+        {
+            throw CtlException.Failure($"{path} is a directory; name a file for the export");
+        }
         catch (IOException) when (!overwrite && File.Exists(path))
         {
             throw CtlException.Failure(

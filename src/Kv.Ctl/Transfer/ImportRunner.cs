@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Data;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Transfer;
 
@@ -45,6 +46,7 @@ internal sealed class ImportRunner : IDisposable
     private long _unreadableCount;
     private long _importedCount;
     private long _importedBefore;
+    private long _expiredCount;
     private long _nextSave;
 
     public ImportRunner(
@@ -99,7 +101,7 @@ internal sealed class ImportRunner : IDisposable
                     : $"the import was stopped after {_importedCount} acknowledged lines; {HowToGoOn}");
         }
 
-        return new ImportSummary(_importedCount, resumedLine, _badCount);
+        return new ImportSummary(_importedCount, resumedLine, _badCount) { ExpiredCount = _expiredCount };
     }
 
     public void Dispose() => _window.Dispose();
@@ -149,13 +151,11 @@ internal sealed class ImportRunner : IDisposable
         RowReader reader, Channel<ImportLine>[] queues, CancellationToken cancellationToken)
     {
         long linesSinceMark = 0;
-        bool isDoubtTold = false;
         while (await reader.ReadAsync(cancellationToken) is { } line)
         {
-            if (reader.Doubt is { } doubt && !isDoubtTold)
+            while (reader.Warnings.TryDequeue(out string? warning))
             {
-                isDoubtTold = true;
-                Tell(doubt);
+                Tell(warning);
             }
 
             if (!line.IsWhole)
@@ -195,9 +195,23 @@ internal sealed class ImportRunner : IDisposable
             return;
         }
 
+        TimeSpan? timeLeft = row.Expires - _clock.GetUtcNow();
+        if (WhyBad(row, timeLeft) is { } reason)
+        {
+            CountUnreadable(line.Line, reason);
+            return;
+        }
+
+        if (timeLeft <= TimeSpan.Zero && row.Sequence is null)
+        {
+            Interlocked.Increment(ref _expiredCount);
+            return;
+        }
+
         if (_options.IsDryRun)
         {
-            CheckOnly(line.Line, row);
+            _counters.AddRow(row.Key.Length + row.Value.Length);
+            _importedCount++;
             return;
         }
 
@@ -208,17 +222,10 @@ internal sealed class ImportRunner : IDisposable
         await queues[queue].Writer.WriteAsync(new ImportLine(line.Number, line.Line, row), cancellationToken);
     }
 
-    private void CheckOnly(long number, KeyValueRow row)
-    {
-        if (row.Value.Length > _data.ValueBytesMax)
-        {
-            CountUnreadable(number, $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}");
-            return;
-        }
-
-        _counters.AddRow(row.Key.Length + row.Value.Length);
-        _importedCount++;
-    }
+    /// <summary>What the client would reject, so that a dry run finds it too.</summary>
+    private string? WhyBad(KeyValueRow row, TimeSpan? timeLeft) => row.Value.Length > _data.ValueBytesMax
+        ? $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}"
+        : timeLeft > DurationText.MaxToLive ? "\"expires\" is more than 100 years from now" : null;
 
     private async Task PutAllAsync(ChannelReader<ImportLine> lines, CancellationTokenSource stop)
     {

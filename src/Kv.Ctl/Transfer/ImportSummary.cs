@@ -4,4 +4,8 @@ namespace Kv.Ctl.Transfer;
 /// <param name="ImportedCount">Lines acknowledged in this run; of a dry run the good ones.</param>
 /// <param name="ResumedLine">The line that an earlier run had come to; 0 = none.</param>
 /// <param name="BadCount">Bad lines of the whole input, those of earlier runs included.</param>
-internal sealed record ImportSummary(long ImportedCount, long ResumedLine, long BadCount);
+internal sealed record ImportSummary(long ImportedCount, long ResumedLine, long BadCount)
+{
+    /// <summary>Rows of this run that were skipped because they had expired.</summary>
+    public long ExpiredCount { get; init; }
+}

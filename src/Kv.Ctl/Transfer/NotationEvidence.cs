@@ -5,7 +5,7 @@ namespace Kv.Ctl.Transfer;
 
 /// <summary>
 /// Finds out whether strings that begin with <c>0x</c>, <c>b64:</c> or <c>text:</c> are text of another tool or bytes
-/// in kvctl's notation. One string alone may be either: the rows around it tell. What they do not tell is not guessed.
+/// in kvctl's notation. One string alone may be either: the rows around it tell.
 /// </summary>
 internal sealed class NotationEvidence
 {

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using Kv.Ctl.Data;
 using Kv.Ctl.Text;
@@ -15,7 +16,7 @@ namespace Kv.Ctl.Transfer;
 /// <see cref="ByteText"/>, as it always had. For programs, text is itself, and where a string could be taken for
 /// something else, <c>key_encoding</c> or <c>value_encoding</c> says how it is meant. Import reads both.
 /// </summary>
-internal static class RowJson
+internal static partial class RowJson
 {
     /// <summary>
     /// Longest row: the longest key and value with each byte escaped in JSON (six characters), and some room.
@@ -27,6 +28,8 @@ internal static class RowJson
 
     /// <summary>Why a row in another code page is bad.</summary>
     public const string NotUtf8 = "it is not in UTF-8 or UTF-16: save the file in one of them";
+
+    private const int TimeCharsMax = 100;
 
     /// <summary>The next number of the key's sequence.</summary>
     private const string SequenceName = "sequence";
@@ -156,6 +159,11 @@ internal static class RowJson
                     return $"\"{SequenceName}\" is no whole number from 0 on";
                 }
 
+                if (sequence is not null)
+                {
+                    return $"it has \"{SequenceName}\" twice";
+                }
+
                 sequence = next;
                 continue;
             }
@@ -185,21 +193,32 @@ internal static class RowJson
             return key is null ? "\"key\" is missing" : "\"value\" is missing";
         }
 
-        DateTimeOffset end = default;
-        if (expires is not null && !DateTimeOffset.TryParse(
-            expires, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out end))
-        {
-            return $"\"expires\" is '{expires}', which is no time such as 2027-01-31T12:00:00Z";
-        }
-
         row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding))
         {
-            Expires = expires is null ? null : end,
             Sequence = sequence,
             IsAbsent = value is null,
         };
+        return expires is null ? null : ReadExpiry(expires, ref row);
+    }
+
+    private static string? ReadExpiry(string text, ref RowText row)
+    {
+        if (text.Length > TimeCharsMax || !PlainDate().IsMatch(text) || !DateTimeOffset.TryParse(
+            text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset end))
+        {
+            return $"\"expires\" is '{text}', which is no time such as 2027-01-31T12:00:00Z";
+        }
+
+        bool hasZone =
+            DateTime.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out DateTime time)
+            && time.Kind == DateTimeKind.Utc;
+        row = row with { Expires = end, Warning = hasZone ? null : "\"expires\" has no time zone, and is read as UTC" };
         return null;
     }
+
+    /// <summary>The year comes first or the month has a name: 01/02/2027 is two different days.</summary>
+    [GeneratedRegex(@"^\s*\d{4}\D|[A-Za-z]{3}[^:]*\d{4}")]
+    private static partial Regex PlainDate();
 
     private static string? Take(ref Utf8JsonReader reader, string name, ref string? text)
     {

@@ -22,6 +22,7 @@ internal sealed class RowReader : IDisposable
     private readonly Stream _input;
     private readonly Stream _text;
     private readonly string _name;
+    private readonly HashSet<string> _warned = [];
     private CsvColumns? _columns;
     private InputRecord? _again;
 
@@ -37,8 +38,8 @@ internal sealed class RowReader : IDisposable
     /// <summary>What strings mean that do not say so themselves; may be unknown until it matters.</summary>
     public Notation Notation { get; private set; }
 
-    /// <summary>What a person should know of how <see cref="Notation"/> was found out; null = nothing.</summary>
-    public string? Doubt { get; private set; }
+    /// <summary>Readings that the author of the input may not have meant. The caller takes them out.</summary>
+    public Queue<string> Warnings { get; } = new();
 
     /// <summary>How far the input was read, as it lies on the disk.</summary>
     public long InputOffset => _input.CanSeek ? _input.Position : Offset;
@@ -176,8 +177,15 @@ internal sealed class RowReader : IDisposable
     private static InputRow Bad(InputRecord record, string error) =>
         new(record.Number, record.Line, record.IsWhole, Row: null, error);
 
-    private InputRow Decide(InputRecord record, RowText text) =>
-        new(record.Number, record.Line, record.IsWhole, text.ToRow(Notation, out string? error), error);
+    private InputRow Decide(InputRecord record, RowText text)
+    {
+        if (text.Warning is { } warning)
+        {
+            Warn(record, warning);
+        }
+
+        return new(record.Number, record.Line, record.IsWhole, text.ToRow(Notation, out string? error), error);
+    }
 
     private async ValueTask<InputRecord?> ReadRecordAsync(CancellationToken cancellationToken)
     {
@@ -192,6 +200,18 @@ internal sealed class RowReader : IDisposable
             return record is null or { IsWhole: false } && _records.Cutter.MissingAtEnd is { } missing
                 ? throw CtlException.Failure($"{_name} is cut short: {missing}")
                 : record;
+        }
+        catch (InvalidDataException cause)
+        {
+            throw CtlException.Failure($"{_name} {cause.Message}", cause);
+        }
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> PeekAsync(int bytes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _records.PeekAsync(bytes, cancellationToken);
         }
         catch (InvalidDataException cause)
         {
@@ -231,7 +251,7 @@ internal sealed class RowReader : IDisposable
 
             // No version of kvctl has written CSV: its strings are themselves. Blank lines may stand before the names.
             Notation = Notation == Notation.Unknown ? Notation.Text : Notation;
-            _records.Cutter = new CsvCutter(_columns.Delimiter);
+            _records.Cutter = new CsvCutter(_columns.Delimiter, _columns.IsPadded);
             while (await ReadRecordAsync(cancellationToken) is { } record && record.Bytes.Span.Trim(" \t"u8).IsEmpty)
             {
             }
@@ -240,7 +260,7 @@ internal sealed class RowReader : IDisposable
         }
 
         // A bad line at the beginning is one bad line, as anywhere, if there are rows behind it.
-        ReadOnlyMemory<byte> ahead = await _records.PeekAsync(HeadBytesMax, cancellationToken);
+        ReadOnlyMemory<byte> ahead = await PeekAsync(HeadBytesMax, cancellationToken);
         if (ahead.Span.IndexOf("\n{"u8) < 0)
         {
             throw CtlException.Failure(
@@ -256,7 +276,7 @@ internal sealed class RowReader : IDisposable
         int length = 0;
         while (true)
         {
-            ReadOnlyMemory<byte> head = await _records.PeekAsync(length + 1, cancellationToken);
+            ReadOnlyMemory<byte> head = await PeekAsync(length + 1, cancellationToken);
             bool isAll = head.Length <= length || head.Length >= HeadBytesMax;
             length = head.Length;
             bool isMarked = head.Span.StartsWith(TextInput.Mark);
@@ -270,12 +290,12 @@ internal sealed class RowReader : IDisposable
         }
     }
 
-    // Looks ahead without taking a row, so that nothing was put when the answer is that nobody can tell.
+    // Looks ahead without taking a row.
     private async ValueTask FindNotationAsync(RowText row, InputRecord record, CancellationToken cancellationToken)
     {
         var evidence = new NotationEvidence();
         evidence.Add(row, record.Bytes.Span);
-        ReadOnlyMemory<byte> ahead = await _records.PeekAsync(AheadBytes, cancellationToken);
+        ReadOnlyMemory<byte> ahead = await PeekAsync(AheadBytes, cancellationToken);
         bool isAll = ahead.Length < AheadBytes;
         IRecordCutter cutter = _records.Cutter.Another();
         for (int start = 0; start < ahead.Length;)
@@ -297,19 +317,24 @@ internal sealed class RowReader : IDisposable
             }
         }
 
-        Notation = evidence.Judge();
-        string text = Shorten(row.Key.IsAmbiguous ? row.Key.Text : row.Value.Text);
-        string place = string.Create(CultureInfo.InvariantCulture, $"{_name}:{record.Line}: '{text}'");
-        if (Notation == Notation.Unknown)
+        // Where the rows do not tell, 0.1.0 decides: it knew only kvctl's notation.
+        Notation judged = evidence.Judge();
+        Notation = judged == Notation.Unknown ? Notation.Kvctl : judged;
+        if (Notation == Notation.Kvctl && (judged == Notation.Unknown || !evidence.IsSure))
         {
-            throw CtlException.Failure(
-                $"{place} is either this text or bytes in kvctl's notation, and the rows around it do not tell: say "
-                    + "--notation text or --notation kvctl; neither this row nor one behind it was imported");
+            string text = Shorten(row.Key.IsAmbiguous ? row.Key.Text : row.Value.Text);
+            Warn(record, $"'{text}' is taken for bytes, as in an export of kvctl; if it is text, import again with "
+                + "--notation text");
         }
+    }
 
-        Doubt = Notation == Notation.Kvctl && !evidence.IsSure
-            ? $"{place} is taken for bytes, as in an export of kvctl; if it is text, import again with --notation text"
-            : null;
+    /// <summary>Each warning is given once, for the first line that it applies to.</summary>
+    private void Warn(InputRecord record, string text)
+    {
+        if (_warned.Add(text))
+        {
+            Warnings.Enqueue(string.Create(CultureInfo.InvariantCulture, $"{_name}:{record.Line}: {text}"));
+        }
     }
 
     private static string Shorten(string text) => text.Length <= 70 ? text : text[..70] + "…";

@@ -16,6 +16,9 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
     /// <inheritdoc cref="KeyValueRow.IsAbsent"/>
     public bool IsAbsent { get; init; }
 
+    /// <summary>How the row was read, if its author may have meant something else.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Whether a string of it means different bytes in each <see cref="Notation"/>.</summary>
     public bool IsAmbiguous => Key.IsAmbiguous || Value.IsAmbiguous;
 

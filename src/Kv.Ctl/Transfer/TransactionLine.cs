@@ -5,8 +5,8 @@ using Kv.Ctl.Text;
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
-/// One line of a transaction's file: a word for what is done, the key, and what else that needs. Blanks separate them;
-/// the last part goes to the end of the line.
+/// One line of a transaction's file: a word for what is done, the key, and what else that needs. Spaces or tabs
+/// separate them; the last part goes to the end of the line.
 /// </summary>
 internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, long Number)
 {
@@ -19,7 +19,7 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
     public static TransactionLine? Parse(string line)
     {
         string[] parts = line.Trim().Split(
-            ' ', 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+            [' ', '\t'], 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         if (parts.Length == 0 || parts[0].StartsWith('#'))
         {
             return null;
@@ -31,6 +31,11 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
             "value" or "put" or "add" or "append" => 3,
             _ => throw new FormatException($"'{parts[0]}' is not known: a line begins with {Verbs}"),
         };
+        if (parts.Length > 1)
+        {
+            RejectQuotes(parts[1], line);
+        }
+
         if (parts.Length != wanted)
         {
             throw new FormatException(
@@ -72,5 +77,24 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
         }
 
         return true;
+    }
+
+    /// <summary>Quotes are part of a key or value, so whoever uses them as a shell would writes another key.</summary>
+    private static void RejectQuotes(string key, string line)
+    {
+        bool opens = key[0] is '"' or '\'';
+        if (ByteText.HasForm(key) || (!opens && key.Count('"') % 2 == 0))
+        {
+            return;
+        }
+
+        int start = line.IndexOf(key, StringComparison.Ordinal) + 1;
+        int end = opens ? line.IndexOf(key[0], start) : -1;
+        string meant = end > start
+            ? $" ({ByteText.HexPrefix}{Convert.ToHexStringLower(ByteText.ToBytes(line[start..end]))})"
+            : "";
+        throw new FormatException(
+            $"a key cannot be quoted: write a key with spaces in hexadecimal{meant}, and one that contains these "
+                + $"quotes as {ByteText.TextPrefix}{key}");
     }
 }

@@ -88,5 +88,5 @@ public sealed class StorageException : Exception
 
     /// <summary>Whether there was no room. A failing disk reports an error, and does not write a part.</summary>
     public bool IsDiskFull =>
-        Error is "ENOSPC" or "EDQUOT" || Error.StartsWith(ShortWrite, StringComparison.Ordinal);
+        Error.Split(' ')[0] is "ENOSPC" or "EDQUOT" || Error.StartsWith(ShortWrite, StringComparison.Ordinal);
 }

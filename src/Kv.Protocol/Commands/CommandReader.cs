@@ -14,8 +14,8 @@ public ref struct CommandReader
         _reader = new SpanReader(command);
         byte kind = _reader.ReadByte();
         Version = _reader.ReadByte();
-        IsStep = kind == (byte)CommandKind.Step && Version == EntryCodec.StepVersion;
-        if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.ExpiringVersion))
+        IsStep = kind == (byte)CommandKind.Step && Version is EntryCodec.StepVersion or EntryCodec.KeepingStepVersion;
+        if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
         {
             throw new UnknownCommandException($"command kind {kind} version {Version} is not known to this version");
         }
@@ -28,7 +28,7 @@ public ref struct CommandReader
         if (IsStep)
         {
             Step = EntryCodec.ReadStep(ref _reader);
-            Version = EntryCodec.ExpiringVersion;
+            Version = Version == EntryCodec.StepVersion ? EntryCodec.ExpiringVersion : EntryCodec.KeepingVersion;
         }
 
         FirstIndex = IsPlain ? 0 : (uint)_reader.ReadVarInt32(int.MaxValue);
@@ -151,6 +151,7 @@ public ref struct CommandReader
         switch (kind)
         {
             case MutationKind.PutExpiring when Version >= EntryCodec.ExpiringVersion:
+            case MutationKind.PutKeepingTtl when Version >= EntryCodec.KeepingVersion:
                 mutation.TtlMs = _reader.ReadVarUInt64();
                 mutation.Value = _reader.ReadBytes();
                 break;

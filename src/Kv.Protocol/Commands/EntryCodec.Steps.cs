@@ -11,6 +11,9 @@ public static partial class EntryCodec
 {
     public const byte StepVersion = 1;
 
+    /// <summary>Steps whose body is a write of <see cref="KeepingVersion"/>.</summary>
+    public const byte KeepingStepVersion = 2;
+
     private const byte Committed = 1;
 
     /// <summary>A step; keys in it are internal, those of the mutations stand beside them.</summary>
@@ -21,7 +24,8 @@ public static partial class EntryCodec
         Invariant.Require(internalKeys.Count == mutations.Count);
         var output = new ArrayBufferWriter<byte>();
         var writer = new SpanWriter(output);
-        WriteStart(output, writer, CommandKind.Step, StepVersion, identity);
+        bool keepsTtl = mutations.Any(static mutation => mutation.Kind == MutationKind.PutKeepingTtl);
+        WriteStart(output, writer, CommandKind.Step, keepsTtl ? KeepingStepVersion : StepVersion, identity);
         writer.WriteByte((byte)step.Kind);
         step.Transaction.Session.Write(output.GetSpan(SessionId.Bytes));
         output.Advance(SessionId.Bytes);

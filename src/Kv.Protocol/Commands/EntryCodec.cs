@@ -15,6 +15,7 @@
 // bytes), time to live in ms (varint). Append: key, value. Sweep: key, revision (varint). Check: key, expectation.
 // Put under a lease: as a put that ends. Touch: key, expectation, time to live in ms (varint). End of a lease:
 //           key, revision (varint), region time of its end (varint).
+// Version 4: the same as 3 with one more kind. Put that keeps the TTL: as a put that ends.
 // Expectation: kind (1 byte: 1 absent, 2 value, 3 revision), then value (length-prefixed) or revision (varint).
 using System.Buffers;
 using Kv.Base;
@@ -49,6 +50,9 @@ public static partial class EntryCodec
     /// version, so that nothing changes for older stores before they all know it (Apply law).
     /// </summary>
     public const byte ExpiringVersion = 3;
+
+    /// <summary>Writes with a put that keeps the TTL (<see cref="ProtocolVersion.KeptTtl"/>).</summary>
+    public const byte KeepingVersion = 4;
 
     /// <summary>
     /// Removes a value if it is still the one of the revision and dead by region time; leaders propose it, and no
@@ -184,7 +188,8 @@ public static partial class EntryCodec
     }
 
     private static byte VersionOf(MutationKind kind) =>
-        kind > MutationKind.SequenceReset ? ExpiringVersion : GuardedVersion;
+        kind == MutationKind.PutKeepingTtl ? KeepingVersion
+        : kind > MutationKind.SequenceReset ? ExpiringVersion : GuardedVersion;
 
     private static void WriteStart(
         ArrayBufferWriter<byte> output, SpanWriter writer, CommandKind kind, byte version, CommandIdentity identity)
@@ -206,7 +211,7 @@ public static partial class EntryCodec
             case MutationKind.PutIfAbsent or MutationKind.GetAndPut or MutationKind.Append:
                 writer.WriteBytes(mutation.Value.Span);
                 break;
-            case MutationKind.PutExpiring or MutationKind.PutLease:
+            case MutationKind.PutExpiring or MutationKind.PutLease or MutationKind.PutKeepingTtl:
                 writer.WriteVarUInt64(mutation.TtlMs);
                 writer.WriteBytes(mutation.Value.Span);
                 break;

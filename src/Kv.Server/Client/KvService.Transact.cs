@@ -17,7 +17,7 @@ internal sealed partial class KvService
         {
             TimeoutMs = left <= TimeSpan.Zero ? 0 : (int)Math.Clamp(left.TotalMilliseconds, 1, 60_000),
         };
-        var response = new TransactResponse();
+        var response = new TransactResponse { Outcome = WriteOutcome.Error };
         try
         {
             await client.CommitAsync(commit, context.CancellationToken);

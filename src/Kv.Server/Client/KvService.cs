@@ -82,7 +82,12 @@ internal sealed partial class KvService(
         Response response = await SubmitAsync(request, region, context);
         if (response.ResultCase != Response.ResultOneofCase.Write)
         {
-            return new WriteResponse { RegionError = response.Error, RegionTime = response.RegionTime };
+            return new WriteResponse
+            {
+                RegionError = response.Error,
+                RegionTime = response.RegionTime,
+                Outcome = WriteOutcome.Error,
+            };
         }
 
         WriteResult written = response.Write;

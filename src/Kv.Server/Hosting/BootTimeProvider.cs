@@ -10,7 +10,7 @@ namespace Kv.Server.Hosting;
 /// </summary>
 internal sealed partial class BootTimeProvider : TimeProvider
 {
-    public static readonly BootTimeProvider Instance = new();
+    public static readonly TimeProvider Instance = HostSystem.HasLinuxCalls ? new BootTimeProvider() : System;
 
     private const int ClockBootTime = 7;
 

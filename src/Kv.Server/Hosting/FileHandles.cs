@@ -56,8 +56,9 @@ internal sealed partial record FileHandles
     public static FileHandles Share(int limit, int logSegments) => new(limit, logSegments);
 
     /// <summary>The limit of this process.</summary>
-    public static int ReadLimit() =>
-        GetLimit(LimitOfFiles, out Limits limits) == 0 ? (int)Math.Min(limits.Soft, int.MaxValue) : int.MaxValue;
+    public static int ReadLimit() => HostSystem.HasLinuxCalls && GetLimit(LimitOfFiles, out Limits limits) == 0
+        ? (int)Math.Min(limits.Soft, int.MaxValue)
+        : int.MaxValue;
 
     /// <summary>One line for people when <paramref name="limit"/> is too low to start with; else null.</summary>
     public static string? WhyTooFew(int limit) => limit >= LimitMin

@@ -26,7 +26,7 @@ internal static partial class HugePages
     private const string Settings = "/sys/kernel/mm/transparent_hugepage";
 
     /// <summary>Whether the kernel has huge pages of that size, knows the advice, and nobody turned them off.</summary>
-    public static bool AreOffered() => OperatingSystem.IsLinux()
+    public static bool AreOffered() => HostSystem.HasLinuxCalls
         && Read($"{Settings}/enabled") is [string mode] && !mode.Contains("[never]", StringComparison.Ordinal)
         && Read($"{Settings}/hpage_pmd_size") is ["2097152"]
         && Advise(0, 0, Collapse) == 0;

@@ -16,12 +16,12 @@ internal sealed unsafe partial class Parker
     private const int FutexWaitPrivate = 128;
     private const int FutexWakePrivate = 129;
 
+    /// <summary>0 where there is no futex, or its number is not known: then a monitor does the work.</summary>
     private static readonly nint FutexCall = RuntimeInformation.ProcessArchitecture switch
     {
-        Architecture.X64 => 202,
-        Architecture.Arm64 => 98,
-        _ => throw new PlatformNotSupportedException(
-            $"kvserver runs on x64 and arm64, not on {RuntimeInformation.ProcessArchitecture}"),
+        Architecture.X64 when HostSystem.HasLinuxCalls => 202,
+        Architecture.Arm64 when HostSystem.HasLinuxCalls => 98,
+        _ => 0,
     };
 
     // Pinned for life, because the kernel knows a sleeper by its address; one cache line, only the first word is used.
@@ -33,7 +33,15 @@ internal sealed unsafe partial class Parker
     /// </summary>
     public void Park(long ms)
     {
-        if (Interlocked.CompareExchange(ref _state[0], Parked, Empty) == Empty)
+        if (FutexCall == 0)
+        {
+            lock (_state)
+            {
+                _ = Interlocked.CompareExchange(ref _state[0], Parked, Empty) == Empty
+                    && Monitor.Wait(_state, (int)Math.Min(ms, int.MaxValue));
+            }
+        }
+        else if (Interlocked.CompareExchange(ref _state[0], Parked, Empty) == Empty)
         {
             var timeout = new TimeSpec { Seconds = ms / 1000, Nanoseconds = ms % 1000 * 1_000_000 };
             fixed (int* address = _state)
@@ -48,7 +56,19 @@ internal sealed unsafe partial class Parker
     /// <summary>Gives the permit. From any thread; a system call only when the owner sleeps.</summary>
     public void Unpark()
     {
-        if (Interlocked.Exchange(ref _state[0], Permit) == Parked)
+        if (Interlocked.Exchange(ref _state[0], Permit) != Parked)
+        {
+            return;
+        }
+
+        if (FutexCall == 0)
+        {
+            lock (_state)
+            {
+                Monitor.Pulse(_state);
+            }
+        }
+        else
         {
             fixed (int* address = _state)
             {

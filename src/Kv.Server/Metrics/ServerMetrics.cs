@@ -64,7 +64,7 @@ internal sealed class ServerMetrics
         Counter("kv.log.syncs", static s => s.LogSyncCount, "syncs of the raft log");
         Counter("kv.commands", static s => s.CommandCount, "commands applied");
         Counter("kv.values.expired", static s => s.ExpiredCount, "values removed because their time to live was over");
-        Gauge("kv.transactions.keys", static s => s.MarkedKeyCount, "keys that transactions hold in regions led here");
+        AddTransactions();
         AddReads();
         AddNetwork();
         _meter.CreateObservableCounter(
@@ -114,6 +114,12 @@ internal sealed class ServerMetrics
         Gauge("kv.stores.silent", static s => s.SilentStoreCount, "other stores that this store does not hear");
         Gauge("kv.links.unstable", static s => s.UnstableLinkCount, "links to other stores that lose packets or flap");
         Counter("kv.requests.forwarded", static s => s.ForwardedCount, "requests forwarded to their region's leader");
+    }
+
+    private void AddTransactions()
+    {
+        Gauge("kv.transactions.keys", static s => s.MarkedKeyCount, "keys that transactions hold in regions led here");
+        Gauge("kv.transactions.waiting", static s => s.KeyWaiterCount, "requests that wait here for a held key");
     }
 
     private void AddReads()
@@ -179,6 +185,7 @@ internal sealed class ServerMetrics
         MutationKind.Check => "check",
         MutationKind.PutLease => "put_lease",
         MutationKind.Touch => "touch",
+        MutationKind.PutKeepingTtl => "put_keeping_ttl",
         _ => throw Invariant.Unreachable(kind),
     };
 

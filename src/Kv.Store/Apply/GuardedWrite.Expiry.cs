@@ -21,6 +21,10 @@ internal sealed partial class GuardedWrite
                 Counts.Count(mutation.Kind);
                 PutExpiring(key, mutation.Value, mutation.TtlMs);
                 break;
+            case MutationKind.PutKeepingTtl:
+                Counts.Count(mutation.Kind);
+                PutKeepingTtl(key, mutation.Value, mutation.TtlMs);
+                break;
             case MutationKind.Add:
                 Counts.Count(mutation.Kind);
                 Add(key, mutation.Number, mutation.TtlMs, index);
@@ -55,6 +59,21 @@ internal sealed partial class GuardedWrite
     private void PutExpiring(byte[] key, ReadOnlySpan<byte> value, ulong ttlMs)
     {
         Put(key, value, EndAfter(key, ttlMs));
+    }
+
+    private void PutKeepingTtl(byte[] key, ReadOnlySpan<byte> value, ulong ttlMs)
+    {
+        ulong expiry = 0;
+        if (ReadValue(key) is { } stored)
+        {
+            StoredValue.Read(stored, out _, out expiry);
+        }
+        else if (ttlMs > 0)
+        {
+            expiry = EndAfter(key, ttlMs);
+        }
+
+        Put(key, value, expiry);
     }
 
     /// <summary>Notes beside the key that its value ends after this time, and returns when that is.</summary>

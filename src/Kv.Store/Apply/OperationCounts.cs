@@ -8,7 +8,7 @@ namespace Kv.Store.Apply;
 /// </summary>
 internal sealed class OperationCounts
 {
-    private readonly long[] _byKind = new long[(int)MutationKind.Touch + 1];
+    private readonly long[] _byKind = new long[(int)MutationKind.PutKeepingTtl + 1];
     private long _refused;
     private long _expired;
 

@@ -45,6 +45,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
 
     // Only ever set, by read loops.
     private volatile bool _holdsExpiring;
+    private volatile bool _isContended;
 
     // Only ever set, by the apply loop and the sweeper.
     private volatile bool _hasLeases;
@@ -111,6 +112,13 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     {
         get => _holds;
         set => _holds = value;
+    }
+
+    /// <summary>Whether requests wait for keys of the region. Written by the pump of the key queues.</summary>
+    public bool IsContended
+    {
+        get => _isContended;
+        set => _isContended = value;
     }
 
     public RegionDescriptor Descriptor

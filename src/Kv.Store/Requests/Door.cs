@@ -50,11 +50,15 @@ internal sealed partial class Door : IRequestDoor
         _stores = stores;
         _credits = credits;
         _regionClock = regionClock;
+        Queues = new Transactions.KeyQueues(_clock, regionClock, table, Admit);
 
         // Callers that bring no identity get one of this store's life: their write is sent once, by this store, and
         // never again.
         _ownSession = new SessionId(context.Cluster.Value ^ (context.Self.Id << 32), context.Self.Incarnation);
     }
+
+    /// <summary>Where requests wait for held keys before they are admitted.</summary>
+    public Transactions.KeyQueues Queues { get; }
 
     /// <summary>Reads answered under lease on the receiving thread.</summary>
     public long LeaseReads => Volatile.Read(ref _leaseReads);
@@ -80,7 +84,9 @@ internal sealed partial class Door : IRequestDoor
     }
 
     /// <summary>As <see cref="Submit"/>, but never forwards.</summary>
-    public void SubmitHere(Request request, IResponseSink sink)
+    public void SubmitHere(Request request, IResponseSink sink) => Queues.Submit(request, sink);
+
+    private void Admit(Request request, IResponseSink sink)
     {
         RegionError? error = request.CommandCase switch
         {

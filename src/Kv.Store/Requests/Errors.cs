@@ -198,6 +198,12 @@ internal static class Errors
         },
     };
 
+    public static RegionError KeyQueued(ReadOnlySpan<byte> internalKey) => new()
+    {
+        Message = "earlier requests wait for the key",
+        KeyHeld = new KeyHeld { Key = ByteString.CopyFrom(KeySpace.StartToUser(internalKey)) },
+    };
+
     private static long Mebibytes(long bytes) => (bytes + (1 << 19)) >> 20;
 
     public static RegionRoute Route(RegionHandle region) => new()

@@ -109,16 +109,17 @@ internal static class MutationChecks
     /// <summary>Kinds that not every store of the cluster may know.</summary>
     private static RegionError? Newer(Mutation mutation, ProtocolInForce protocol)
     {
-        if (mutation.Kind is < MutationKind.Put or > MutationKind.Touch)
+        if (mutation.Kind is < MutationKind.Put or > MutationKind.PutKeepingTtl)
         {
             return Errors.Invalid("mutations", $"mutation kind {(int)mutation.Kind} is not known to this store");
         }
 
-        if (protocol.Current < ProtocolVersion.Expiry)
+        uint needed = mutation.Kind == MutationKind.PutKeepingTtl ? ProtocolVersion.KeptTtl : ProtocolVersion.Expiry;
+        if (protocol.Current < needed)
         {
             return Errors.Invalid(
                 "mutations",
-                $"a mutation of kind {mutation.Kind} needs protocol {ProtocolVersion.Expiry}, and protocol "
+                $"a mutation of kind {mutation.Kind} needs protocol {needed}, and protocol "
                 + $"{protocol.Current} is in force until every store has a program that knows it: "
                 + "'kvctl cluster status' names those that do not");
         }
@@ -127,7 +128,7 @@ internal static class MutationChecks
         {
             MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs is 0 or > TtlMsMax => Errors.Invalid(
                 "ttl_ms", $"a value cannot end after {mutation.TtlMs} ms; 1 ms to 100 years are allowed"),
-            MutationKind.Add when mutation.TtlMs > TtlMsMax => Errors.Invalid(
+            MutationKind.Add or MutationKind.PutKeepingTtl when mutation.TtlMs > TtlMsMax => Errors.Invalid(
                 "ttl_ms", $"a value cannot end after {mutation.TtlMs} ms; at most 100 years are allowed"),
             MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
                 "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
@@ -194,10 +195,10 @@ internal static class MutationChecks
             : mutation.Number != 0 && kind is not (MutationKind.Sequence or MutationKind.SequenceReset
                 or MutationKind.Add) ? "number"
             : mutation.TtlMs != 0 && kind is not (MutationKind.PutExpiring or MutationKind.PutLease
-                or MutationKind.Touch or MutationKind.Add) ? "ttl_ms"
+                or MutationKind.Touch or MutationKind.Add or MutationKind.PutKeepingTtl) ? "ttl_ms"
             : !mutation.Value.IsEmpty && kind is not (MutationKind.Put or MutationKind.PutIfAbsent
                 or MutationKind.CompareAndPut or MutationKind.GetAndPut or MutationKind.PutExpiring
-                or MutationKind.Append or MutationKind.PutLease) ? "value"
+                or MutationKind.Append or MutationKind.PutLease or MutationKind.PutKeepingTtl) ? "value"
             : null;
         return field is null
             ? null

@@ -73,7 +73,7 @@ internal static class StepChecks
         foreach (Mutation mutation in step.Mutations)
         {
             if (mutation.Kind is not (MutationKind.Check or MutationKind.Put or MutationKind.Delete
-                or MutationKind.PutExpiring or MutationKind.Add or MutationKind.Append))
+                or MutationKind.PutExpiring or MutationKind.PutKeepingTtl or MutationKind.Add or MutationKind.Append))
             {
                 return Errors.Invalid("mutations", $"a transaction has no mutation of kind {mutation.Kind}");
             }

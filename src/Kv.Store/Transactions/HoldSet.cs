@@ -12,10 +12,12 @@ internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks)
     public IEnumerable<(byte[] Key, KeyMarks Marks)> All => keys.Zip(marks);
 
     /// <summary>The hold that keeps others from reading the key; null = they may.</summary>
-    public Hold? Blocking(ReadOnlySpan<byte> key)
+    public Hold? Blocking(ReadOnlySpan<byte> key) => Find(key)?.Blocking;
+
+    public KeyMarks? Find(ReadOnlySpan<byte> key)
     {
         int place = PlaceOf(key);
-        return place < keys.Length && key.SequenceEqual(keys[place]) ? marks[place].Blocking : null;
+        return place < keys.Length && key.SequenceEqual(keys[place]) ? marks[place] : null;
     }
 
     /// <summary>The first key of [start, end) that nobody may read, or the last one; null = there is none.</summary>

@@ -12,7 +12,7 @@ namespace Kv.Cluster.Tests.Foreign;
 /// </summary>
 public sealed class PythonClientTests(ITestOutputHelper output)
 {
-    private static readonly Lazy<string?> Python = new(FindPython);
+    internal static readonly Lazy<string?> Python = new(FindPython);
 
     [Fact]
     public async Task PythonGrpc_GoodAndBadCalls_GoodOnesWorkBadOnesAreNamedAndTheClusterLives()

@@ -39,6 +39,8 @@ public sealed partial class FirstTenMinutesTests : IDisposable
         await shell.ReadUntilAsync("Application started");
         await shell.TypeAsync(requests[1]);
         Assert.EndsWith("red", await shell.RunAsync(), StringComparison.Ordinal);
+        await shell.TypeAsync($"curl -s -w '%{{http_code}}' http://127.0.0.1:{port}/absent");
+        Assert.EndsWith("404", await shell.RunAsync(), StringComparison.Ordinal);
         await shell.TypeAsync($"curl -s http://127.0.0.1:{port}/health");
         Assert.EndsWith("Healthy", await shell.RunAsync(), StringComparison.Ordinal);
 
@@ -117,6 +119,6 @@ public sealed partial class FirstTenMinutesTests : IDisposable
         string error = await packing.StandardError.ReadToEndAsync(Token);
         await packing.WaitForExitAsync(Token);
         Assert.True(packing.ExitCode == 0, error);
-        Assert.Equal(6, Directory.GetFiles(_folder["feed"], "*.nupkg").Length);
+        Assert.Equal(7, Directory.GetFiles(_folder["feed"], "*.nupkg").Length);
     }
 }

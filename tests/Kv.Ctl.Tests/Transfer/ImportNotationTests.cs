@@ -31,18 +31,21 @@ public sealed class ImportNotationTests : IDisposable
         Assert.Equal(second, Encoding.UTF8.GetString(_ctl.Data["a"]!));
     }
 
-    /// <summary>They are written by programs for kvctl, or by people who mean the text: nothing is guessed.</summary>
+    /// <summary>Scripts for 0.1.0 write them, and so do people who mean the text.</summary>
     [Theory]
     [InlineData(Address)]
     [InlineData("b64:aGVsbG8=")]
     [InlineData("text:hello")]
     [InlineData("0x68656c6c6f")]
-    public async Task Import_RowThatCouldBeEither_IsRefusedUntilTold(string value)
+    public async Task Import_RowThatCouldBeEither_IsReadAsIn010_WithAWarning(string value)
     {
         string rows = Row("a", "plain") + Row("b", value);
 
-        (await ImportAsync(rows)).FailedWith(1, "rows:2", value, "--notation text", "--notation kvctl");
-        Assert.Null(_ctl.Data["b"]);
+        CtlResult guessed = await ImportAsync(rows);
+
+        Assert.Equal(0, guessed.ExitCode);
+        Assert.Matches($"rows:2: '{value}'.*--notation text", guessed.Error);
+        Assert.Equal(Kv.Ctl.Text.ByteText.Parse(value), _ctl.Data["b"]);
 
         Assert.Equal(0, (await ImportAsync(rows, "--notation", "text")).ExitCode);
         Assert.Equal(value, Encoding.UTF8.GetString(_ctl.Data["b"]!));

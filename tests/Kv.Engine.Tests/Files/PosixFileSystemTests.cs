@@ -78,6 +78,7 @@ public sealed class PosixFileSystemTests : IDisposable
 
         StorageException full = Assert.Throws<StorageException>(() => file.WriteAt(0, [1], Site));
         Assert.StartsWith("ENOSPC", full.Error, StringComparison.Ordinal);
+        Assert.True(full.IsDiskFull);
         Assert.Equal(Site, full.Site);
 
         StorageException dead = Assert.Throws<StorageException>(() => file.SyncData("other"));

@@ -133,7 +133,7 @@ public sealed class EntryCodecTests
         byte[] compare = Encode(Guarded[5].Mutation, null);
         int body = 2 + (Identity.Length / 2) + 2;
 
-        Assert.Contains("version 4", Unknown(sequence, at: 1, value: 4), StringComparison.Ordinal);
+        Assert.Contains("version 5", Unknown(sequence, at: 1, value: 5), StringComparison.Ordinal);
         Assert.Contains("mutation kind 9", Unknown(sequence, body, value: 9), StringComparison.Ordinal);
         Assert.Contains("expectation kind 0", Unknown(compare, body + 4, value: 0), StringComparison.Ordinal);
 

@@ -69,6 +69,10 @@ public sealed class Ledger
     public void KeepQueueWithin(long budgetMs, int wayMs) =>
         _openMax = wayMs == 0 ? long.MaxValue : Math.Max(2, budgetMs / 2 / (4 * wayMs * (Places + 1)));
 
+    public int OvertakenMax() => _entries.Index().Max(one => _entries.Skip(one.Index + 1)
+        .TakeWhile(later => later.Operation.CalledAt < one.Item.Operation.EndedAt)
+        .Count(later => later.Operation.IsWrite && later.Operation.EndedAt < one.Item.Operation.EndedAt));
+
     public LedgerEntry Begin(SimOperation operation)
     {
         var entry = new LedgerEntry(operation);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Simulation.Checks;
@@ -21,7 +22,11 @@ public sealed partial class SimClient
     private void Transact()
     {
         double what = _random.NextDouble();
-        if (what < 0.15)
+        if (_load.HasHotAccounts)
+        {
+            UseHotAccounts(transfers: what < 0.8);
+        }
+        else if (what < 0.15)
         {
             TouchOneList();
         }
@@ -31,7 +36,9 @@ public sealed partial class SimClient
         }
         else if (what < 0.75)
         {
-            Transfer();
+            Transfer(
+                _ledger.Account(_random.Next(_ledger.AccountCount)),
+                _ledger.Account(_random.Next(_ledger.AccountCount)));
         }
         else if (what < 0.9)
         {
@@ -105,10 +112,21 @@ public sealed partial class SimClient
         });
     }
 
-    private void Transfer()
+    private void UseHotAccounts(bool transfers)
     {
-        byte[] from = _ledger.Account(_random.Next(_ledger.AccountCount));
-        byte[] to = _ledger.Account(_random.Next(_ledger.AccountCount));
+        (byte[] first, byte[] last) = (_ledger.Account(0), _ledger.Account(_ledger.AccountCount - 1));
+        if (transfers)
+        {
+            Transfer(first, last);
+        }
+        else
+        {
+            Run("get", isWrite: false, [first], static (_, _) => { });
+        }
+    }
+
+    private void Transfer(byte[] from, byte[] to)
+    {
         if (from == to)
         {
             Next();
@@ -159,18 +177,33 @@ public sealed partial class SimClient
         LedgerEntry entry = _ledger.Begin(operation);
         var draft = new TransactionDraft();
         bool pauses = name == "token look";
-        ReadNext(0);
+
+        // As a program's first run does, or as one after a conflict.
+        bool reserves = !pauses && reads.Count > 1 && (_load.HasHotAccounts || _random.Chance(0.4));
+        ReservedKey[] reserved = reserves
+            ? [.. reads.Order(KeyOrder.Instance).Select(key => new ReservedKey(ByteString.CopyFrom(key), !isWrite))]
+            : [];
+        ulong reservation = reserves ? _random.NextUInt64() | 1 : 0;
+        Reserve(entry, draft, reserved, reservation, () => ReadNext(0));
 
         void ReadNext(int place)
         {
             if (place == reads.Count)
             {
                 write(entry, draft);
-                Commit(entry, draft);
+                long waitedMs = _events.Now.MsSince(operation.CalledAt);
+                Commit(
+                    entry, draft, new CommitTurn(waitedMs, reservation, !reserves && draft.DependsOnReads), reserved);
                 return;
             }
 
             byte[] key = reads[place];
+            if (entry.Read.ContainsKey(key))
+            {
+                ReadNext(place + 1);
+                return;
+            }
+
             _pump.Submit(new GetOperation(key)
             {
                 Completed = done =>
@@ -197,18 +230,56 @@ public sealed partial class SimClient
         }
     }
 
-    private void Commit(LedgerEntry entry, TransactionDraft draft)
+    private void Reserve(LedgerEntry entry, TransactionDraft draft, ReservedKey[] keys, ulong id, Action then)
+    {
+        if (keys.Length == 0)
+        {
+            then();
+            return;
+        }
+
+        _pump.Submit(new ReserveOperation(keys, id, ReservationAction.Reserve)
+        {
+            Completed = done =>
+            {
+                if (done.Error is not null)
+                {
+                    EndTransaction(entry, done, committed: false);
+                    return;
+                }
+
+                foreach ((ByteString key, GetResult read) in ((ReserveOperation)done).Values)
+                {
+                    entry.Read[key.ToByteArray()] = read.Value.ToString(Encoding.ASCII);
+                    draft.NoteRead(key.Span, read.Revision);
+                }
+
+                then();
+            },
+        });
+    }
+
+    private void Commit(LedgerEntry entry, TransactionDraft draft, CommitTurn turn, ReservedKey[] reserved)
     {
         ClientOperation? commit = draft.Commit(
-            out bool committed,
-            completed: done => EndTransaction(entry, done, done.Error is null && draft.HasCommitted(done)));
+            turn, out bool committed, completed: done => Finish(done, done.Error is null && draft.HasCommitted(done)));
         if (commit is null)
         {
-            EndTransaction(entry, done: null, committed);
+            Finish(done: null, committed);
         }
         else
         {
             _pump.Submit(commit);
+        }
+
+        void Finish(ClientOperation? done, bool hasCommitted)
+        {
+            if (reserved.Length > 0 && !(hasCommitted && done is CommitOperation))
+            {
+                _pump.Submit(new ReserveOperation(reserved, turn.Reservation, ReservationAction.Release));
+            }
+
+            EndTransaction(entry, done, hasCommitted);
         }
     }
 

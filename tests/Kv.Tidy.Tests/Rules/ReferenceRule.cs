@@ -21,6 +21,7 @@ public static class ReferenceRule
         ["Kv.Placement"] = ["Kv.Protocol"],
         ["Kv.Client"] = ["Kv.Protocol", "Kv.Rpc"],
         ["Kv.Client.Admin"] = ["Kv.Client"],
+        ["Kv.Client.AspNetCore"] = ["Kv.Client"],
         ["Kv.Client.Extensions"] = ["Kv.Client"],
         ["Kv.Client.Testing"] = ["Kv.Client", "Kv.Server"],
         ["Kv.Ctl"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],

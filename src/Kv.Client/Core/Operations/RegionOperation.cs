@@ -18,6 +18,12 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>Whether its first attempt goes to the nearest store of the region instead of the leader.</summary>
     internal virtual bool AsksNearest => false;
 
+    /// <summary>Whether its requests always say how they wait for held keys.</summary>
+    internal virtual bool Queues => false;
+
+    /// <summary>How long its caller has waited before this operation, which counts in the queues of keys.</summary>
+    internal virtual long WaitedBeforeMs => 0;
+
     /// <summary>The region to ask; null = not known.</summary>
     internal abstract CachedRegion? Find(RegionCache cache, RegionCall call);
 

@@ -8,11 +8,10 @@ internal static class TimeToLive
     /// <summary>Gives a put what its options say. A part of a millisecond counts as a whole one.</summary>
     public static void Set(Mutation put, PutOptions options)
     {
-        if (options.TimeToLive is { } time)
-        {
-            put.Kind = MutationKind.PutExpiring;
-            put.TtlMs = ToMs(time);
-        }
+        put.TtlMs = options.TimeToLive is { } time ? ToMs(time) : 0;
+        put.Kind = options.KeepTimeToLive ? MutationKind.PutKeepingTtl
+            : put.TtlMs > 0 ? MutationKind.PutExpiring
+            : MutationKind.Put;
     }
 
     public static ulong ToMs(TimeSpan time) => time > TimeSpan.Zero

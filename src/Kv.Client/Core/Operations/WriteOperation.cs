@@ -419,7 +419,7 @@ public sealed class WriteOperation : RegionOperation
 
     private static string NameOf(MutationKind kind) => kind switch
     {
-        MutationKind.Put or MutationKind.PutExpiring => "put",
+        MutationKind.Put or MutationKind.PutExpiring or MutationKind.PutKeepingTtl => "put",
         MutationKind.Delete => "delete",
         MutationKind.PutIfAbsent => "put-if-absent",
         MutationKind.CompareAndPut => "compare-and-put",

@@ -8,6 +8,12 @@ namespace Kv.Client.Core;
 
 internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int costBytes) : Call(costBytes)
 {
+    /// <summary>Requests of a client that has died leave the queues of keys after this time.</summary>
+    private const int KeyWaitMsMax = 500;
+
+    /// <summary>Stores let a request wait for a second, unless it says otherwise.</summary>
+    private static readonly TimeSpan ShortAttempt = TimeSpan.FromMilliseconds(1_500);
+
     private WriteTicket? _ticket;
     private ulong _stamp;
 
@@ -39,6 +45,9 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     /// </summary>
     public bool MaybeExecuted { get; private set; }
 
+    /// <summary>Whether an attempt has met a held key, so that later ones keep its place in the queue.</summary>
+    public bool HasQueued { get; set; }
+
     public BatchPartOutcome Outcome { get; private set; }
 
     public ulong Revision { get; private set; }
@@ -68,6 +77,15 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
             // The store that gets the request may still reach the leader.
             uint forMs = (uint)Math.Min(pump.Now.MsSince(leader.DownSince), uint.MaxValue);
             request.Unreachable = new UnreachableLeader { StoreId = Region.LeaderStoreId, ForMs = forMs };
+        }
+
+        if (Operation.Queues || HasQueued || pump.Options.AttemptTimeout < ShortAttempt)
+        {
+            request.Wait = new KeyWait
+            {
+                MaxMs = (uint)Math.Min(KeyWaitMsMax, AttemptTimeoutMs(pump.Options) / 2),
+                WaitedMs = (uint)(Operation.WaitedBeforeMs + pump.Now.MsSince(Operation.SubmittedAt)),
+            };
         }
 
         Operation.Fill(this, request);

@@ -121,6 +121,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         switch (error.KindCase)
         {
             case RegionError.KindOneofCase.KeyHeld:
+                call.HasQueued = true;
                 pump.Abandoned.OnHeld(error.KeyHeld);
                 Wait(call, BackoffKind.KeyHeld);
                 break;

@@ -20,10 +20,6 @@ public sealed class CommitOperation : RegionOperation
     /// <summary>Most key and value bytes of a transaction.</summary>
     public const int BytesMax = 4 * 1024 * 1024;
 
-    // Others hold keys for some milliseconds; who waits for that while he holds keys himself may wait for who waits for
-    // him.
-    private const int TriesMax = 5;
-
     private const int PatienceMs = 1_000;
     private const int PatienceMsMax = 10_000;
 
@@ -33,7 +29,6 @@ public sealed class CommitOperation : RegionOperation
 
     private readonly Mutation[] _mutations;
     private readonly List<RegionCall> _holds = [];
-    private readonly Dictionary<RegionCall, int> _tries = [];
     private RegionCall? _start;
     private RegionCall? _next;
     private RegionCall? _decide;
@@ -41,8 +36,9 @@ public sealed class CommitOperation : RegionOperation
     private TransactionId? _transaction;
     private int _unheld;
     private int _patienceMs;
-    private Instant? _heldSince;
-    private int _collisions;
+    private int _abortCount;
+    private bool _hasYielded;
+    private int _retryCount;
     private string? _lastError;
 
     /// <summary>
@@ -66,17 +62,26 @@ public sealed class CommitOperation : RegionOperation
     /// <summary>Attempts given up because others held the keys.</summary>
     public int CollisionCount { get; private set; }
 
+    internal CommitTurn Turn { get; init; }
+
     internal override string Kind => "commit";
 
     internal override int BatchSize => _mutations.Length;
 
     internal override bool IsWrite => true;
 
+    internal override bool Queues => true;
+
+    internal override long WaitedBeforeMs => Turn.WaitedMs;
+
+    /// <summary>With conditions alone there is no effect to be in doubt about.</summary>
+    private bool IsReadOnly => _mutations.All(static one => one.Kind == MutationKind.Check);
+
     /// <summary>
     /// At first all regions are asked at once. After a collision one after the other, in the order of keys, so that
-    /// nobody waits in a circle; with more tries at once, few get through where many want the same keys.
+    /// nobody waits in a circle.
     /// </summary>
-    private bool IsInOrder => _collisions > 0;
+    private bool IsInOrder => CollisionCount > 0;
 
     internal override KvInvalidRequestException? Check(Limits limits)
     {
@@ -166,6 +171,8 @@ public sealed class CommitOperation : RegionOperation
             return;
         }
 
+        request.Wait.Reservation = Turn.Reservation;
+        request.Wait.MaxMs = MayWait(call) ? request.Wait.MaxMs : 0;
         var step = new TransactionStep { Identity = call.Identify() };
         if (call == _decide)
         {
@@ -208,6 +215,7 @@ public sealed class CommitOperation : RegionOperation
                 return true;
             case WriteOutcome.TransactionAborted:
                 _lastError = "somebody who had waited for its keys gave it up";
+                _abortCount++;
                 Collide(pump);
                 return true;
             case WriteOutcome.ConditionFailed:
@@ -249,8 +257,8 @@ public sealed class CommitOperation : RegionOperation
         {
             // It may have taken effect, and all may be settled since. If not, nothing of it ever will be.
             EndHolds(pump, committed: false);
-            pump.Finish(
-                this, new KvUndeterminedException($"{Describe()} was sent and may have been executed: {_lastError}"));
+            pump.Finish(this, Definite(
+                new KvUndeterminedException($"{Describe()} was sent and may have been executed: {_lastError}")));
             return true;
         }
 
@@ -267,16 +275,20 @@ public sealed class CommitOperation : RegionOperation
             return true;
         }
 
-        if (error.KindCase == RegionError.KindOneofCase.KeyHeld && _holds.Contains(call) && !IsInOrder)
+        if (error.KeyHeld is { } held && call != _ask && !MayWait(call))
         {
-            int tries = _tries.GetValueOrDefault(call) + 1;
-            _tries[call] = tries;
-            if (tries >= TriesMax || (_heldSince is { } since && pump.Now.MsSince(since) >= _patienceMs))
+            pump.Abandoned.OnHeld(held);
+            _hasYielded = Turn.Yields;
+            if (call != _decide || (_holds.Count == 0 && !call.MaybeExecuted))
             {
-                pump.Abandoned.OnHeld(error.KeyHeld);
                 Collide(pump);
-                return true;
             }
+            else
+            {
+                GiveUpDecide(pump);
+            }
+
+            return true;
         }
 
         return false;
@@ -286,7 +298,8 @@ public sealed class CommitOperation : RegionOperation
     {
         bool hasLeft = _decide is { AttemptCount: > 0 };
         EndInDoubt(pump);
-        pump.Finish(this, error.MaybeApplied && !hasLeft ? new KvException($"{Describe()}: {error.Message}") : error);
+        pump.Finish(
+            this, error.MaybeApplied && !hasLeft ? new KvException($"{Describe()}: {error.Message}") : Definite(error));
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause)
@@ -301,7 +314,7 @@ public sealed class CommitOperation : RegionOperation
         call.LastError ??= _lastError;
         Exception error = DescribeWriteEnd(Describe(), call, what, cause);
         EndInDoubt(call.Pump);
-        return error;
+        return Definite(error);
     }
 
     internal override void DetachCalls()
@@ -325,6 +338,15 @@ public sealed class CommitOperation : RegionOperation
         call?.Detach();
     }
 
+    /// <summary>Holds that are sent side by side, or beside a reservation, could wait in a cycle.</summary>
+    private bool MayWait(RegionCall call) =>
+        !Turn.Yields && (call == _decide || IsInOrder || (_holds.Count == 1 && Turn.Reservation == 0));
+
+    private Exception Definite(Exception error) => error is KvUndeterminedException && IsReadOnly
+        ? error.InnerException ?? new KvTimeoutException(
+            $"the reads of a transaction could not be validated in time; nothing was written: {_lastError}")
+        : error;
+
     /// <summary>An attempt begins where the last key lies: that region decides.</summary>
     private RegionCall NewStart(ClientPump pump) =>
         _start = new RegionCall(pump, this, costBytes: 0) { First = _mutations.Length - 1, MutationCount = 1 };
@@ -339,9 +361,11 @@ public sealed class CommitOperation : RegionOperation
 
         int count = _mutations.Length - first;
         _ask = null;
-        _heldSince = null;
-        _patienceMs = IsInOrder ? PatienceMsMax
-            : Math.Clamp(PatienceRoundTrips * pump.FarthestMs, PatienceMs, PatienceMsMax);
+
+        // A transaction that was aborted for being slow asks for more time.
+        _patienceMs = Math.Min(
+            Math.Clamp(PatienceRoundTrips * pump.FarthestMs, PatienceMs, PatienceMsMax) << Math.Min(_abortCount, 4),
+            PatienceMsMax);
         _decide = new RegionCall(pump, this, CostOf(first, count)) { First = first, MutationCount = count };
         WriteIdentity identity = _decide.Identify();
         _transaction = new TransactionId
@@ -365,7 +389,6 @@ public sealed class CommitOperation : RegionOperation
     {
         // Its identity is still needed to let go of it, so it stays open as long as the attempt.
         _unheld--;
-        _heldSince ??= pump.Now;
         if (_next is { } next)
         {
             _next = null;
@@ -392,7 +415,6 @@ public sealed class CommitOperation : RegionOperation
 
     private void Collide(ClientPump pump)
     {
-        _collisions++;
         CollisionCount++;
         Retry(pump);
     }
@@ -401,13 +423,25 @@ public sealed class CommitOperation : RegionOperation
     private void Retry(ClientPump pump)
     {
         EndHolds(pump, committed: false);
+        if (_hasYielded)
+        {
+            pump.Finish(this, error: null);
+            return;
+        }
+
         DetachCalls();
         _holds.Clear();
-        _tries.Clear();
         _next = null;
         _ask = null;
         _unheld = 0;
-        pump.Delay(NewStart(pump), BackoffKind.KeyHeld, 1 << Math.Min(_collisions, 5));
+        if (++_retryCount == 1)
+        {
+            pump.DispatchSoon(NewStart(pump));
+        }
+        else
+        {
+            pump.Delay(NewStart(pump), BackoffKind.KeyHeld, 1 << Math.Min(_retryCount, 5));
+        }
     }
 
     /// <summary>

@@ -2,6 +2,7 @@
 // first read; a later one that tells something else dooms the transaction.
 using System.ComponentModel;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -15,10 +16,13 @@ public sealed class TransactionDraft
     private readonly Dictionary<ByteString, ulong> _reads = [];
     private readonly List<Mutation> _writes = [];
     private readonly HashSet<ByteString> _required = [];
-    private bool _isDoomed;
+    private readonly HashSet<ByteString> _contradicted = [];
 
     /// <summary>Keys read so far.</summary>
     public int ReadCount => _reads.Count;
+
+    /// <summary>Whether it writes, and would have to run again if a value that it has read changed.</summary>
+    internal bool DependsOnReads => _writes.Count > 0 && _reads.Count > _required.Count;
 
     /// <summary>A key was read: the revision of its value, 0 = it was absent.</summary>
     public void NoteRead(ReadOnlySpan<byte> key, ulong revision)
@@ -26,7 +30,7 @@ public sealed class TransactionDraft
         var name = ByteString.CopyFrom(key);
         if (!_reads.TryAdd(name, revision) && _reads[name] != revision)
         {
-            _isDoomed = true;
+            _contradicted.Add(name);
         }
     }
 
@@ -46,10 +50,26 @@ public sealed class TransactionDraft
     /// What has to be done so that it takes effect; ask <see cref="HasCommitted"/> then. Null = nothing:
     /// <paramref name="committed"/> says what became of it.
     /// </summary>
-    public ClientOperation? Commit(out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null)
+    public ClientOperation? Commit(out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null) =>
+        Commit(turn: default, out committed, timeoutMs, completed);
+
+    /// <summary>The keys that another run will probably need, in rising order.</summary>
+    internal ReservedKey[] KeysToReserve()
     {
-        committed = !_isDoomed;
-        if (_isDoomed || _writes.Count + _reads.Count == 0 || (_writes.Count == 0 && _reads.Count == 1))
+        HashSet<ByteString> written = [.. _writes.Select(static write => write.Key)];
+        return
+        [
+            .. _reads.Keys.Union(written).OrderBy(static key => key.Memory, KeyOrder.Instance)
+                .Select(key => new ReservedKey(key, IsShared: !written.Contains(key))),
+        ];
+    }
+
+    internal ClientOperation? Commit(
+        CommitTurn turn, out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null)
+    {
+        // A single read was true at its own moment. A required key was not read at all.
+        committed = _contradicted.Count == 0;
+        if (!committed || (_writes.Count == 0 && _reads.Count <= 1 && _required.Count == 0))
         {
             return null;
         }
@@ -77,20 +97,23 @@ public sealed class TransactionDraft
         }
 
         mutations.AddRange(_writes);
-        return new CommitOperation(mutations) { TimeoutMs = timeoutMs, Completed = completed };
+        return new CommitOperation(mutations) { Turn = turn, TimeoutMs = timeoutMs, Completed = completed };
     }
 
     /// <summary>What was required and did not hold when the operation was done; null = nothing.</summary>
-    public string? FindLost(ClientOperation done)
-    {
-        if (_required.Count == 0 || done is not CommitOperation commit)
-        {
-            return null;
-        }
+    public string? FindLost(ClientOperation done) => FindLostAfter(done);
 
-        ReadOnlyMemory<byte> lost = commit.Conflicts.FirstOrDefault(
-            key => _required.Contains(ByteString.CopyFrom(key.Span)));
-        return lost.IsEmpty ? null : KeyText.Of(lost.Span);
+    /// <summary>The same, where null stands for a transaction that needed no operation.</summary>
+    internal string? FindLostAfter(ClientOperation? done)
+    {
+        IEnumerable<ByteString> changed = done switch
+        {
+            CommitOperation commit => commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)),
+            MultiGetOperation look => _reads.Where((read, place) => look.Values[place]?.Revision != read.Value)
+                .Select(static read => read.Key),
+            _ => _contradicted,
+        };
+        return changed.FirstOrDefault(_required.Contains) is { } lost ? KeyText.Of(lost.Span) : null;
     }
 
     /// <summary>Whether it took effect, by the operation that has ended without an error.</summary>

@@ -1,0 +1,20 @@
+using Kv.Client;
+using Kv.Client.AspNetCore;
+using Microsoft.AspNetCore.OutputCaching;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+// The namespace of every host's Add methods, so that no using is needed to find this one.
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Registers <see cref="KvOutputCacheStore"/> with the services of a host.</summary>
+public static class KvOutputCacheServiceCollectionExtensions
+{
+    /// <summary>
+    /// Adds output caching, stored below <paramref name="prefix"/> through the host's <see cref="IKvClient"/>.
+    /// </summary>
+    public static IServiceCollection AddKvOutputCache(
+        this IServiceCollection services, string prefix = KvOutputCacheStore.DefaultPrefix) => services
+        .AddOutputCache()
+        .Replace(ServiceDescriptor.Singleton<IOutputCacheStore>(
+            provider => new KvOutputCacheStore(provider.GetRequiredService<IKvClient>(), prefix)));
+}

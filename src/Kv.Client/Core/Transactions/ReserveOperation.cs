@@ -1,0 +1,118 @@
+using Google.Protobuf;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Client.Core;
+
+/// <summary>
+/// Reserves and reads the keys of a transaction, or releases them. It takes one region after the other in key order,
+/// so that transactions do not wait in a cycle. A store without key queues only reads.
+/// </summary>
+/// <param name="keys">In rising order.</param>
+/// <param name="id">Names the reservation; not 0.</param>
+/// <param name="action">Whether to reserve or release.</param>
+internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id, ReservationAction action)
+    : RegionOperation
+{
+    private RegionCall? _call;
+
+    /// <summary>The keys that were read. Large values may be missing.</summary>
+    public Dictionary<ByteString, GetResult> Values { get; } = [];
+
+    /// <summary>How long the transaction has run before.</summary>
+    public long WaitedMs { get; init; }
+
+    internal override string Kind => action == ReservationAction.Reserve ? "reserve" : "release";
+
+    internal override int BatchSize => keys.Count;
+
+    internal override bool IsWrite => false;
+
+    internal override bool Queues => true;
+
+    internal override long WaitedBeforeMs => WaitedMs;
+
+    internal override KvInvalidRequestException? Check(Limits limits) => null;
+
+    internal override void Begin(ClientPump pump) => Continue(pump, 0);
+
+    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(LookupKey(call).Span);
+
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => keys[call.First].Key.Memory;
+
+    internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
+    {
+        int last = call.First + call.MutationCount - 1;
+        if (!region.IsBelowEnd(keys[last].Key.Span))
+        {
+            int count = FirstBehind(region, call.First, last, at => keys[at].Key.Memory) - call.First;
+            call.CutTo(count, CostOf(call.First, count));
+        }
+    }
+
+    internal override void Fill(RegionCall call, Request request)
+    {
+        request.MultiGet = new MultiGetRequest { ExistsOnly = action == ReservationAction.Release };
+        request.Wait.Reservation = id;
+        request.Wait.Action = action;
+        for (int i = 0; i < call.MutationCount; i++)
+        {
+            request.MultiGet.Keys.Add(keys[call.First + i].Key);
+            if (keys[call.First + i].IsShared)
+            {
+                request.Wait.Shared.Add((uint)i);
+            }
+        }
+    }
+
+    internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
+    {
+        if (response.MultiGet is not { } read)
+        {
+            return false;
+        }
+
+        for (int i = 0; i < Math.Min(read.Results.Count, call.MutationCount); i++)
+        {
+            Values[keys[call.First + i].Key] = read.Results[i];
+        }
+
+        Continue(pump, call.First + call.MutationCount);
+        return true;
+    }
+
+    internal override bool OnError(ClientPump pump, RegionCall call, RegionError error)
+    {
+        // A reservation that is not released expires. A store with a lower limit for multi-gets reserves nothing.
+        bool skips = action == ReservationAction.Release || error.InvalidRequest is not null;
+        if (skips)
+        {
+            Continue(pump, call.First + call.MutationCount);
+        }
+
+        return skips;
+    }
+
+    internal override Exception DescribeEnd(string what, Exception? cause) =>
+        DescribeEnd($"the wait for the {keys.Count} keys of a transaction {what}; nothing was written", cause, _call!);
+
+    internal override void DetachCalls() => _call?.Detach();
+
+    private void Continue(ClientPump pump, int first)
+    {
+        if (first == keys.Count)
+        {
+            pump.Finish(this, error: null);
+            return;
+        }
+
+        int count = keys.Count - first;
+        _call = new RegionCall(pump, this, CostOf(first, count)) { First = first, MutationCount = count };
+        pump.DispatchSoon(_call);
+    }
+
+    private int CostOf(int first, int count) => keys.Skip(first).Take(count).Sum(static one => one.Key.Length);
+}
+
+/// <summary>A key of a transaction; shared if the transaction only reads it.</summary>
+internal readonly record struct ReservedKey(ByteString Key, bool IsShared);

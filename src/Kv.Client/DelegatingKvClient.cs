@@ -1,0 +1,146 @@
+namespace Kv.Client;
+
+/// <summary>
+/// Base class of decorators: passes every operation to an inner client. Each operation has one virtual method, which
+/// its other overloads call. Operations inside a transaction or a view do not pass through these methods; to change
+/// keys, use <see cref="KvClientExtensions.WithPrefix"/>. The inner client stays the caller's to dispose.
+/// </summary>
+public abstract class DelegatingKvClient : IKvClient
+{
+    /// <summary>Creates a decorator of <paramref name="inner"/>.</summary>
+    protected DelegatingKvClient(IKvClient inner)
+    {
+        ArgumentNullException.ThrowIfNull(inner);
+        Inner = inner;
+    }
+
+    /// <summary>Gets the client that receives the operations.</summary>
+    protected internal IKvClient Inner { get; }
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ValueWithRevision?> GetWithRevisionAsync(
+        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.GetWithRevisionAsync(key, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<bool> ExistsAsync(
+        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.ExistsAsync(key, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        IReadOnlyList<ReadOnlyMemory<byte>> keys, GetOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        Inner.MultiGetAsync(keys, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<WriteReceipt> PutAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
+        CancellationToken cancellationToken = default) =>
+        Inner.PutAsync(key, value, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ConditionalReceipt> PutIfAbsentAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
+        CancellationToken cancellationToken = default) =>
+        Inner.PutIfAbsentAsync(key, value, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<long> AddAsync(
+        ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        Inner.AddAsync(key, by, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<long> AppendAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default) =>
+        Inner.AppendAsync(key, more, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<WriteReceipt> DeleteAsync(
+        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+        Inner.DeleteAsync(key, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ConditionalReceipt> TouchAsync(
+        ReadOnlyMemory<byte> key, KvExpectation expected, TimeSpan timeToLive,
+        CancellationToken cancellationToken = default) =>
+        Inner.TouchAsync(key, expected, timeToLive, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ConditionalReceipt> CompareAndPutAsync(
+        ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken = default) =>
+        Inner.CompareAndPutAsync(key, expected, value, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
+        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default) =>
+        Inner.CompareAndDeleteAsync(key, expected, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<ValueWithRevision?> GetAndPutAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        Inner.GetAndPutAsync(key, value, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<BatchResult> BatchAsync(
+        WriteBatch batch, CancellationToken cancellationToken = default) =>
+        Inner.BatchAsync(batch, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual Task<T> TransactAsync<T>(
+        Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default) =>
+        Inner.TransactAsync(work, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual Task<KvView> OpenViewAsync(
+        KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.OpenViewAsync(range, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<DeleteRangeResult> DeleteRangeAsync(
+        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default) =>
+        Inner.DeleteRangeAsync(start, end, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<SequenceBlock> NextSequenceAsync(
+        ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default) =>
+        Inner.NextSequenceAsync(key, count, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<long> GetSequenceAsync(
+        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+        Inner.GetSequenceAsync(key, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<long> ResetSequenceAsync(
+        ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default) =>
+        Inner.ResetSequenceAsync(key, next, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual IAsyncEnumerable<KeyValueEntry> ScanAsync(
+        ScanOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.ScanAsync(options, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
+        ReadOnlyMemory<byte> start = default, ReadOnlyMemory<byte> end = default,
+        CancellationToken cancellationToken = default) =>
+        Inner.RegionsAsync(start, end, cancellationToken);
+
+    /// <inheritdoc/>
+    public virtual ValueTask<IReadOnlyList<KvStoreInfo>> StoresAsync(
+        CancellationToken cancellationToken = default) =>
+        Inner.StoresAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<WriteReceipt> PutAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        PutAsync(key, value, PutOptions.Default, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<ConditionalReceipt> PutIfAbsentAsync(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        PutIfAbsentAsync(key, value, PutOptions.Default, cancellationToken);
+}

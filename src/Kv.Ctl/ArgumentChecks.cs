@@ -1,0 +1,55 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
+using Kv.Ctl.Commands;
+using Kv.Ctl.Text;
+
+namespace Kv.Ctl;
+
+/// <summary>
+/// Finds arguments that the parser accepts, but that would be stored as something else than was meant.
+/// </summary>
+internal static partial class ArgumentChecks
+{
+    /// <summary>The reason to reject the command line; null if there is none.</summary>
+    public static string? FindFault(IReadOnlyList<string> args, ParseResult parsed)
+    {
+        if (parsed.CommandResult.Command.Hidden)
+        {
+            return null;
+        }
+
+        // What follows the program of 'lock' is that program's business.
+        IReadOnlyList<Token> words = LockCommand.ProgramWords(parsed);
+        bool isLiteral = false;
+        foreach (Token token in parsed.Tokens.Where(token => !words.Skip(1).Any(word => ReferenceEquals(word, token))))
+        {
+            isLiteral |= token.Type == TokenType.DoubleDash;
+            if (!ArgumentBytes.IsUtf8(token.Value) && !words.Contains(token))
+            {
+                return $"an argument is not UTF-8; as a key or value, write {ByteText.HexPrefix}"
+                    + Convert.ToHexStringLower(ArgumentBytes.Encode(token.Value));
+            }
+
+            if (!isLiteral && token.Type == TokenType.Argument && args.Contains(token.Value)
+                && IsLikeOption(token.Value, parsed.RootCommandResult.Command))
+            {
+                return $"'{token.Value}' is not valid here as an option; as a key or value, write "
+                    + ByteText.TextPrefix + token.Value;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Negative numbers and values such as <c>-Xmx2g</c> are not.</summary>
+    private static bool IsLikeOption(string text, Command root) => OptionShape().IsMatch(text)
+        || (text.StartsWith('-') && HasOption(root, "-" + text.Split('=')[0]));
+
+    private static bool HasOption(Command command, string name) =>
+        command.Options.Any(option => option.Name == name) || command.Subcommands.Any(one => HasOption(one, name));
+
+    // Word processors and chats turn two hyphens into a dash.
+    [GeneratedRegex(@"^(-[A-Za-z]|(--|[\u2013\u2014])[A-Za-z][\w-]*(=\S*)?)$")]
+    private static partial Regex OptionShape();
+}

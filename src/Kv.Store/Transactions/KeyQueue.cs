@@ -1,0 +1,144 @@
+// Owns the order in which the requests of one region get keys that transactions contend for. Invariant: a request waits
+// only for a hold, for a reservation, or for a request whose caller has waited longer. Callers take regions in key
+// order, so no requests wait in a cycle.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Transactions;
+
+internal sealed class KeyQueue(RegionHandle region)
+{
+    /// <summary>How long a client that has died keeps others from its reserved keys.</summary>
+    private const int ReservationMs = 1_000;
+
+    private readonly List<KeyWaiter> _waiting = [];
+
+    // Admitted requests without a response, and reservations.
+    private readonly List<KeyWaiter> _admitted = [];
+    private readonly Dictionary<ByteString, KeyUse> _taken = [];
+
+    public RegionHandle Region => region;
+
+    public IReadOnlyList<KeyWaiter> Waiting => _waiting;
+
+    /// <summary>Whether a new request could overtake a waiting one or a reservation.</summary>
+    public bool IsContended => _waiting.Count > 0 || _admitted.Exists(static one => one.Reserves);
+
+    public bool IsEmpty => _waiting.Count == 0 && _admitted.Count == 0;
+
+    /// <summary>Whether anything has changed since <see cref="Serve"/>.</summary>
+    public bool IsChanged { get; private set; }
+
+    public void Add(KeyWaiter waiter, Instant now)
+    {
+        IsChanged = true;
+        bool hasTurn = waiter.Reservation != 0
+            && _admitted.RemoveAll(one => one.Reserves && one.Reservation == waiter.Reservation) > 0;
+        if (waiter.Releases)
+        {
+            waiter.Answer(error: null, now);
+        }
+        else
+        {
+            long rank = waiter.Rank;
+            _waiting.Insert(
+                hasTurn || waiter.Settles ? 0 : _waiting.FindLastIndex(one => one.Rank <= rank) + 1, waiter);
+        }
+    }
+
+    public void OnAnswered(KeyWaiter waiter, bool succeeded, Instant now)
+    {
+        IsChanged = true;
+        if (waiter.Reserves && succeeded)
+        {
+            waiter.ReservedUntil = now.PlusMs(ReservationMs);
+        }
+        else
+        {
+            _admitted.Remove(waiter);
+        }
+    }
+
+    /// <summary>
+    /// Adds the requests whose turn has come to <paramref name="ready"/>, and rejects those that may not wait longer,
+    /// or that cost more than <paramref name="room"/> together.
+    /// </summary>
+    public void Serve(Instant now, ulong regionTime, long room, List<KeyWaiter> ready)
+    {
+        IsChanged = false;
+        _admitted.RemoveAll(one => one.ReservedUntil is { } end && end <= now);
+        _taken.Clear();
+        _admitted.ForEach(one => Take(one, isAdmitted: true));
+        HoldSet? holds = region.Holds;
+        bool leads = region.Leader.Peer == region.Self && !region.IsGone;
+        KeyWaiter[] waiters = [.. _waiting];
+        _waiting.Clear();
+        foreach (KeyWaiter waiter in waiters)
+        {
+            if (!leads || FindObstacle(waiter, holds) is not (ByteString key, var hold))
+            {
+                _admitted.Add(waiter);
+                ready.Add(waiter);
+                Take(waiter, isAdmitted: true);
+            }
+            else if (waiter.Deadline <= now || hold?.IsLate(regionTime) == true || waiter.Cost > room)
+            {
+                RegionError error =
+                    hold is null ? Errors.KeyQueued(key.Span) : Errors.KeyHeld(key.Span, hold, regionTime);
+                waiter.Answer(error, now);
+            }
+            else
+            {
+                room -= waiter.Cost;
+                _waiting.Add(waiter);
+                Take(waiter, isAdmitted: false);
+            }
+        }
+    }
+
+    /// <summary>The uses by earlier requests that a claim has to wait for.</summary>
+    private static KeyUse ConflictsOf(KeyClaim claim, KeyWaiter waiter) => claim.Use == KeyUse.Read
+        ? KeyUse.None
+        : KeyUse.Write
+            | (claim.Use == KeyUse.Write ? KeyUse.Share : KeyUse.None)
+            | (claim.Use == KeyUse.Write && waiter.TakesHolds ? KeyUse.Read : KeyUse.None)
+            | (waiter.Reserves ? KeyUse.Admitted : KeyUse.None);
+
+    private (ByteString Key, Hold? Hold)? FindObstacle(KeyWaiter waiter, HoldSet? holds)
+    {
+        ByteString? queued = null;
+        bool isRetry = false;
+        foreach (KeyClaim claim in waiter.Claims)
+        {
+            foreach (Hold hold in claim.BlockingHolds(holds))
+            {
+                isRetry |= hold.Transaction == waiter.Transaction;
+
+                // A write may follow the end of a hold into the same log entry; a read needs it applied.
+                if (!isRetry
+                    && !(waiter.IsWrite && _admitted.Exists(one => one.Settles && one.Transaction == hold.Transaction)))
+                {
+                    return (claim.Key, hold);
+                }
+            }
+
+            if ((_taken.GetValueOrDefault(claim.Key) & ConflictsOf(claim, waiter)) != KeyUse.None)
+            {
+                queued ??= claim.Key;
+            }
+        }
+
+        return queued is null || isRetry ? null : (queued, null);
+    }
+
+    private void Take(KeyWaiter waiter, bool isAdmitted)
+    {
+        bool leavesNothing = isAdmitted && waiter.IsWrite && !waiter.TakesHolds;
+        foreach ((ByteString key, KeyUse use) in waiter.Claims)
+        {
+            _taken[key] = _taken.GetValueOrDefault(key)
+                | (!leavesNothing ? use : use == KeyUse.Write ? KeyUse.Admitted : KeyUse.None);
+        }
+    }
+}

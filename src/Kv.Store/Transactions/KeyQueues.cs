@@ -1,0 +1,138 @@
+// Owns the requests that wait at this store for keys that transactions hold. The queues live in memory and decide only
+// the order: an admitted request is checked like any other, so a change of leader loses nothing but places in a queue
+// (Verdict law).
+using Kv.Base;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Transactions;
+
+internal sealed class KeyQueues : Pump
+{
+    /// <summary>For deadlines, late holds and lost leadership. The end of a hold wakes the pump by itself.</summary>
+    private const int LookMs = 20;
+
+    /// <summary>Beyond these bounds a request gets key_held at once, and its caller retries (Queue law).</summary>
+    private const long CostMax = 16L << 20;
+    private const int MailMax = 16_384;
+
+    private readonly TimeProvider _clock;
+    private readonly RegionClock _regionClock;
+    private readonly RegionTable _regions;
+    private readonly Action<Request, IResponseSink> _admit;
+    private readonly Action<KeyWaiter, bool> _answered;
+    private readonly Mailbox<(KeyWaiter Waiter, bool? Succeeded)> _mailbox;
+    private readonly List<KeyQueue> _queues = [];
+    private readonly List<KeyWaiter> _ready = [];
+    private Instant _nextLook = Instant.Never;
+
+    // Written by the pump, read by metrics.
+    private int _waitingCount;
+
+    public KeyQueues(
+        TimeProvider clock, RegionClock regionClock, RegionTable regions, Action<Request, IResponseSink> admit)
+    {
+        _clock = clock;
+        _regionClock = regionClock;
+        _regions = regions;
+        _admit = admit;
+        _mailbox = new(this, MailMax);
+        _answered = (waiter, succeeded) => _mailbox.Post((waiter, succeeded));
+    }
+
+    public override string Name => "keys";
+
+    public override Instant NextDue => _nextLook;
+
+    public int WaitingCount => Volatile.Read(ref _waitingCount);
+
+    /// <summary>Queues a request if its keys may be contended, otherwise admits it. Safe from any thread.</summary>
+    public void Submit(Request request, IResponseSink sink)
+    {
+        if (NewWaiter(request, sink) is not { } waiter || !_mailbox.TryPost((waiter, null)))
+        {
+            _admit(request, sink);
+        }
+    }
+
+    public override bool RunOnce()
+    {
+        List<(KeyWaiter Waiter, bool? Succeeded)> mail = _mailbox.Drain();
+        Instant now = Instant.Now(_clock);
+        bool isDue = _nextLook <= now;
+        if (mail.Count == 0 && !isDue)
+        {
+            return false;
+        }
+
+        foreach ((KeyWaiter waiter, bool? succeeded) in mail)
+        {
+            if (succeeded is { } known)
+            {
+                QueueOf(waiter.Region).OnAnswered(waiter, known, now);
+            }
+            else
+            {
+                QueueOf(waiter.Region).Add(waiter, now);
+            }
+        }
+
+        long room = CostMax;
+        foreach (KeyQueue queue in _queues)
+        {
+            if (queue.IsChanged || isDue)
+            {
+                queue.Serve(now, Math.Max(_regionClock.Now(), queue.Region.RegionTime), room, _ready);
+                queue.Region.IsContended = queue.IsContended;
+            }
+
+            room -= queue.Waiting.Sum(static waiter => waiter.Cost);
+        }
+
+        _ready.ForEach(waiter => waiter.Admit(_admit, now));
+        _ready.Clear();
+        _queues.RemoveAll(static queue => queue.IsEmpty);
+        Volatile.Write(ref _waitingCount, _queues.Sum(static queue => queue.Waiting.Count));
+        _nextLook = !_queues.Exists(static queue => queue.Region.IsContended) ? Instant.Never
+            : isDue || _nextLook == Instant.Never ? now.PlusMs(LookMs)
+            : _nextLook;
+        return true;
+    }
+
+    private KeyQueue QueueOf(RegionHandle region)
+    {
+        if (_queues.Find(queue => queue.Region == region) is not { } found)
+        {
+            found = new KeyQueue(region);
+            _queues.Add(found);
+        }
+
+        return found;
+    }
+
+    private KeyWaiter? NewWaiter(Request request, IResponseSink sink)
+    {
+        RegionHandle? region = request.RegionId != 0
+            ? _regions.Find(new RegionId(request.RegionId))
+            : KeyClaim.Of(request, holds: null) is [var first, ..] ? _regions.FindByKey(first.Key.Span) : null;
+        if (region is null)
+        {
+            return null;
+        }
+
+        HoldSet? holds = region.Holds;
+        bool changesQueue = request is { Step.Kind: StepKind.Settle } or { Wait.Reservation: not 0 };
+        bool isQueued = changesQueue || region.IsContended;
+        if ((!isQueued && holds is not { Count: > 0 }) || region.Leader.Peer != region.Self)
+        {
+            return null;
+        }
+
+        KeyClaim[] claims = KeyClaim.Of(request, holds);
+        return changesQueue || (isQueued ? claims.Length > 0 : IsBlocked(claims, holds))
+            ? new KeyWaiter(request, sink, region, claims, _answered) { ArrivedAt = Instant.Now(_clock) }
+            : null;
+    }
+
+    private static bool IsBlocked(KeyClaim[] claims, HoldSet? holds) =>
+        claims.Any(claim => claim.BlockingHolds(holds).Any());
+}

@@ -1,0 +1,94 @@
+// Owns one request from its arrival in a key queue until its response. Touched by the pump of the queues, except for
+// OnResponse, which only reads what was set before the request was admitted.
+using Kv.Base;
+using Kv.Protocol.Commands;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Transactions;
+
+internal sealed class KeyWaiter(
+    Request request, IResponseSink sink, RegionHandle region, KeyClaim[] claims, Action<KeyWaiter, bool> answered)
+    : IResponseSink
+{
+    /// <summary>Below the default attempt timeout of clients, which would take the store for unreachable.</summary>
+    private const uint WaitMsMax = 1_000;
+
+    /// <summary>The caller should get a definite error before its own deadline.</summary>
+    private const uint MarginMs = 100;
+
+    /// <summary>A read delays the others by one round at most, while each writer before it takes two or more.</summary>
+    private const long ReadHeadStartMs = 50;
+
+    private const int ClaimBytes = 256;
+
+    private uint _waitedMs;
+
+    public RegionHandle Region => region;
+
+    public KeyClaim[] Claims => claims;
+
+    /// <summary>What the request counts against the bound of the queues.</summary>
+    public long Cost { get; } = request.CalculateSize() + ((long)ClaimBytes * claims.Length);
+
+    public required Instant ArrivedAt { get; init; }
+
+    /// <summary>When its caller began to wait, in nanoseconds. The lowest is served first.</summary>
+    public long Rank => ArrivedAt.Nanoseconds
+        - (((request.Wait?.WaitedMs ?? 0) + (IsWrite || Reserves ? 0 : ReadHeadStartMs)) * 1_000_000L);
+
+    /// <summary>When it stops waiting.</summary>
+    public Instant Deadline => ArrivedAt.PlusMs(Math.Min(
+        Math.Min(request.Wait?.MaxMs ?? (TakesHolds ? 0 : WaitMsMax), WaitMsMax),
+        request.TimeoutMs == 0 ? WaitMsMax : Math.Max(request.TimeoutMs, MarginMs) - MarginMs));
+
+    /// <summary>When its reservation expires; null until a reservation is granted.</summary>
+    public Instant? ReservedUntil { get; set; }
+
+    /// <summary>The reservation that it takes, uses or releases; 0 = none.</summary>
+    public ulong Reservation => request.Wait?.Reservation ?? 0;
+
+    public bool Reserves => request is { MultiGet: not null, Wait.Action: ReservationAction.Reserve };
+
+    public bool Releases => request is { MultiGet: not null, Wait.Action: ReservationAction.Release };
+
+    public bool TakesHolds => request.Step is { Kind: StepKind.Hold };
+
+    public bool Settles => request.Step is { Kind: StepKind.Settle };
+
+    /// <summary>Whether it goes through the log.</summary>
+    public bool IsWrite => request is not { Write: null, Step: null };
+
+    /// <summary>The transaction whose keys it holds or settles.</summary>
+    public TransactionIdentity? Transaction { get; } = TransactionIdentity.FromMessage(request.Step?.Transaction);
+
+    public void Admit(Action<Request, IResponseSink> admit, Instant now)
+    {
+        _waitedMs = (uint)now.MsSince(ArrivedAt);
+        Request admitted = request;
+        if (_waitedMs > 0 && request.TimeoutMs > 0)
+        {
+            admitted = request.Clone();
+            admitted.TimeoutMs = Math.Max(request.TimeoutMs, _waitedMs + 1) - _waitedMs;
+        }
+
+        admit(admitted, this);
+    }
+
+    /// <summary>Responds without executing the request; a null error is success.</summary>
+    public void Answer(RegionError? error, Instant now)
+    {
+        var response = error is null ? new Response { MultiGet = new() } : new Response { Error = error };
+        response.Id = request.Id;
+        response.RegionTime = region.RegionTime;
+        response.WaitedMs = (uint)now.MsSince(ArrivedAt);
+        sink.OnResponse(response);
+    }
+
+    public void OnResponse(Response response)
+    {
+        // First, so that the queue hears of it before the caller's next request arrives.
+        answered(this, response.Error is null);
+        response.WaitedMs = _waitedMs;
+        sink.OnResponse(response);
+    }
+}
