@@ -21,7 +21,14 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
     /// </summary>
     public KvFake(Action<KvClientOptions>? configure = null)
     {
-        var options = new KvClientOptions { Seeds = [Address], CancelsAsCanceled = true };
+        // Without a window no request has to back off, which would need the clock.
+        var options = new KvClientOptions
+        {
+            Seeds = [Address],
+            CancelsAsCanceled = true,
+            InFlightPerStoreMax = int.MaxValue,
+            InFlightBytesPerStoreMax = int.MaxValue,
+        };
         configure?.Invoke(options);
         _store = new MemoryStore(options.Clock);
         Client = KvClient.Create(options, (_, sink) =>

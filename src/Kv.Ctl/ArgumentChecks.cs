@@ -21,8 +21,9 @@ internal static partial class ArgumentChecks
 
         // What follows the program of 'lock' is that program's business.
         IReadOnlyList<Token> words = LockCommand.ProgramWords(parsed);
+        var passedOn = new HashSet<Token>(words.Skip(1), ReferenceEqualityComparer.Instance);
         bool isLiteral = false;
-        foreach (Token token in parsed.Tokens.Where(token => !words.Skip(1).Any(word => ReferenceEquals(word, token))))
+        foreach (Token token in parsed.Tokens.Where(token => !passedOn.Contains(token)))
         {
             isLiteral |= token.Type == TokenType.DoubleDash;
             if (!ArgumentBytes.IsUtf8(token.Value) && !words.Contains(token))
@@ -31,8 +32,8 @@ internal static partial class ArgumentChecks
                     + Convert.ToHexStringLower(ArgumentBytes.Encode(token.Value));
             }
 
-            if (!isLiteral && token.Type == TokenType.Argument && args.Contains(token.Value)
-                && IsLikeOption(token.Value, parsed.RootCommandResult.Command))
+            if (!isLiteral && token.Type == TokenType.Argument
+                && IsLikeOption(token.Value, parsed.RootCommandResult.Command) && args.Contains(token.Value))
             {
                 return $"'{token.Value}' is not valid here as an option; as a key or value, write "
                     + ByteText.TextPrefix + token.Value;

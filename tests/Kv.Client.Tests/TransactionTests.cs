@@ -91,6 +91,15 @@ public sealed class TransactionTests
         Assert.Equal((500u, 1_000u), (again.Wait.MaxMs, again.Step.PatienceMs));
     }
 
+    [Fact]
+    public void Requests_BeyondHalfTheWindow_DoNotWaitForHeldKeys()
+    {
+        var rig = new Rig(new KvClientOptions { Seeds = [Messages.Address(1)], InFlightPerStoreMax = 4 });
+        Enumerable.Range(0, 4).ToList().ForEach(_ => rig.Get("a"));
+
+        Assert.Equal([null, null, 0u, 0u], Enumerable.Range(0, 4).Select(_ => rig.Expect(storeId: 1).Wait?.MaxMs));
+    }
+
     /// <summary>It may have taken effect: run again, it would take effect twice.</summary>
     [Fact]
     public void Decide_MayHaveBeenExecutedAndIsForgotten_EndsUndetermined()

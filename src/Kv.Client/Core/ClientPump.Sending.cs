@@ -41,6 +41,8 @@ public sealed partial class ClientPump
         }
     }
 
+    private static KeyWait NoWait { get; } = new();
+
     private StoreLane? FindAnswering(CachedRegion region, int rotation)
     {
         for (int i = 0; i < region.StoreIds.Length; i++)
@@ -110,6 +112,13 @@ public sealed partial class ClientPump
         lane.Ready.Remove(call);
         var request = new Request { Id = ++_lastRequestId, ClusterId = _clusterId };
         call.Fill(request);
+        if (2L * lane.Flying.Count >= _options.InFlightPerStoreMax
+            || 2L * lane.FlyingBytes >= _options.InFlightBytesPerStoreMax)
+        {
+            // Requests that wait for a held key must leave room in the window for the step that ends the hold.
+            (request.Wait ??= NoWait).MaxMs = 0;
+        }
+
         if (call.Deadline != Instant.Never)
         {
             request.TimeoutMs = (uint)Math.Clamp(call.Deadline.MsSince(Now), 1, uint.MaxValue);

@@ -12,6 +12,14 @@ internal sealed class KeyQueue(RegionHandle region)
     /// <summary>How long a client that has died keeps others from its reserved keys.</summary>
     private const int ReservationMs = 1_000;
 
+    /// <summary>
+    /// Waiting requests must not fill a client's window, through which the end of the hold may have to come. Each
+    /// counts at least the minimum, so 256 of one stream wait.
+    /// </summary>
+    private const long CallerCostMax = 4L << 20;
+    private const long CallerCostMin = 16L << 10;
+
+    private readonly Dictionary<IResponseSink, long> _callerCosts = [];
     private readonly List<KeyWaiter> _waiting = [];
 
     // Admitted requests without a response, and reservations.
@@ -69,6 +77,7 @@ internal sealed class KeyQueue(RegionHandle region)
         IsChanged = false;
         _admitted.RemoveAll(one => one.ReservedUntil is { } end && end <= now);
         _taken.Clear();
+        _callerCosts.Clear();
         _admitted.ForEach(one => Take(one, isAdmitted: true));
         HoldSet? holds = region.Holds;
         bool leads = region.Leader.Peer == region.Self && !region.IsGone;
@@ -82,7 +91,8 @@ internal sealed class KeyQueue(RegionHandle region)
                 ready.Add(waiter);
                 Take(waiter, isAdmitted: true);
             }
-            else if (waiter.Deadline <= now || hold?.IsLate(regionTime) == true || waiter.Cost > room)
+            else if (waiter.Deadline <= now || hold?.IsLate(regionTime) == true || waiter.Cost > room
+                || _callerCosts.GetValueOrDefault(waiter.Caller) >= CallerCostMax)
             {
                 RegionError error =
                     hold is null ? Errors.KeyQueued(key.Span) : Errors.KeyHeld(key.Span, hold, regionTime);
@@ -91,6 +101,8 @@ internal sealed class KeyQueue(RegionHandle region)
             else
             {
                 room -= waiter.Cost;
+                _callerCosts[waiter.Caller] =
+                    _callerCosts.GetValueOrDefault(waiter.Caller) + Math.Max(waiter.Cost, CallerCostMin);
                 _waiting.Add(waiter);
                 Take(waiter, isAdmitted: false);
             }

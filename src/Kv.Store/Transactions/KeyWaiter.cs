@@ -25,6 +25,9 @@ internal sealed class KeyWaiter(
 
     public RegionHandle Region => region;
 
+    /// <summary>The same for all requests of one stream.</summary>
+    public IResponseSink Caller => sink;
+
     public KeyClaim[] Claims => claims;
 
     /// <summary>What the request counts against the bound of the queues.</summary>

@@ -4,7 +4,7 @@ using Kv.Client;
 
 namespace Kv.Cluster.Tests.Transactions;
 
-/// <summary>32 callers and a reader on few keys in four regions.</summary>
+/// <summary>32 callers and a reader on few keys in four regions; two candidates for one leadership.</summary>
 [Soak]
 public sealed class ContentionTests(ITestOutputHelper output)
 {
@@ -37,6 +37,41 @@ public sealed class ContentionTests(ITestOutputHelper output)
         }
 
         Assert.Empty(missed);
+    }
+
+    [Fact]
+    public async Task Election_WithoutAQuorumForAMinute_GoesOnWithOneLeader()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using KvClient one = await cluster.ConnectAsync(TimeSpan.FromSeconds(10));
+        await using KvClient two = await cluster.ConnectAsync(TimeSpan.FromSeconds(10));
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        int leading = 0;
+        Task[] hosts =
+        [
+            .. new[] { one, two }.Select(client => client.LeadAsync(
+                "leader",
+                async (_, leads) =>
+                {
+                    Assert.Equal(1, Interlocked.Increment(ref leading));
+                    await Task.Delay(Timeout.Infinite, leads).ConfigureAwait(
+                        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                    Interlocked.Decrement(ref leading);
+                },
+                stop.Token)),
+        ];
+        await Wait.UntilAsync(() => Volatile.Read(ref leading) == 1);
+
+        await Task.WhenAll(cluster.KillAsync(0), cluster.KillAsync(1));
+        await Task.Delay(TimeSpan.FromMinutes(1), Token);
+        Assert.Equal(0, Volatile.Read(ref leading));
+        cluster.Start(0);
+        await Wait.UntilAsync(() => Volatile.Read(ref leading) == 1 || hosts.Any(static host => host.IsCompleted));
+        await Task.Delay(TimeSpan.FromSeconds(15), Token);
+
+        Assert.Equal((1, 0), (Volatile.Read(ref leading), hosts.Count(static host => host.IsCompleted)));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(hosts));
     }
 
     private static byte[] Key(int index, int keys) => [(byte)(index * 256 / keys), (byte)keys];

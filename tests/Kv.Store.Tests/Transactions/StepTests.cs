@@ -7,7 +7,7 @@ using Kv.Store.Tests.Requests;
 namespace Kv.Store.Tests.Transactions;
 
 /// <summary>What a transaction does in one region, and what others see of it meanwhile (Verdict law).</summary>
-public sealed class StepTests : IDisposable
+public sealed partial class StepTests : IDisposable
 {
     private readonly StoreRig _rig = new();
     private ulong _lastSequence;

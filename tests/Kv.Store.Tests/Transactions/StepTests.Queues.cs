@@ -1,0 +1,98 @@
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Store.Requests;
+using Kv.Store.Tests.Requests;
+
+namespace Kv.Store.Tests.Transactions;
+
+// How requests wait for held keys.
+public sealed partial class StepTests
+{
+    private readonly Responses _responses = [];
+
+    [Fact]
+    public void Waiters_AreServedLongestWaitFirst_AndAReadBeforeTheNextHold()
+    {
+        (TransactionId first, TransactionId early, TransactionId late) =
+            (NewTransaction(), NewTransaction(), NewTransaction());
+        Hold(first, Put("a", "first"));
+        Send(1, new Request { Step = NewHold(late, Put("a", "late")), Wait = new() { MaxMs = 900 } });
+        Send(2, new Request { Step = NewHold(early, Put("a", "early")), Wait = new() { MaxMs = 900, WaitedMs = 300 } });
+        Send(3, Get("a"));
+        Assert.Equal((0, 3), (_responses.Count, _rig.Status().KeyWaiterCount));
+
+        Settle(first, committed: true);
+        _rig.Pass(50);
+        Settle(early, committed: true);
+        _rig.Pass(100);
+
+        Assert.Equal([3UL, 2, 1], _responses.Select(static response => response.Id));
+        Assert.Equal("first", _responses[0].Get.Value.ToStringUtf8());
+        Assert.All(_responses, static response => Assert.Null(response.Error));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reservation_KeepsWritersWaiting_UntilItIsUsedOrExpires(bool isUsed)
+    {
+        _rig.Write(Put("a", "old"));
+        _rig.Ask(new Request
+        {
+            MultiGet = new MultiGetRequest { Keys = { StoreRig.Text("a") } },
+            Wait = new KeyWait { Reservation = 7, Action = ReservationAction.Reserve },
+        });
+        _rig.Pass(300);
+        Send(1, StoreRig.WriteRequest(Put("a", "other")));
+        Assert.Equal("old", _rig.Get("a"));
+        Assert.Empty(_responses);
+
+        if (isUsed)
+        {
+            var step = new TransactionStep { Kind = StepKind.Decide, Identity = NewIdentity() };
+            step.Mutations.Add([Check("a"), Put("a", "own")]);
+            Response own = _rig.Ask(new Request { Step = step, Wait = new KeyWait { Reservation = 7 } });
+            Assert.Equal(WriteOutcome.Applied, own.Write.Outcome);
+        }
+
+        _rig.Pass(isUsed ? 100 : 800);
+        Assert.NotNull(Assert.Single(_responses).Write);
+        Assert.Equal("other", _rig.Get("a"));
+    }
+
+    [Fact]
+    public void Waiters_OfOneStream_AreBounded()
+    {
+        Hold(NewTransaction(), Put("a", "held"));
+
+        for (int i = 0; i < 300; i++)
+        {
+            _rig.Store.Door.Submit(Get("a"), _responses);
+        }
+
+        _rig.Pass(50);
+        Assert.Equal(300 - 256, _responses.Count(static response => response.Error.KeyHeld is not null));
+    }
+
+    [Fact]
+    public void PutThatKeepsTheTtl_BeforeItsProtocolIsActive_IsRejected()
+    {
+        using var older = new StoreRig(protocol: ProtocolVersion.Views);
+
+        RegionError error = older.Refused(new Mutation { Kind = MutationKind.PutKeepingTtl, Key = StoreRig.Text("a") });
+
+        Assert.Contains("needs protocol 7", error.Message, StringComparison.Ordinal);
+    }
+
+    private void Send(ulong id, Request request)
+    {
+        request.Id = id;
+        _rig.Store.Door.Submit(request, _responses);
+        _rig.Pass(50);
+    }
+
+    private sealed class Responses : List<Response>, IResponseSink
+    {
+        public void OnResponse(Response response) => Add(response);
+    }
+}
