@@ -1,6 +1,6 @@
 // Owns the order in which the requests of one region get keys that transactions contend for. Invariant: a request waits
-// only for a hold, for a reservation, or for a request whose caller has waited longer. Callers take regions in key
-// order, so no requests wait in a cycle.
+// only for a hold, for a reservation, for a read, or for a request whose caller has waited longer. Callers take regions
+// in key order, so no requests wait in a cycle.
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol.V1;
@@ -103,6 +103,7 @@ internal sealed class KeyQueue(RegionHandle region)
                 room -= waiter.Cost;
                 _callerCosts[waiter.Caller] =
                     _callerCosts.GetValueOrDefault(waiter.Caller) + Math.Max(waiter.Cost, CallerCostMin);
+                waiter.HasWaited = true;
                 _waiting.Add(waiter);
                 Take(waiter, isAdmitted: false);
             }
@@ -146,6 +147,12 @@ internal sealed class KeyQueue(RegionHandle region)
 
     private void Take(KeyWaiter waiter, bool isAdmitted)
     {
+        // Otherwise a stream of overlapping reads of a free key would keep its writers waiting.
+        if (waiter is { IsRead: true, HasWaited: false })
+        {
+            return;
+        }
+
         bool leavesNothing = isAdmitted && waiter.IsWrite && !waiter.TakesHolds;
         foreach ((ByteString key, KeyUse use) in waiter.Claims)
         {

@@ -16,9 +16,6 @@ internal sealed class KeyWaiter(
     /// <summary>The caller should get a definite error before its own deadline.</summary>
     private const uint MarginMs = 100;
 
-    /// <summary>A read delays the others by one round at most, while each writer before it takes two or more.</summary>
-    private const long ReadHeadStartMs = 50;
-
     private const int ClaimBytes = 256;
 
     private uint _waitedMs;
@@ -35,9 +32,16 @@ internal sealed class KeyWaiter(
 
     public required Instant ArrivedAt { get; init; }
 
-    /// <summary>When its caller began to wait, in nanoseconds. The lowest is served first.</summary>
-    public long Rank => ArrivedAt.Nanoseconds
-        - (((request.Wait?.WaitedMs ?? 0) + (IsWrite || Reserves ? 0 : ReadHeadStartMs)) * 1_000_000L);
+    /// <summary>
+    /// When its caller began to wait, in nanoseconds. The lowest is served first. Reads come before all writers, since
+    /// together they delay a writer by one round only.
+    /// </summary>
+    public long Rank => IsRead ? long.MinValue : ArrivedAt.Nanoseconds - ((request.Wait?.WaitedMs ?? 0) * 1_000_000L);
+
+    /// <summary>Whether it has met an obstacle in the queue.</summary>
+    public bool HasWaited { get; set; }
+
+    public bool IsRead => !IsWrite && !Reserves;
 
     /// <summary>When it stops waiting.</summary>
     public Instant Deadline => ArrivedAt.PlusMs(Math.Min(

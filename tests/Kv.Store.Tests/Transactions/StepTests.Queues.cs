@@ -31,6 +31,27 @@ public sealed partial class StepTests
         Assert.All(_responses, static response => Assert.Null(response.Error));
     }
 
+    [Fact]
+    public void Read_IsServedBeforeAWriterThatHasWaitedLonger()
+    {
+        TransactionId first = NewTransaction();
+        Hold(first, Put("a", "first"));
+        Send(1, new Request
+        {
+            Step = NewHold(NewTransaction(), Put("a", "next")),
+            Wait = new() { MaxMs = 900, WaitedMs = 5_000 },
+        });
+        Send(2, Get("a"));
+
+        var settle = new TransactionStep { Kind = StepKind.Settle, Transaction = first, Committed = true };
+        settle.Key = StoreRig.Text("a");
+        _rig.Ask(new Request { RegionId = StoreRig.Left, Version = StoreRig.Version, Step = settle });
+        _rig.Pass(100);
+
+        Assert.Equal([2UL, 1], _responses.Select(static response => response.Id));
+        Assert.Equal("first", _responses[0].Get.Value.ToStringUtf8());
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
