@@ -90,7 +90,7 @@ internal sealed class TranscodedStream(Stream input, Encoding encoding) : ReadOn
         }
         catch (DecoderFallbackException cause)
         {
-            throw new InvalidDataException("is damaged or cut short: it is not UTF-16 to its end", cause);
+            throw new InvalidDataException("is corrupt or truncated: its UTF-16 is incomplete", cause);
         }
     }
 

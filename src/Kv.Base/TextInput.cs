@@ -20,9 +20,9 @@ public static class TextInput
     private static readonly (byte[] Start, string Name)[] Refused =
     [
         ([0x50, 0x4b, 0x03, 0x04], "a ZIP archive or a spreadsheet; unpack it, or save the sheet as CSV"),
-        ([0x28, 0xb5, 0x2f, 0xfd], "packed with zstd, not gzip; unpack it first"),
-        ([0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00], "packed with xz, not gzip; unpack it first"),
-        ([0x42, 0x5a, 0x68, 0x39, 0x31, 0x41], "packed with bzip2, not gzip; unpack it first"),
+        ([0x28, 0xb5, 0x2f, 0xfd], "compressed with zstd, not gzip; decompress it first"),
+        ([0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00], "compressed with xz, not gzip; decompress it first"),
+        ([0x42, 0x5a, 0x68, 0x39, 0x31, 0x41], "compressed with bzip2, not gzip; decompress it first"),
     ];
 
     /// <summary>The byte-order mark in UTF-8.</summary>
@@ -102,7 +102,7 @@ public static class TextInput
         if (head.StartsWith((ReadOnlySpan<byte>)[0x1f, 0x8b]))
         {
             return isPacked
-                ? throw new InvalidDataException("is packed with gzip twice; unpack it first")
+                ? throw new InvalidDataException("is compressed with gzip twice; decompress it first")
                 : Open(new UnpackedStream(buffer.AsMemory(0, length), input), isPacked: true);
         }
 
@@ -120,7 +120,7 @@ public static class TextInput
             return new TranscodedStream(whole, encoding);
         }
 
-        return head.Contains((byte)0) ? throw new InvalidDataException("is no text: it holds zero bytes") : whole;
+        return head.Contains((byte)0) ? throw new InvalidDataException("is not text: it contains NUL bytes") : whole;
     }
 
     private static int ReadHead(Stream input, byte[] buffer)

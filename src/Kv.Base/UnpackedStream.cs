@@ -78,7 +78,7 @@ internal sealed class UnpackedStream : ReadOnlyStream
     }
 
     private static InvalidDataException Damaged(Exception? cause) =>
-        new("is damaged or cut short: it does not unpack to its end", cause);
+        new("is corrupt or truncated: decompression fails before its end", cause);
 
     private static byte[] Pack(ReadOnlySpan<byte> bytes)
     {

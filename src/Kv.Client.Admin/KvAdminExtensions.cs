@@ -4,7 +4,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client.Admin;
 
-/// <summary>What takes several calls of <see cref="KvAdmin"/>, and patience.</summary>
+/// <summary>Provides administrative procedures that take several calls of <see cref="KvAdmin"/>.</summary>
 public static class KvAdminExtensions
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
@@ -19,9 +19,11 @@ public static class KvAdminExtensions
     private const int FailuresMax = 3;
 
     /// <summary>
-    /// Waits until every store is up and has reported, and every region has a leader; also while no store can be
-    /// reached. It ends by <paramref name="cancellationToken"/> alone.
+    /// Waits until every store is up and every region has a leader. It keeps waiting while the cluster is unreachable.
     /// </summary>
+    /// <param name="admin">The administration client.</param>
+    /// <param name="cancellationToken">Ends the wait; there is no other timeout.</param>
+    /// <returns>The status of the healthy cluster.</returns>
     public static async Task<ClusterStatusResponse> WaitUntilHealthyAsync(
         this KvAdmin admin, CancellationToken cancellationToken = default)
     {
@@ -49,9 +51,14 @@ public static class KvAdminExtensions
     }
 
     /// <summary>
-    /// Cuts the region that holds <paramref name="key"/>, and returns the region that begins with it. Where one does
-    /// already, nothing is done. When placement moves to another store meanwhile, that one is asked.
+    /// Splits the region that holds <paramref name="key"/> at that key, unless a region already begins there. It
+    /// retries if placement moves to another store.
     /// </summary>
+    /// <param name="admin">The administration client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region that begins at the key.</returns>
+    /// <exception cref="KvException">The region could not be split.</exception>
     public static async Task<RegionStatus> SplitAsync(
         this KvAdmin admin, KvBytes key, CancellationToken cancellationToken = default)
     {
@@ -86,14 +93,15 @@ public static class KvAdminExtensions
     }
 
     /// <summary>
-    /// Has a store give all its peers to others, and returns when it holds none: then it may be switched off. Called
-    /// again, it goes on where it was. Throws <see cref="KvException"/> when the peers have no place to go, or when
-    /// placement cannot be asked three times in a row.
+    /// Drains a store, and waits until it holds no replicas and can be shut down. Calling it again resumes the wait.
     /// </summary>
-    /// <param name="admin">The cluster.</param>
-    /// <param name="storeId">The store to empty.</param>
-    /// <param name="progress">Told of the store as it is: <see cref="StoreStatus.Drain"/> has what is left.</param>
-    /// <param name="cancellationToken">Ends the waiting; the store goes on giving its peers away.</param>
+    /// <param name="admin">The administration client.</param>
+    /// <param name="storeId">The store to drain.</param>
+    /// <param name="progress">Receives the store's status; <see cref="StoreStatus.Drain"/> shows what is left.</param>
+    /// <param name="cancellationToken">Ends the wait; the drain continues.</param>
+    /// <exception cref="KvException">
+    /// No other store can take the replicas, or placement was unreachable three times in a row.
+    /// </exception>
     public static async Task EmptyStoreAsync(
         this KvAdmin admin,
         ulong storeId,

@@ -9,7 +9,9 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Registers <see cref="KvAdmin"/> with the services of a host.</summary>
 public static class KvAdminServiceCollectionExtensions
 {
-    /// <summary>Adds the administration of the cluster that <c>AddKvClient</c> names.</summary>
+    /// <summary>Registers a <see cref="KvAdmin"/> for the cluster that <c>AddKvClient</c> configures.</summary>
+    /// <param name="services">The host's services.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKvAdmin(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -9,9 +9,10 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Registers <see cref="KvOutputCacheStore"/> with the services of a host.</summary>
 public static class KvOutputCacheServiceCollectionExtensions
 {
-    /// <summary>
-    /// Adds output caching, stored below <paramref name="prefix"/> through the host's <see cref="IKvClient"/>.
-    /// </summary>
+    /// <summary>Adds output caching, stored through the host's <see cref="IKvClient"/>.</summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="prefix">The key prefix of the cached responses.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKvOutputCache(
         this IServiceCollection services, string prefix = KvOutputCacheStore.DefaultPrefix) => services
         .AddOutputCache()

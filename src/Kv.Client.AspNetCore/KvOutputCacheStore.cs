@@ -23,7 +23,9 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
 
     private readonly IKvClient _client;
 
-    /// <summary>Creates a store for the keys below <paramref name="prefix"/>. It does not dispose the client.</summary>
+    /// <summary>Creates an output cache store. It does not dispose the client.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="prefix">The key prefix of the cached responses.</param>
     public KvOutputCacheStore(IKvClient client, string prefix = DefaultPrefix) => _client = client.WithPrefix(prefix);
 
     /// <inheritdoc/>

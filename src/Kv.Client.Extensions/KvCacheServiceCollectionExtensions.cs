@@ -12,9 +12,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class KvCacheServiceCollectionExtensions
 {
     /// <summary>
-    /// Makes the cluster the host's <see cref="IDistributedCache"/>, over the <see cref="IKvClient"/> among its
-    /// services.
+    /// Registers the cluster as the host's <see cref="IDistributedCache"/>, using the registered
+    /// <see cref="IKvClient"/>.
     /// </summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="configure">Sets the cache's options.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKvDistributedCache(
         this IServiceCollection services, Action<KvCacheOptions>? configure = null)
     {

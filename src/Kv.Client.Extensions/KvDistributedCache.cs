@@ -8,9 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Client.Extensions;
 
 /// <summary>
-/// <see cref="IDistributedCache"/> over a cluster: sessions and other entries, shared by all processes and kept over
-/// their restarts. An entry is never returned after it has expired, and its key has a TTL. The clocks of the processes
-/// decide, so they should agree. Safe for use by any number of threads.
+/// Implements <see cref="IDistributedCache"/> on a cluster. An expired entry is never returned, and its key has a TTL.
+/// Expiration follows the clocks of the client processes, which should agree. This type is thread-safe.
 /// </summary>
 public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, IDisposable
 {
@@ -33,7 +32,11 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     private int _isDisposed;
     private volatile bool _wroteWithoutTtl;
 
-    /// <summary>Makes a cache over <paramref name="client"/>, which stays the caller's.</summary>
+    /// <summary>Creates a cache. It does not dispose the client.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="options">The cache options; null = the defaults.</param>
+    /// <param name="clock">The clock; only tests replace it.</param>
+    /// <param name="loggers">Receives the log; null = no log.</param>
     public KvDistributedCache(
         IKvClient client, KvCacheOptions? options = null, TimeProvider? clock = null, ILoggerFactory? loggers = null)
     {
@@ -105,32 +108,39 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     public async Task RemoveAsync(string key, CancellationToken token = default) =>
         await _client.DeleteAsync(RowOf(key), token).ConfigureAwait(false);
 
-    /// <summary>As <see cref="GetAsync"/>, which is better: this one holds its thread until the answer comes.</summary>
+    /// <summary>Reads an entry, blocking the calling thread. Prefer <see cref="GetAsync"/>.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The value, or null if the entry is missing or has expired.</returns>
     public byte[]? Get(string key) => Blocking.Run(() => GetAsync(key));
 
-    /// <summary>As <see cref="SetAsync"/>, which is better: this one holds its thread until the answer comes.</summary>
+    /// <summary>Writes an entry, blocking the calling thread. Prefer <see cref="SetAsync"/>.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">The entry's expiration.</param>
     public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
         Blocking.Run(() => SetAsync(key, value, options));
 
     /// <summary>
-    /// As <see cref="RefreshAsync"/>, which is better: this one holds its thread until the answer comes.
+    /// Restarts an entry's sliding expiration, blocking the calling thread. Prefer <see cref="RefreshAsync"/>.
     /// </summary>
+    /// <param name="key">The key.</param>
     public void Refresh(string key) => Blocking.Run(() => RefreshAsync(key));
 
-    /// <summary>
-    /// As <see cref="RemoveAsync"/>, which is better: this one holds its thread until the answer comes.
-    /// </summary>
+    /// <summary>Removes an entry, blocking the calling thread. Prefer <see cref="RemoveAsync"/>.</summary>
+    /// <param name="key">The key.</param>
     public void Remove(string key) => Blocking.Run(() => RemoveAsync(key));
 
     /// <summary>
-    /// Deletes all expired entries now and returns how many there were. Only entries without a TTL need this: those
-    /// that version 0.2.0 wrote, or that are in a cluster of 0.1.0. While there are any, it runs by itself every
+    /// Deletes all expired entries now. Only entries without a TTL need this: those that version 0.2.0 wrote, or that
+    /// are in a cluster of 0.1.0. While there are any, the cache sweeps every
     /// <see cref="KvCacheOptions.SweepInterval"/>.
     /// </summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The number of deleted entries.</returns>
     public async Task<int> SweepAsync(CancellationToken cancellationToken = default) =>
         (await SweepAllAsync(cancellationToken).ConfigureAwait(false)).Deleted;
 
-    /// <summary>Ends a sweep under way; the client stays open.</summary>
+    /// <summary>Stops a running sweep and waits for it. The client stays open.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 1)
@@ -149,7 +159,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         _stop.Dispose();
     }
 
-    /// <summary>The same, without waiting for the sweep to notice.</summary>
+    /// <summary>Stops a running sweep without waiting for it. The client stays open.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)

@@ -4,9 +4,9 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Testing;
 
 /// <summary>
-/// A cluster for unit tests: one store in memory, and <see cref="Client"/>, the client that programs use, over it.
-/// Every operation, limit and error is as with a real cluster; there is no network, disk or process. Regions can be
-/// split, and the store can fall silent or lose its answers. Safe for use by any number of threads.
+/// A cluster for unit tests: one in-memory store under the real <see cref="Client"/>, without network, disk or process.
+/// Operations, limits and errors are those of a real cluster. A test can split regions, hang the store or drop its
+/// responses. This type is thread-safe.
 /// </summary>
 public sealed class KvFake : IAsyncDisposable, IDisposable
 {
@@ -15,10 +15,10 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
 
     private readonly MemoryStore _store;
 
-    /// <summary>
-    /// Makes an empty cluster and a client of it. <paramref name="configure"/> sets the client's options, above all a
-    /// short <see cref="KvClientOptions.OperationTimeout"/> for tests of what goes wrong.
-    /// </summary>
+    /// <summary>Creates an empty cluster and its client.</summary>
+    /// <param name="configure">
+    /// Sets the client's options, such as a short <see cref="KvClientOptions.OperationTimeout"/> for failure tests.
+    /// </param>
     public KvFake(Action<KvClientOptions>? configure = null)
     {
         // Without a window no request has to back off, which would need the clock.
@@ -38,30 +38,29 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
         });
     }
 
-    /// <summary>A client of the cluster; the same for all of the test.</summary>
+    /// <summary>Gets the client of this cluster.</summary>
     public KvClient Client { get; }
 
     /// <summary>
-    /// Whether the store takes requests and neither executes nor answers them, as a process that hangs. Operations end
-    /// by their timeout; writes as undetermined, since nobody can know.
+    /// Gets or sets whether the store hangs: it accepts requests, but neither executes them nor responds. Operations
+    /// time out, and writes throw <see cref="KvUndeterminedException"/>.
     /// </summary>
     public bool IsSilent { get; set; }
 
     /// <summary>
-    /// Whether the store cannot be reached. Operations end by their timeout, and nothing was written. When it can be
-    /// again, the client finds that out within a second.
+    /// Gets or sets whether the store is unreachable. Operations time out, and nothing is written. The client
+    /// reconnects within a second after the store is reachable again.
     /// </summary>
     public bool IsUnreachable { get; set; }
 
     /// <summary>
-    /// Whether the store executes writes and their answers are lost. They end as undetermined, and did take effect.
+    /// Gets or sets whether the store executes writes but drops their responses. The writes take effect, and throw
+    /// <see cref="KvUndeterminedException"/>.
     /// </summary>
     public bool LosesAnswers { get; set; }
 
-    /// <summary>
-    /// Cuts the region that holds <paramref name="key"/> in two: the key is the first of the new one. Batches over both
-    /// are no longer atomic.
-    /// </summary>
+    /// <summary>Splits the region that holds a key. Batches over both regions are no longer atomic.</summary>
+    /// <param name="key">The first key of the new region.</param>
     public void Split(KvBytes key) => _store.Split(key.Memory);
 
     /// <inheritdoc/>
@@ -90,7 +89,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
             if (fake.LosesAnswers
                 && message.Requests.Any(static request => request is not { Write: null, Step: null }))
             {
-                sink.OnDisconnected(address, "the fake store lost its answers");
+                sink.OnDisconnected(address, "the fake store dropped the response");
             }
             else
             {

@@ -10,10 +10,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Kv.Client.Testing;
 
 /// <summary>
-/// A real cluster inside the test's process: the stores, raft groups and ports of kvserver on loopback, with all data
-/// in memory. It takes some hundred milliseconds to start, and any number run side by side. For tests of what happens
-/// when stores are lost, and of programs in other processes; <see cref="KvFake"/> is lighter where one client is
-/// enough.
+/// A real cluster inside the test's process: the stores and ports of kvserver on loopback, with all data in memory. It
+/// starts in a few hundred milliseconds, and several can run at once. Use it to test store failures or other processes;
+/// otherwise <see cref="KvFake"/> is lighter.
 /// </summary>
 public sealed class KvTestCluster : IAsyncDisposable
 {
@@ -41,26 +40,27 @@ public sealed class KvTestCluster : IAsyncDisposable
         });
     }
 
-    /// <summary>A client of the cluster; the same for all of the test.</summary>
+    /// <summary>Gets the client of this cluster.</summary>
     public KvClient Client { get; }
 
-    /// <summary>host:port of each store for clients, in the order of the stores.</summary>
+    /// <summary>Gets the client address (host:port) of each store, in store order.</summary>
     public IReadOnlyList<string> Addresses => [.. _options.Select(static options => options.ClientAddress)];
 
-    /// <summary>The same in one text, as programs take it.</summary>
+    /// <summary>Gets the client addresses of all stores as one comma-separated string.</summary>
     public string Seeds => string.Join(',', Addresses);
 
-    /// <summary>
-    /// Starts <paramref name="storeCount"/> stores, an odd number, and founds a cluster of them. Their log goes to
-    /// <paramref name="loggers"/>.
-    /// </summary>
+    /// <summary>Starts the stores and bootstraps a cluster.</summary>
+    /// <param name="storeCount">The number of stores, which must be odd.</param>
+    /// <param name="loggers">Receives the stores' log; null = no log.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The running cluster.</returns>
     public static async Task<KvTestCluster> StartAsync(
         int storeCount = 3, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
     {
         if (storeCount < 1 || storeCount % 2 == 0)
         {
             throw new ArgumentOutOfRangeException(
-                nameof(storeCount), storeCount, "must be odd, so that one half is larger than the other");
+                nameof(storeCount), storeCount, "must be odd, so that a majority exists");
         }
 
         for (int start = 1; ; start++)
@@ -87,30 +87,32 @@ public sealed class KvTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends a store, numbered from 0, for good: what it held is gone, as with a lost machine. The others elect new
-    /// leaders while more than half of them are left.
+    /// Stops a store permanently and discards its data, as if its machine were lost. The other stores elect new leaders
+    /// while a majority is left.
     /// </summary>
+    /// <param name="store">The index of the store, from 0.</param>
     public async Task StopAsync(int store) => await _stores[store].DisposeAsync();
 
     /// <summary>
-    /// Stops a store, numbered from 0, where it is, until <see cref="Resume"/>: it answers nobody, as a process does
-    /// that the system does not let run. What it was asked meanwhile it then does late, or finds done by others.
+    /// Pauses a store until <see cref="Resume"/>, like a suspended process. The store handles the requests of that time
+    /// after it resumes.
     /// </summary>
+    /// <param name="store">The index of the store, from 0.</param>
     public void Pause(int store) => _stores[store].Pause();
 
-    /// <summary>Lets a paused store go on.</summary>
+    /// <summary>Resumes a paused store.</summary>
+    /// <param name="store">The index of the store, from 0.</param>
     public void Resume(int store) => _stores[store].Resume();
 
-    /// <summary>
-    /// Takes the network of a store away until <see cref="Reconnect"/>: it runs, and neither clients nor other stores
-    /// reach it.
-    /// </summary>
+    /// <summary>Disconnects a running store from clients and other stores, until <see cref="Reconnect"/>.</summary>
+    /// <param name="store">The index of the store, from 0.</param>
     public void CutOff(int store) => _stores[store].CutOff();
 
-    /// <summary>Gives a store its network back.</summary>
+    /// <summary>Reconnects a store that <see cref="CutOff"/> disconnected.</summary>
+    /// <param name="store">The index of the store, from 0.</param>
     public void Reconnect(int store) => _stores[store].Reconnect();
 
-    /// <summary>Ends the client and all stores.</summary>
+    /// <summary>Closes the client and stops all stores.</summary>
     public async ValueTask DisposeAsync()
     {
         await Client.DisposeAsync();
@@ -190,7 +192,7 @@ public sealed class KvTestCluster : IAsyncDisposable
         await first;
         if (first != step)
         {
-            throw new InvalidOperationException("a store ended while the cluster was starting; its log says why");
+            throw new InvalidOperationException("a store exited while the cluster was starting; see its log");
         }
     }
 }

@@ -194,7 +194,7 @@ internal sealed class MemoryStore
         {
             Error = new RegionError
             {
-                Message = "a transaction is on its way",
+                Message = "a transaction is in progress",
                 ServerIsBusy = new ServerIsBusy { RetryAfterMs = 1 },
             },
         }

@@ -1,41 +1,44 @@
 namespace Kv.Client;
 
-/// <summary>The mutations of a batch that went to one region. Immutable.</summary>
+/// <summary>The mutations of a batch that went to one region.</summary>
 public sealed record BatchPart
 {
-    /// <summary>The region that the part was sent to last; 0 when none was found.</summary>
+    /// <summary>Gets the region that the part was last sent to; 0 if none was found.</summary>
     public required ulong RegionId { get; init; }
 
-    /// <summary>The smallest key of the part.</summary>
+    /// <summary>Gets the smallest key of the part.</summary>
     public required ReadOnlyMemory<byte> FirstKey { get; init; }
 
-    /// <summary>The greatest key of the part.</summary>
+    /// <summary>Gets the greatest key of the part.</summary>
     public required ReadOnlyMemory<byte> LastKey { get; init; }
 
-    /// <summary>Mutations in the part, at least 1.</summary>
+    /// <summary>Gets the number of mutations in the part, at least 1.</summary>
     public required int MutationCount { get; init; }
 
-    /// <summary>What became of it.</summary>
+    /// <summary>Gets the outcome of the part.</summary>
     public required BatchPartOutcome Outcome { get; init; }
 
     /// <summary>
-    /// The region's revision of the write; 0 unless <see cref="Outcome"/> is <see cref="BatchPartOutcome.Applied"/> or
-    /// <see cref="BatchPartOutcome.ConditionFailed"/>, which has one too.
+    /// Gets the revision of the write; 0 unless <see cref="Outcome"/> is <see cref="BatchPartOutcome.Applied"/> or
+    /// <see cref="BatchPartOutcome.ConditionFailed"/>.
     /// </summary>
     public ulong Revision { get; init; }
 
-    /// <summary>Why it was not applied; null when it was, or when a condition failed.</summary>
+    /// <summary>
+    /// Gets the error that kept the part from being applied; null if it was applied or a condition failed.
+    /// </summary>
     public KvException? Error { get; init; }
 
     /// <summary>
-    /// The conditions that did not hold, when <see cref="Outcome"/> is <see cref="BatchPartOutcome.ConditionFailed"/>.
-    /// Empty all the same when <see cref="ConflictsDropped"/>, or when the region was split meanwhile and the
-    /// conditions that failed are another part's.
+    /// Gets the failed conditions, when <see cref="Outcome"/> is <see cref="BatchPartOutcome.ConditionFailed"/>. The
+    /// list is empty if <see cref="ConflictsDropped"/> is set, or if the region was split and the failed conditions
+    /// belong to another part.
     /// </summary>
     public IReadOnlyList<KvConflict> Conflicts { get; init; } = [];
 
     /// <summary>
-    /// Whether the conflicts are forgotten: the first answer was lost, and they were too large to be remembered.
+    /// Gets whether the conflicts are unknown, because the first response was lost and they were too large to be
+    /// remembered for the retry.
     /// </summary>
     public bool ConflictsDropped { get; init; }
 }

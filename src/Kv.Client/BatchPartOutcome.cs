@@ -1,6 +1,6 @@
 namespace Kv.Client;
 
-/// <summary>What became of one part of a batch.</summary>
+/// <summary>The outcome of one part of a batch.</summary>
 public enum BatchPartOutcome
 {
     /// <summary>The part has not taken effect and never will.</summary>
@@ -13,8 +13,7 @@ public enum BatchPartOutcome
     Undetermined = 2,
 
     /// <summary>
-    /// A condition of the part did not hold, so that nothing of it took effect, and never will. That is an answer, not
-    /// an error.
+    /// A condition failed, so the part has not taken effect and never will. This is a result, not an error.
     /// </summary>
     ConditionFailed = 3,
 }

@@ -1,21 +1,22 @@
 namespace Kv.Client;
 
 /// <summary>
-/// What became of a batch, part by part. Mutations of one region are one part and take effect together; between parts
-/// there is no order and no atomicity. Immutable.
+/// The result of a batch, with one part per region. Each part is atomic; there is no order or atomicity between parts.
 /// </summary>
 public sealed record BatchResult
 {
-    /// <summary>The parts in order of keys; empty for an empty batch.</summary>
+    /// <summary>Gets the parts in key order; empty for an empty batch.</summary>
     public required IReadOnlyList<BatchPart> Parts { get; init; }
 
-    /// <summary>Whether every part took effect.</summary>
+    /// <summary>Gets whether every part took effect.</summary>
     public bool AllApplied => Count(BatchPartOutcome.Applied) == Parts.Count;
 
-    /// <summary>Whether at least one part took effect or may have.</summary>
+    /// <summary>Gets whether at least one part took effect or may have.</summary>
     public bool MaybeApplied => Count(BatchPartOutcome.Applied) + Count(BatchPartOutcome.Undetermined) > 0;
 
-    /// <summary>How many parts have this outcome.</summary>
+    /// <summary>Counts the parts with an outcome.</summary>
+    /// <param name="outcome">The outcome to count.</param>
+    /// <returns>The number of parts.</returns>
     public int Count(BatchPartOutcome outcome)
     {
         int count = 0;

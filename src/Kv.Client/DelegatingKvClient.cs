@@ -7,7 +7,8 @@ namespace Kv.Client;
 /// </summary>
 public abstract class DelegatingKvClient : IKvClient
 {
-    /// <summary>Creates a decorator of <paramref name="inner"/>.</summary>
+    /// <summary>Creates a decorator.</summary>
+    /// <param name="inner">The client that receives the operations.</param>
     protected DelegatingKvClient(IKvClient inner)
     {
         ArgumentNullException.ThrowIfNull(inner);

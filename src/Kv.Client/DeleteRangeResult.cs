@@ -1,16 +1,17 @@
 namespace Kv.Client;
 
-/// <summary>How far a range has been deleted. Immutable.</summary>
+/// <summary>The progress of a range delete.</summary>
 public sealed record DeleteRangeResult
 {
-    /// <summary>Regions, or parts of them, in which the range was deleted; each as a whole.</summary>
+    /// <summary>Gets the number of regions in which the range was deleted.</summary>
     public required int RegionCount { get; init; }
 
     /// <summary>
-    /// Where the rest begins: all keys from the start up to here were deleted. Meaningless when <see cref="Finished"/>.
+    /// Gets the key at which the undeleted rest of the range begins. It has no meaning if <see cref="Finished"/> is
+    /// set.
     /// </summary>
     public required ReadOnlyMemory<byte> Next { get; init; }
 
-    /// <summary>Whether the whole range was deleted.</summary>
+    /// <summary>Gets whether the whole range was deleted.</summary>
     public required bool Finished { get; init; }
 }

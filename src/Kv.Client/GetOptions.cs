@@ -3,22 +3,22 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client;
 
-/// <summary>Options of a read. Immutable.</summary>
+/// <summary>Options of a read.</summary>
 public sealed record GetOptions
 {
-    /// <summary>What applies when none are given.</summary>
+    /// <summary>The default options.</summary>
     public static readonly GetOptions Default = new();
 
-    /// <summary>How the read is made safe.</summary>
+    /// <summary>Gets how the read achieves linearizability.</summary>
     public KvReadMode Mode { get; init; }
 
-    /// <summary>Who answers. Any store of the region answers correctly.</summary>
+    /// <summary>Gets which replica serves the read.</summary>
     public KvReadFrom From { get; init; }
 
     /// <summary>
-    /// With <see cref="KvReadFrom.Nearest"/>: the answer may lack what was written less than this before the read
-    /// began; null = it lacks nothing. Then a store that has caught up with its leader recently answers at once. Two
-    /// such reads may be answered by different stores, the later one with older data.
+    /// Gets the staleness that a read from <see cref="KvReadFrom.Nearest"/> allows; null = a linearizable read. A
+    /// replica that has caught up with its leader within this time responds at once. Of two stale reads, the later one
+    /// may return older data.
     /// </summary>
     public TimeSpan? MaxStaleness { get; init; }
 

@@ -4,70 +4,117 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// Everything that <see cref="KvClient"/> does, so that code can take a fake or a decorator in its place; what each
-/// call means is said there. Who implements it writes the methods that have no body here: the others, above all those
-/// that take text, go through these. More shapes of the same calls are extension methods
-/// (<see cref="KvClientExtensions"/>). A decorator derives from <see cref="DelegatingKvClient"/>.
+/// The operations of a KvStore client, implemented by <see cref="KvClient"/>. Keys are ordered as unsigned bytes and
+/// must not be empty; text is stored as UTF-8. <see cref="KvClientExtensions"/> adds overloads, and decorators derive
+/// from <see cref="DelegatingKvClient"/>. Another implementation needs only the methods without a default body.
 /// </summary>
 public interface IKvClient
 {
-    /// <inheritdoc cref="KvClient.GetAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <summary>
+    /// Reads the value of a key. By default the read is linearizable: it sees every write acknowledged before the call.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="options">The read options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     async ValueTask<byte[]?> GetAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         (await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false))?.Value;
 
-    /// <inheritdoc cref="KvClient.GetAsync(string, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
     ValueTask<byte[]?> GetAsync(
         string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         GetAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.GetTextAsync"/>
+    /// <summary>Reads the value of a key as UTF-8 text. Invalid bytes become U+FFFD.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="options">The read options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     async ValueTask<string?> GetTextAsync(
         string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await GetAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken).ConfigureAwait(false) is { } value
             ? Encoding.UTF8.GetString(value)
             : null;
 
-    /// <inheritdoc cref="KvClient.GetWithRevisionAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <summary>Reads the value of a key with its revision and TTL.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="options">The read options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<ValueWithRevision?> GetWithRevisionAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.GetWithRevisionAsync(string, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="GetWithRevisionAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
     ValueTask<ValueWithRevision?> GetWithRevisionAsync(
         string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         GetWithRevisionAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.ExistsAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <summary>Checks whether a key exists, without transferring its value.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="options">The read options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>True if the key exists.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     async ValueTask<bool> ExistsAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false) is not null;
 
-    /// <inheritdoc cref="KvClient.ExistsAsync(string, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="ExistsAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
     ValueTask<bool> ExistsAsync(
         string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         ExistsAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.MultiGetAsync(IReadOnlyList{ReadOnlyMemory{byte}}, GetOptions?, CancellationToken)"/>
+    /// <summary>
+    /// Reads many keys, from all regions in parallel. Each value is read as by a get; together they are not a snapshot.
+    /// </summary>
+    /// <param name="keys">The keys, which may repeat.</param>
+    /// <param name="options">The read options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The values in the order of the keys; null for a key that does not exist.</returns>
+    /// <exception cref="KvMultiGetException">
+    /// Only some keys could be read; the exception holds their values.
+    /// </exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> keys,
         GetOptions? options = null,
         CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.MultiGetAsync(IReadOnlyList{string}, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="MultiGetAsync(IReadOnlyList{ReadOnlyMemory{byte}}, GetOptions?, CancellationToken)"/>
     ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
         IReadOnlyList<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         MultiGetAsync(TextBytes.Of(keys, nameof(keys)), options, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>
+    /// Sets a key to a value, and removes its TTL. It returns once the write is durable on a quorum and applied.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The receipt, with the key's new revision.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<WriteReceipt> PutAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.PutAsync(string, string, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<WriteReceipt> PutAsync(string key, string value, CancellationToken cancellationToken = default) =>
         PutAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
 
-    /// <summary>Sets a key to a value that may end by itself: <see cref="PutOptions.TimeToLive"/>.</summary>
-    /// <exception cref="NotSupportedException">This implementation has no values that end.</exception>
+    /// <summary>
+    /// Sets a key to a value, with a TTL if the options have one. A TTL requires protocol 5 on every store.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The receipt, with the key's new revision.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<WriteReceipt> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
@@ -77,18 +124,40 @@ public interface IKvClient
         ArgumentNullException.ThrowIfNull(options);
         return options == PutOptions.Default
             ? PutAsync(key, value, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} has no values that end");
+            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
     }
 
-    /// <inheritdoc cref="KvClient.AddAsync"/>
-    /// <exception cref="NotSupportedException">This implementation has no values that end.</exception>
+    /// <summary>
+    /// Adds to a key's decimal value atomically, in one round trip. A missing key counts as 0, and an existing key
+    /// keeps its TTL. Requires protocol 5 on every store.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="by">The amount to add, which may be negative.</param>
+    /// <param name="options">Sets the TTL of a new key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The sum.</returns>
+    /// <exception cref="KvValueException">
+    /// The value is not a decimal integer, or the sum would overflow 64 bits.
+    /// </exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<long> AddAsync(
         ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
         CancellationToken cancellationToken = default) => options?.TimeToLive is null
             ? this.IncrementAsync(key, by, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} has no values that end");
+            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
 
-    /// <inheritdoc cref="KvClient.AppendAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>
+    /// Appends to a key's value atomically. A missing key counts as empty, and an existing key keeps its TTL. Requires
+    /// protocol 5 on every store.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="more">The bytes to append.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The new length of the value.</returns>
+    /// <exception cref="KvValueException">The value would exceed 1 MiB.</exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     async ValueTask<long> AppendAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default)
     {
@@ -98,26 +167,45 @@ public interface IKvClient
         return whole!.Length;
     }
 
-    /// <inheritdoc cref="KvClient.DeleteAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>Deletes a key. A missing key is not an error.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The receipt, with the key's new revision.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<WriteReceipt> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.DeleteAsync(string, CancellationToken)"/>
+    /// <inheritdoc cref="DeleteAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<WriteReceipt> DeleteAsync(string key, CancellationToken cancellationToken = default) =>
         DeleteAsync(TextBytes.Of(key, nameof(key)), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>Sets a key if it does not exist.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> PutIfAbsentAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.PutIfAbsentAsync(string, string, CancellationToken)"/>
+    /// <inheritdoc cref="PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<ConditionalReceipt> PutIfAbsentAsync(
         string key, string value, CancellationToken cancellationToken = default) =>
         PutIfAbsentAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
 
     /// <summary>
-    /// The same with a value that may end: with <see cref="PutOptions.TimeToLive"/> it is under a lease.
+    /// Sets a key if it does not exist, with a TTL of up to 7 days if the options have one. This TTL is a lease: the
+    /// key never expires early, whatever the stores' clocks show, and <c>TouchAsync</c> renews it.
+    /// <see cref="KvLocks"/> builds on this.
     /// </summary>
-    /// <exception cref="NotSupportedException">This implementation has no values that end.</exception>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> PutIfAbsentAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
@@ -127,115 +215,221 @@ public interface IKvClient
         ArgumentNullException.ThrowIfNull(options);
         return options.TimeToLive is null
             ? PutIfAbsentAsync(key, value, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} has no values that end");
+            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
     }
 
     /// <summary>
-    /// Has the value of a key end <paramref name="timeToLive"/> from now, if it is as <paramref name="expected"/>.
+    /// Restarts the TTL of a key if the key matches an expectation. Its value and revision do not change.
     /// </summary>
-    /// <exception cref="NotSupportedException">This implementation has no values that end.</exception>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The value or revision that the key must have.</param>
+    /// <param name="timeToLive">The new TTL, counted from now.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> TouchAsync(
         ReadOnlyMemory<byte> key,
         KvExpectation expected,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} has no values that end");
+        throw new NotSupportedException($"{GetType().Name} does not support TTLs");
 
-    /// <summary>
-    /// Sets a key if it is as <paramref name="expected"/>: absent, of certain bytes, or of a certain revision.
-    /// </summary>
+    /// <summary>Sets a key if it matches an expectation (compare-and-swap).</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> CompareAndPutAsync(
         ReadOnlyMemory<byte> key,
         KvExpectation expected,
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.CompareAndPutAsync(string, KvExpectation, string, CancellationToken)"/>
+    /// <inheritdoc
+    ///     cref="CompareAndPutAsync(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<ConditionalReceipt> CompareAndPutAsync(
         string key, KvExpectation expected, string value, CancellationToken cancellationToken = default) =>
         CompareAndPutAsync(
             TextBytes.Of(key, nameof(key)), expected, TextBytes.Of(value, nameof(value)), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.CompareAndDeleteAsync(ReadOnlyMemory{byte}, KvExpectation, CancellationToken)"/>
+    /// <summary>Deletes a key if it matches an expectation.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The value or revision that the key must have.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
         ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.CompareAndDeleteAsync(string, KvExpectation, CancellationToken)"/>
+    /// <inheritdoc cref="CompareAndDeleteAsync(ReadOnlyMemory{byte}, KvExpectation, CancellationToken)"/>
     ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
         string key, KvExpectation expected, CancellationToken cancellationToken = default) =>
         CompareAndDeleteAsync(TextBytes.Of(key, nameof(key)), expected, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>Sets a key and returns its previous value, atomically.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The previous value, or null if the key did not exist.</returns>
+    /// <exception cref="KvResultDroppedException">
+    /// The key was set, but the response was lost, and the previous value was too large (over 64 bytes) to be
+    /// remembered for the retry.
+    /// </exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ValueWithRevision?> GetAndPutAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.GetAndPutAsync(string, string, CancellationToken)"/>
+    /// <inheritdoc cref="GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<ValueWithRevision?> GetAndPutAsync(
         string key, string value, CancellationToken cancellationToken = default) =>
         GetAndPutAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.BatchAsync(WriteBatch, CancellationToken)"/>
+    /// <summary>
+    /// Applies a batch. The mutations of one region are atomic; regions are written in parallel, without atomicity
+    /// between them. A failed condition is not an exception: check <see cref="BatchResult.AllApplied"/>.
+    /// </summary>
+    /// <param name="batch">The mutations.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The outcome of each region's part.</returns>
+    /// <exception cref="KvBatchException">A part of a batch over several regions failed.</exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<BatchResult> BatchAsync(WriteBatch batch, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.TransactAsync"/>
-    /// <exception cref="NotSupportedException">This implementation has no transactions.</exception>
+    /// <summary>
+    /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
+    /// again after a conflict, so it must have no side effects. If it throws, nothing is written. Requires protocol 5
+    /// on every store.
+    /// </summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The result of the run that committed.</returns>
+    /// <exception cref="KvTimeoutException">Every run conflicted until the timeout; nothing was written.</exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     Task<T> TransactAsync<T>(Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} has no transactions");
+        throw new NotSupportedException($"{GetType().Name} does not support transactions");
 
-    /// <inheritdoc cref="KvClient.OpenViewAsync"/>
-    /// <exception cref="NotSupportedException">This implementation has no views.</exception>
+    /// <summary>
+    /// Opens a view: a snapshot read of a key range at one point in time during this call. Writes to the range pause
+    /// for some milliseconds, unless <see cref="KvViewOptions.PerRegion"/> is set. Requires protocol 6 on every store.
+    /// </summary>
+    /// <param name="range">The key range.</param>
+    /// <param name="options">The view options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The view, which the caller must dispose.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     Task<KvView> OpenViewAsync(
         KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} has no views");
+        throw new NotSupportedException($"{GetType().Name} does not support views");
 
-    /// <inheritdoc cref="KvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>
+    /// Deletes all keys of a range, region by region. The delete is atomic within a region, but not across regions, and
+    /// the timeout applies to each region. Sequences are kept.
+    /// </summary>
+    /// <param name="start">The first key, inclusive; empty = no lower bound.</param>
+    /// <param name="end">The end key, exclusive; empty = no upper bound.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The number of regions in which the range was deleted.</returns>
+    /// <exception cref="KvDeleteRangeException">
+    /// Only a part of the range was deleted; the exception says how much.
+    /// </exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.DeleteRangeAsync(string, string, CancellationToken)"/>
+    /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<DeleteRangeResult> DeleteRangeAsync(
         string start, string end, CancellationToken cancellationToken = default) =>
         DeleteRangeAsync(TextBytes.Of(start, nameof(start)), TextBytes.Of(end, nameof(end)), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.NextSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
+    /// <summary>
+    /// Allocates the next numbers of a sequence. A sequence starts at 0 and is independent of the key's value. No
+    /// number repeats unless the sequence is reset; the numbers of an undetermined call may be lost.
+    /// </summary>
+    /// <param name="key">The sequence's name.</param>
+    /// <param name="count">How many numbers to allocate, at least 1.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The allocated numbers.</returns>
+    /// <exception cref="KvSequenceExhaustedException">The numbers would exceed 2^63 - 1.</exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<SequenceBlock> NextSequenceAsync(
         ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.NextSequenceAsync(string, long, CancellationToken)"/>
+    /// <inheritdoc cref="NextSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
     ValueTask<SequenceBlock> NextSequenceAsync(
         string key, long count = 1, CancellationToken cancellationToken = default) =>
         NextSequenceAsync(TextBytes.Of(key, nameof(key)), count, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.GetSequenceAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>Gets the next number of a sequence without allocating it.</summary>
+    /// <param name="key">The sequence's name.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The next number.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<long> GetSequenceAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.GetSequenceAsync(string, CancellationToken)"/>
+    /// <inheritdoc cref="GetSequenceAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<long> GetSequenceAsync(string key, CancellationToken cancellationToken = default) =>
         GetSequenceAsync(TextBytes.Of(key, nameof(key)), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.ResetSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
+    /// <summary>Sets the next number of a sequence. Numbers may repeat.</summary>
+    /// <param name="key">The sequence's name.</param>
+    /// <param name="next">The next number, 0 or more.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The previous next number.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<long> ResetSequenceAsync(
         ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.ResetSequenceAsync(string, long, CancellationToken)"/>
+    /// <inheritdoc cref="ResetSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
     ValueTask<long> ResetSequenceAsync(
         string key, long next = 0, CancellationToken cancellationToken = default) =>
         ResetSequenceAsync(TextBytes.Of(key, nameof(key)), next, cancellationToken);
 
-    /// <inheritdoc cref="KvClient.ScanAsync(ScanOptions?, CancellationToken)"/>
+    /// <summary>
+    /// Scans a key range in order, fetching pages as the caller iterates. Every key that exists throughout the scan is
+    /// returned exactly once. Each page is a linearizable read with its own timeout; the scan as a whole is not a
+    /// snapshot.
+    /// </summary>
+    /// <param name="options">The range, direction and limit; null = all keys.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The rows.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.ScanPrefixAsync(string, CancellationToken)"/>
+    /// <summary>Scans all keys that begin with a prefix, in order.</summary>
+    /// <param name="prefix">The key prefix.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The rows.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(string prefix, CancellationToken cancellationToken = default) =>
         ScanAsync(ScanOptions.ForPrefix(prefix), cancellationToken);
 
-    /// <inheritdoc cref="KvClient.RegionsAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <summary>Lists the regions that overlap a key range, as placement knows them.</summary>
+    /// <param name="start">The first key, inclusive; empty = no lower bound.</param>
+    /// <param name="end">The end key, exclusive; empty = no upper bound.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The regions, in key order.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
         ReadOnlyMemory<byte> start = default,
         ReadOnlyMemory<byte> end = default,
         CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="KvClient.StoresAsync(CancellationToken)"/>
+    /// <summary>Lists the stores of the cluster, as placement knows them.</summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The stores, ordered by id.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<IReadOnlyList<KvStoreInfo>> StoresAsync(CancellationToken cancellationToken = default);
 }

@@ -2,18 +2,18 @@ using System.Text;
 
 namespace Kv.Client;
 
-/// <summary>One row of a scan. The bytes are never changed afterwards and may be kept.</summary>
+/// <summary>One row of a scan. The caller may keep its bytes.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Value">The value; empty when only keys were asked for.</param>
-/// <param name="Revision">The revision of the write that made it.</param>
+/// <param name="Value">The value; empty in a keys-only scan.</param>
+/// <param name="Revision">The revision of the key's last write.</param>
 public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, ulong Revision)
 {
-    /// <summary>How long the value has left, as read; null = it stays until it is deleted.</summary>
+    /// <summary>Gets the key's remaining TTL at the time of the read; null if the key does not expire.</summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>The key as UTF-8 text; bytes that are not UTF-8 become U+FFFD.</summary>
+    /// <summary>Gets the key as UTF-8 text. Invalid bytes become U+FFFD.</summary>
     public string KeyText => Encoding.UTF8.GetString(Key.Span);
 
-    /// <summary>The value as UTF-8 text; bytes that are not UTF-8 become U+FFFD.</summary>
+    /// <summary>Gets the value as UTF-8 text. Invalid bytes become U+FFFD.</summary>
     public string ValueText => Encoding.UTF8.GetString(Value.Span);
 }

@@ -1,17 +1,20 @@
 namespace Kv.Client;
 
 /// <summary>
-/// A batch over several regions did not take effect as a whole. <see cref="Result"/> says which parts did.
+/// Thrown when a batch over several regions did not take effect as a whole. <see cref="Result"/> shows which parts did.
 /// </summary>
 public sealed class KvBatchException : KvException
 {
-    /// <summary>Makes the error for a batch whose parts are in <paramref name="result"/>.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="result">The outcome of each part.</param>
+    /// <param name="innerException">The cause, if any.</param>
     public KvBatchException(string message, BatchResult result, Exception? innerException = null)
         : base(message, innerException) => Result = result;
 
-    /// <summary>Every part with its outcome, in order of keys.</summary>
+    /// <summary>Gets every part with its outcome, in key order.</summary>
     public BatchResult Result { get; }
 
-    /// <summary>True when at least one part took effect or may have.</summary>
+    /// <summary>Gets whether at least one part took effect or may have.</summary>
     public override bool MaybeApplied => Result.MaybeApplied;
 }

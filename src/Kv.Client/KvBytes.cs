@@ -4,14 +4,15 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// Bytes of a key, given as they are or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. It holds what it
-/// was made from and copies nothing but text. Null is an open bound of a range, and is rejected as a key or value.
+/// A key or value, given as bytes or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. Bytes are not copied.
+/// Null is an open bound of a range, and is rejected as a key or value.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
     private readonly bool _isNull;
 
-    /// <summary>Holds <paramref name="memory"/>, which must not change while this is in use.</summary>
+    /// <summary>Wraps bytes without copying them.</summary>
+    /// <param name="memory">The bytes, which must not change while they are in use.</param>
     public KvBytes(ReadOnlyMemory<byte> memory) => Memory = memory;
 
     private KvBytes(ReadOnlyMemory<byte> memory, bool isNull)
@@ -20,50 +21,56 @@ public readonly struct KvBytes : IEquatable<KvBytes>
         _isNull = isNull;
     }
 
-    /// <summary>The bytes.</summary>
+    /// <summary>Gets the bytes.</summary>
     public ReadOnlyMemory<byte> Memory { get; }
 
-    /// <summary>The bytes, to use now.</summary>
+    /// <summary>Gets the bytes as a span.</summary>
     public ReadOnlySpan<byte> Span => Memory.Span;
 
-    /// <summary>How many bytes there are.</summary>
+    /// <summary>Gets the number of bytes.</summary>
     public int Length => Memory.Length;
 
-    /// <summary>Whether there is none.</summary>
+    /// <summary>Gets whether there are no bytes.</summary>
     public bool IsEmpty => Memory.IsEmpty;
 
-    /// <summary>The same bytes.</summary>
+    /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(ReadOnlyMemory<byte> memory) => new(memory);
 
-    /// <summary>The same bytes.</summary>
+    /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(Memory<byte> memory) => new(memory);
 
-    /// <summary>The same bytes.</summary>
+    /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(ArraySegment<byte> segment) => new(segment);
 
-    /// <summary>The same bytes; null is none.</summary>
+    /// <summary>Wraps an array without copying it; null is empty.</summary>
     public static implicit operator KvBytes(byte[]? array) => new(array, array is null);
 
-    /// <summary>The text as UTF-8; null is no bytes. Throws <see cref="KvInvalidRequestException"/> for text that is no
-    /// valid UTF-16.</summary>
+    /// <summary>Encodes text as UTF-8; null is empty.</summary>
+    /// <exception cref="KvInvalidRequestException">The text is not valid UTF-16.</exception>
     public static implicit operator KvBytes(string? text) => new(TextBytes.Of(text ?? "", "text"), text is null);
 
-    /// <summary>The bytes.</summary>
+    /// <summary>Returns the wrapped bytes.</summary>
     public static implicit operator ReadOnlyMemory<byte>(KvBytes bytes) => bytes.Memory;
 
-    /// <summary>Whether both hold the same bytes.</summary>
+    /// <summary>Tests whether two values have the same bytes.</summary>
     public static bool operator ==(KvBytes left, KvBytes right) => left.Equals(right);
 
-    /// <summary>Whether they hold different bytes.</summary>
+    /// <summary>Tests whether two values have different bytes.</summary>
     public static bool operator !=(KvBytes left, KvBytes right) => !left.Equals(right);
 
-    /// <summary>The bytes from <paramref name="start"/> on.</summary>
+    /// <summary>Slices the bytes without copying them.</summary>
+    /// <param name="start">The index of the first byte.</param>
+    /// <returns>The slice.</returns>
     public ReadOnlyMemory<byte> Slice(int start) => Memory[start..];
 
-    /// <summary><paramref name="length"/> bytes from <paramref name="start"/> on.</summary>
+    /// <summary>Slices the bytes without copying them.</summary>
+    /// <param name="start">The index of the first byte.</param>
+    /// <param name="length">The number of bytes.</param>
+    /// <returns>The slice.</returns>
     public ReadOnlyMemory<byte> Slice(int start, int length) => Memory.Slice(start, length);
 
-    /// <summary>A copy of the bytes.</summary>
+    /// <summary>Copies the bytes.</summary>
+    /// <returns>A new array.</returns>
     public byte[] ToArray() => Memory.ToArray();
 
     /// <inheritdoc/>
@@ -80,7 +87,8 @@ public readonly struct KvBytes : IEquatable<KvBytes>
         return hash.ToHashCode();
     }
 
-    /// <summary>The bytes as UTF-8 text; what is not UTF-8 becomes U+FFFD.</summary>
+    /// <summary>Decodes the bytes as UTF-8. Invalid bytes become U+FFFD.</summary>
+    /// <returns>The text.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
 
     internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => _isNull ? throw new ArgumentNullException(name) : Memory;

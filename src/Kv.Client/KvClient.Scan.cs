@@ -7,20 +7,12 @@ namespace Kv.Client;
 // Scans and lookups: sequences of pages.
 public sealed partial class KvClient
 {
-    /// <summary>
-    /// Scans a range of keys, in order, page by page as the caller goes on; null options = everything. Each key that
-    /// exists throughout the scan comes exactly once, also when regions split, merge or move meanwhile. Each page is a
-    /// linearizable read; the scan as a whole is no snapshot: of keys written meanwhile it shows some. The time budget
-    /// is for each page.
-    /// </summary>
+    /// <inheritdoc/>
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default) =>
         ScanPages.ReadAsync(this, options ?? new ScanOptions(), cancellationToken);
 
-    /// <summary>
-    /// The regions that hold keys of [<paramref name="start"/>, <paramref name="end"/>), in order of keys; empty end =
-    /// to the last key. Answered by placement: what it knows now.
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
         ReadOnlyMemory<byte> start = default,
         ReadOnlyMemory<byte> end = default,
@@ -51,7 +43,7 @@ public sealed partial class KvClient
         }
     }
 
-    /// <summary>The stores of the cluster, in order of ids. Answered by placement.</summary>
+    /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<KvStoreInfo>> StoresAsync(CancellationToken cancellationToken = default)
     {
         var lookup = new RoutesOperation { StoresOnly = true };

@@ -6,21 +6,10 @@ using Kv.Protocol.Commands;
 namespace Kv.Client;
 
 /// <summary>
-/// A client of one cluster. It finds the stores that lead the keys' regions, keeps one stream open to each store, sends
-/// what waits for a store together, and retries within a time budget; a write takes effect at most once, however often
-/// it is retried (Once law). Keys order as unsigned bytes; empty keys are refused; an empty value is a value.
-/// <para>
-/// Safe for use by any number of threads; make one and share it. Bytes given to a method are copied before it returns
-/// its task; bytes returned are the caller's.
-/// </para>
-/// <para>
-/// Every operation throws <see cref="KvInvalidRequestException"/> when an argument breaks a limit,
-/// <see cref="KvTimeoutException"/> when the time budget ran out, <see cref="KvUnavailableException"/> when it was
-/// refused without being sent, <see cref="OperationCanceledException"/> when the caller cancelled, and another
-/// <see cref="KvException"/> for the rest.
-/// A write that was sent, but whose outcome cannot be known, throws <see cref="KvUndeterminedException"/> in place of
-/// any of these.
-/// </para>
+/// A client of one cluster. It routes each request to the leader of its key's region, keeps one stream to each store,
+/// and retries until <see cref="KvClientOptions.OperationTimeout"/>. A write takes effect at most once, however often
+/// it is retried. This type is thread-safe: create one per process. Arguments are copied before a method returns its
+/// task.
 /// </summary>
 public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 {
@@ -31,20 +20,18 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     private readonly Lock _closingLock = new();
     private volatile Task? _closing;
 
-    /// <summary>
-    /// Makes a client that finds the cluster with its first operation, whether or not it is running now. Throws
-    /// <see cref="ArgumentException"/> for options that make no sense and <see cref="KvInvalidRequestException"/> for a
-    /// seed that is no address.
-    /// </summary>
+    /// <summary>Creates a client, which connects with its first operation.</summary>
+    /// <param name="options">The seeds and other options.</param>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
     public KvClient(KvClientOptions options)
         : this(options, OpenGrpc)
     {
     }
 
-    /// <summary>
-    /// The same with default options, for the cluster that the stores at <paramref name="seeds"/> belong to: host:port,
-    /// several with commas between.
-    /// </summary>
+    /// <summary>Creates a client with the default options, which connects with its first operation.</summary>
+    /// <param name="seeds">The client addresses (host:port) of one or more stores, separated by commas.</param>
+    /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
     public KvClient(string seeds)
         : this(new KvClientOptions { Seeds = [seeds] })
     {
@@ -66,20 +53,23 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// A copy of what it was made with, the seeds as host:port each. Setting anything there changes nothing.
+    /// Gets a copy of the client's options, with each seed as host:port. Changing the copy has no effect.
     /// </summary>
     public KvClientOptions Options { get; }
 
-    /// <summary>Operations under way or waiting now.</summary>
+    /// <summary>Gets the number of operations in progress or waiting.</summary>
     public int OutstandingCount => _pump.OutstandingCount;
 
     /// <summary>
-    /// Connects to a cluster: asks the seeds in turn until one says where regions and stores are. Throws
-    /// <see cref="ArgumentException"/> for options that make no sense, <see cref="KvInvalidRequestException"/> for a
-    /// seed that is no address, and <see cref="KvUnavailableException"/> naming what each attempt met when no seed
-    /// answers within <see cref="KvClientOptions.OperationTimeout"/>. With <see cref="KvClientOptions.ConnectLazily"/>
-    /// it returns at once.
+    /// Connects to a cluster, trying the seeds in turn. With <see cref="KvClientOptions.ConnectLazily"/> it returns at
+    /// once.
     /// </summary>
+    /// <param name="options">The seeds and other options.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The client.</returns>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
+    /// <exception cref="KvUnavailableException">No seed responded within the timeout.</exception>
     public static async Task<KvClient> ConnectAsync(
         KvClientOptions options, CancellationToken cancellationToken = default)
     {
@@ -109,20 +99,24 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>
-    /// Connects to the cluster that the stores at <paramref name="seeds"/> belong to, with default options. Each is
-    /// host:port, or several of these with commas between.
-    /// </summary>
+    /// <summary>Connects to a cluster with the default options.</summary>
+    /// <param name="seeds">The client addresses (host:port) of one or more stores, separated by commas.</param>
+    /// <returns>The client.</returns>
+    /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
+    /// <exception cref="KvUnavailableException">No seed responded within the timeout.</exception>
     public static Task<KvClient> ConnectAsync(params string[] seeds) =>
         ConnectAsync(new KvClientOptions { Seeds = seeds });
 
-    /// <summary>The same, and gives up when <paramref name="cancellationToken"/> says so.</summary>
+    /// <summary>Connects to a cluster with the default options.</summary>
+    /// <param name="seeds">The client addresses (host:port) of one or more stores, separated by commas.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The client.</returns>
+    /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
+    /// <exception cref="KvUnavailableException">No seed responded within the timeout.</exception>
     public static Task<KvClient> ConnectAsync(string seeds, CancellationToken cancellationToken) =>
         ConnectAsync(new KvClientOptions { Seeds = [seeds] }, cancellationToken);
 
-    /// <summary>
-    /// Reads a value; null when the key does not exist. Sees every write acknowledged before the call (Read law).
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<byte[]?> GetAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -131,7 +125,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         return get.Found ? get.Value.ToArray() : null;
     }
 
-    /// <summary>Reads a value with the revision of the write that made it; null when the key does not exist.</summary>
+    /// <inheritdoc/>
     public async ValueTask<ValueWithRevision?> GetWithRevisionAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -142,9 +136,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
             : null;
     }
 
-    /// <summary>
-    /// Whether a key exists, without its value on the wire. Sees every write acknowledged before the call (Read law).
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<bool> ExistsAsync(
         ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -153,12 +145,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         return get.Found;
     }
 
-    /// <summary>
-    /// Reads many keys, all regions at the same time, and returns their values in the order of the keys; null = absent.
-    /// A key may come more than once. Each value is as a get would read it; there is no view over all of them. When
-    /// some keys cannot be read it throws <see cref="KvMultiGetException"/>, which holds the values of the others; when
-    /// none can, what a get would throw.
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> keys,
         GetOptions? options = null,
@@ -170,9 +157,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         return get.Values;
     }
 
-    /// <summary>
-    /// Sets a key to a value, which may be empty. Returns once the write is durable on a quorum and applied.
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<WriteReceipt> PutAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
     {
@@ -181,9 +166,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         return new WriteReceipt(write.Revision, write.RegionId);
     }
 
-    /// <summary>
-    /// Deletes a key; that it does not exist is no error. Returns once the write is durable on a quorum and applied.
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<WriteReceipt> DeleteAsync(
         ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {
@@ -192,14 +175,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         return new WriteReceipt(write.Revision, write.RegionId);
     }
 
-    /// <summary>
-    /// Sends all mutations of a batch. Those of one region take effect together or not at all; regions are written in
-    /// parallel, with no atomicity between them, and the result lists each region's part. Returns when every part took
-    /// effect, or did not because a condition of it failed (<see cref="BatchPartOutcome.ConditionFailed"/>): with
-    /// conditions, look at <see cref="BatchResult.AllApplied"/>. Otherwise throws: for a batch of a single part that
-    /// part's own exception, else <see cref="KvBatchException"/> with the result of every part. An empty batch does
-    /// nothing.
-    /// </summary>
+    /// <inheritdoc/>
     public async ValueTask<BatchResult> BatchAsync(WriteBatch batch, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(batch);
@@ -209,13 +185,12 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// Closes the streams. Operations under way end: writes that were sent as undetermined, the others as unavailable.
+    /// Closes the client. Sent writes in progress throw <see cref="KvUndeterminedException"/>, and other operations
+    /// <see cref="KvUnavailableException"/>.
     /// </summary>
     public ValueTask DisposeAsync() => new(CloseOnceAsync());
 
-    /// <summary>
-    /// The same, without waiting for the streams to end: they do so in the background.
-    /// </summary>
+    /// <summary>Closes the client without waiting for its streams to end. Operations in progress fail.</summary>
     public void Dispose() => _ = CloseOnceAsync();
 
     /// <summary>Makes a client over another transport. For tests.</summary>

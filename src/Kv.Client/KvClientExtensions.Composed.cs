@@ -7,18 +7,27 @@ namespace Kv.Client;
 public static partial class KvClientExtensions
 {
     /// <summary>
-    /// Returns a client for the keys below <paramref name="prefix"/>. Every operation adds the prefix to the keys that
-    /// it is given and removes it from those that it returns, also in batches, transactions, views and locks. Ranges
-    /// without bounds end at the prefix. It shares the connections of <paramref name="client"/>.
+    /// Returns a client for the keys under a prefix. Every operation adds the prefix to its keys and removes it from
+    /// results, also in batches, transactions, views and locks. Open ranges end at the bounds of the prefix.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="prefix">The key prefix.</param>
+    /// <returns>A client that shares the connections of <paramref name="client"/>.</returns>
     /// <exception cref="ArgumentException">The prefix is null or empty.</exception>
     public static IKvClient WithPrefix(this IKvClient client, KvBytes prefix) => prefix.IsEmpty
         ? throw new ArgumentException("the prefix must not be null or empty", nameof(prefix))
         : new PrefixedClient(client, new KeyPrefix(prefix.ToArray()));
 
-    /// <summary>
-    /// Sets a key if it is as <paramref name="expected"/>, with the TTL of <paramref name="options"/>.
-    /// </summary>
+    /// <summary>Sets a key if it matches an expectation, with the TTL of the options.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     [OverloadResolutionPriority(-1)]
     public static async ValueTask<ConditionalReceipt> CompareAndPutAsync(
         this IKvClient client, KvBytes key, KvExpectation expected, KvBytes value, PutOptions options,
@@ -45,9 +54,16 @@ public static partial class KvClientExtensions
     }
 
     /// <summary>
-    /// Sets a key with the TTL of <paramref name="options"/>, and returns its previous value; null if it was absent.
-    /// It takes two round trips or more.
+    /// Sets a key with the TTL of the options, and returns its previous value. It takes two round trips or more.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The previous value, or null if the key did not exist.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     [OverloadResolutionPriority(-1)]
     public static async ValueTask<ValueWithRevision?> GetAndPutAsync(
         this IKvClient client, KvBytes key, KvBytes value, PutOptions options,
@@ -67,23 +83,34 @@ public static partial class KvClientExtensions
     }
 
     /// <summary>Deletes all keys of a range, region by region.</summary>
-    /// <exception cref="ArgumentNullException">The range is the prefix null, which would be every key.</exception>
+    /// <param name="client">The client.</param>
+    /// <param name="range">The key range.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The number of regions in which the range was deleted.</returns>
+    /// <exception cref="ArgumentNullException">The range was built from a null prefix.</exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvRange range, CancellationToken cancellationToken = default) =>
         client.DeleteRangeAsync(range.End.IsEmpty ? range.Start.NotNull() : range.Start, range.End, cancellationToken);
 
-    /// <summary>Deletes all keys of [start, end), region by region; two empty bounds delete everything.</summary>
+    /// <inheritdoc cref="IKvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default) =>
         client.DeleteRangeAsync(start.NotNull(), end.NotNull(), cancellationToken);
 
     /// <summary>
-    /// Reads one page of a scan, of <see cref="ScanOptions.Limit"/> rows or, without a limit, 100. For the next page,
-    /// pass the same options and the <see cref="KvPage.ContinuationToken"/> of this one, in any process. No token
-    /// leads outside the range of <paramref name="options"/>.
+    /// Reads one page of a scan: <see cref="ScanOptions.Limit"/> rows, or 100 without a limit. Any process can continue
+    /// with the same options and the page's token. No token leads outside the range.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="options">The range, direction and page size.</param>
+    /// <param name="continuationToken">The token of the previous page; null for the first page.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The rows, and the token of the next page.</returns>
     /// <exception cref="KvInvalidRequestException">The token is not from a scan in this direction.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static async ValueTask<KvPage> ScanPageAsync(
         this IKvClient client, ScanOptions options, string? continuationToken = null,
         CancellationToken cancellationToken = default)
@@ -105,7 +132,7 @@ public static partial class KvClientExtensions
             : new KvPage(rows, ContinuationToken: null);
     }
 
-    /// <summary>Reads the first page of a scan, of <see cref="ScanOptions.Limit"/> rows or 100.</summary>
+    /// <inheritdoc cref="ScanPageAsync(IKvClient, ScanOptions, string?, CancellationToken)"/>
     public static ValueTask<KvPage> ScanPageAsync(
         this IKvClient client, ScanOptions options, CancellationToken cancellationToken) =>
         client.ScanPageAsync(options, continuationToken: null, cancellationToken);

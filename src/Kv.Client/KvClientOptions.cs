@@ -4,13 +4,13 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Client;
 
 /// <summary>
-/// How a client behaves. A client copies them when it is made: what is set later does not reach it.
+/// Options of a <see cref="KvClient"/>. A client copies them when it is created, so later changes have no effect.
 /// </summary>
 public sealed record KvClientOptions : KvClientOptionsBase
 {
     /// <summary>
-    /// Stores to ask first, at least one; every other store is learned from them. Each is host:port, http://host:port,
-    /// https://host:port for stores that speak TLS, or several of these with commas between.
+    /// Gets or sets the stores to contact first; the client learns the others from them. Each seed is host:port,
+    /// http://host:port, https://host:port (TLS), or a comma-separated list of these.
     /// </summary>
     public new IReadOnlyList<string> Seeds
     {
@@ -19,8 +19,8 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Time for one operation, every retry included; for a scan, for each page. More than 0. The default rides out the
-    /// election of new leaders after a store has died.
+    /// Gets or sets the timeout of one operation, including retries; for a scan, of each page. The default, 10 s,
+    /// outlasts the elections after a store fails.
     /// </summary>
     public new TimeSpan OperationTimeout
     {
@@ -29,13 +29,13 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Null = the client speaks in the clear, unless a seed begins with https://. The same for all stores.
+    /// Gets or sets the TLS options for all stores; null = no TLS, unless a seed begins with https://.
     /// </summary>
     public KvTlsOptions? Tls { get; set; }
 
     /// <summary>
-    /// How long one request may stay unanswered before its operation asks elsewhere; doubled each time that it happens
-    /// to the same operation. A write keeps its identity, so that it takes effect once however often it is sent.
+    /// Gets or sets how long the client waits for a response before it tries another store. The time doubles with each
+    /// attempt. A retried write is still applied once.
     /// </summary>
     public new TimeSpan AttemptTimeout
     {
@@ -44,22 +44,20 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Whether <see cref="KvClient.ConnectAsync(KvClientOptions, CancellationToken)"/> returns at once and the first
-    /// operation finds the cluster, as with a client made by its constructor. Off: it asks the seeds, and throws when
-    /// none answers.
+    /// Gets or sets whether <c>ConnectAsync</c> returns at once and the first operation connects. If false,
+    /// <c>ConnectAsync</c> throws when no seed responds.
     /// </summary>
     public bool ConnectLazily { get; set; }
 
     /// <summary>
-    /// Whether every operation that its caller cancelled ends as <see cref="KvOperationCanceledException"/>, which is
-    /// an <see cref="OperationCanceledException"/> and knows whether a write may have taken effect. That is what web
-    /// servers expect of an aborted request. Off: a write that was sent and then cancelled throws
+    /// Gets or sets whether every cancelled operation throws <see cref="KvOperationCanceledException"/>, as web servers
+    /// expect of an aborted request. If false, a write that was cancelled after it was sent throws
     /// <see cref="KvUndeterminedException"/>.
     /// </summary>
     public bool CancelsAsCanceled { get; set; }
 
     /// <summary>
-    /// Most operations that may be under way or waiting in this client. One more is refused with
+    /// Gets or sets the maximum number of operations in progress or waiting. Further operations throw
     /// <see cref="KvUnavailableException"/>.
     /// </summary>
     public new int OperationsMax
@@ -69,8 +67,8 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Most requests unanswered by one store at a time. More wait in the client and go out together when answers come;
-    /// requests to other stores are not held up.
+    /// Gets or sets the maximum number of requests in flight to one store. Further requests wait in the client, without
+    /// delaying those to other stores.
     /// </summary>
     public new int InFlightPerStoreMax
     {
@@ -79,7 +77,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Most key and value bytes unanswered by one store at a time (a single larger request still goes out, alone).
+    /// Gets or sets the maximum key and value bytes in flight to one store. A larger request is sent alone.
     /// </summary>
     public new int InFlightBytesPerStoreMax
     {
@@ -87,21 +85,23 @@ public sealed record KvClientOptions : KvClientOptionsBase
         set => InFlightBytesPerStoreMaxHeld = value;
     }
 
-    /// <summary>Limits checked before anything is sent. They must not be wider than the cluster's.</summary>
+    /// <summary>
+    /// Gets or sets the size limits that the client checks before sending. They must not exceed the cluster's limits.
+    /// </summary>
     public new Limits Limits
     {
         get => LimitsHeld;
         set => LimitsHeld = value;
     }
 
-    /// <summary>Takes the client's log; null = none.</summary>
+    /// <summary>Gets or sets the factory of the client's loggers; null = no log.</summary>
     public new ILoggerFactory? LoggerFactory
     {
         get => LoggerFactoryHeld;
         set => LoggerFactoryHeld = value;
     }
 
-    /// <summary>The clock. Only tests replace it.</summary>
+    /// <summary>Gets or sets the clock. Only tests replace it.</summary>
     public new TimeProvider Clock
     {
         get => ClockHeld;

@@ -6,8 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Client;
 
 /// <summary>
-/// The options of <see cref="KvClientOptions"/> that could once be set only where one was made. Programs that were
-/// built then find the setters here; new ones see those of <see cref="KvClientOptions"/>.
+/// Keeps the init-only setters of <see cref="KvClientOptions"/> for programs that were compiled against 0.1.0.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record KvClientOptionsBase
@@ -89,6 +88,8 @@ public abstract record KvClientOptionsBase
         init => ClockHeld = value;
     }
 
-    /// <summary>Adds nothing: <see cref="KvClientOptions"/> prints the same options.</summary>
+    /// <summary>Prints nothing, since <see cref="KvClientOptions"/> prints these options.</summary>
+    /// <param name="builder">Receives the text.</param>
+    /// <returns>False.</returns>
     protected virtual bool PrintMembers(StringBuilder builder) => false;
 }

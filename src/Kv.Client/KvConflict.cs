@@ -1,14 +1,16 @@
 namespace Kv.Client;
 
-/// <summary>A condition of a batch that did not hold. Immutable.</summary>
+/// <summary>A failed condition of a batch.</summary>
 public sealed record KvConflict
 {
-    /// <summary>The key of the condition.</summary>
+    /// <summary>Gets the key of the condition.</summary>
     public required ReadOnlyMemory<byte> Key { get; init; }
 
-    /// <summary>What the key was like instead; null = it was absent, or <see cref="CurrentDropped"/>.</summary>
+    /// <summary>
+    /// Gets the key's current value; null if the key is absent or <see cref="CurrentDropped"/> is set.
+    /// </summary>
     public ValueWithRevision? Current { get; init; }
 
-    /// <summary>Whether the key had a value that is not told, because the answer would have grown too large.</summary>
+    /// <summary>Gets whether the key's value was omitted, because the response would have been too large.</summary>
     public bool CurrentDropped { get; init; }
 }

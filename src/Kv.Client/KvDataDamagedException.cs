@@ -1,15 +1,17 @@
 namespace Kv.Client;
 
 /// <summary>
-/// What was asked for is damaged on the disk of the only store that has it. Other keys are served, and a write to the
-/// key that does not ask what it held is taken. Nothing was written by this operation.
+/// Thrown when the requested data is corrupt on the only store that has it. Nothing was written. Other keys stay
+/// available, and the key can be overwritten by a write that does not read it.
 /// </summary>
 public sealed class KvDataDamagedException : KvException
 {
-    /// <summary>Makes the error for data that the store <paramref name="storeId"/> cannot read.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="storeId">The store that holds the corrupt data.</param>
     public KvDataDamagedException(string message, ulong storeId)
         : base(message) => StoreId = storeId;
 
-    /// <summary>Id of the store whose disk holds the damaged data.</summary>
+    /// <summary>Gets the id of the store that holds the corrupt data.</summary>
     public ulong StoreId { get; }
 }

@@ -1,18 +1,21 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The deletion of a range ended on the way, after at least one region, or a part of one, was done.
-/// <see cref="Result"/> says how far it came, the inner exception why it ended.
+/// Thrown when a range delete failed after it had deleted a part of the range. <see cref="Result"/> shows the progress,
+/// and the inner exception the cause.
 /// </summary>
 public sealed class KvDeleteRangeException : KvException
 {
-    /// <summary>Makes the error for a range of which <paramref name="result"/> was deleted.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="result">The progress of the delete.</param>
+    /// <param name="innerException">The cause, if any.</param>
     public KvDeleteRangeException(string message, DeleteRangeResult result, Exception innerException)
         : base(message, innerException) => Result = result;
 
-    /// <summary>What was done before.</summary>
+    /// <summary>Gets the progress of the delete.</summary>
     public DeleteRangeResult Result { get; }
 
-    /// <summary>Always true: something was deleted.</summary>
+    /// <summary>Gets true: some keys were deleted.</summary>
     public override bool MaybeApplied => true;
 }

@@ -1,21 +1,22 @@
 namespace Kv.Client;
 
 /// <summary>
-/// Base of everything that the client throws when an operation was not done, except for cancellation
-/// (<see cref="OperationCanceledException"/>) and wrong use of the API (<see cref="ArgumentException"/>). The message
-/// is one line that names the thing and the cause.
+/// The base class of the client's exceptions, except for <see cref="OperationCanceledException"/> and
+/// <see cref="ArgumentException"/>. The message is one line that names the operation and the cause.
 /// </summary>
 public class KvException : Exception
 {
-    /// <summary>Makes an error with a one-line message for people and, when there is one, its cause.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="innerException">The cause, if any.</param>
     public KvException(string message, Exception? innerException = null)
         : base(message, innerException)
     {
     }
 
     /// <summary>
-    /// Whether a write may have taken effect, or may still take effect. False: it has not and never will. Reads always
-    /// say false.
+    /// Gets whether a write may have taken effect, or still may. If false, it has not and never will. Reads always
+    /// return false.
     /// </summary>
     public virtual bool MaybeApplied => false;
 }

@@ -5,9 +5,8 @@ using Kv.Protocol.V1;
 namespace Kv.Client;
 
 /// <summary>
-/// What a key must be like for a conditional write to take effect: absent, of certain bytes, or written last by the
-/// write of a certain revision. The default value expects nothing and is refused. Bytes given to it must not change
-/// until the call it is given to has returned its task.
+/// The condition of a conditional write: the key is absent, has a value, or has a revision. The default value is
+/// rejected. Its bytes must not change until the operation has returned its task.
 /// </summary>
 public readonly struct KvExpectation : IEquatable<KvExpectation>
 {
@@ -30,19 +29,25 @@ public readonly struct KvExpectation : IEquatable<KvExpectation>
         Revision = 3,
     }
 
-    /// <summary>The key does not exist.</summary>
+    /// <summary>Gets the condition that the key does not exist.</summary>
     public static KvExpectation Absent => new(Kind.Absent, default, 0);
 
-    /// <summary>The key exists and its value is these bytes, which may be none.</summary>
+    /// <summary>Creates the condition that the key exists and has a value.</summary>
+    /// <param name="value">The expected value, which may be empty.</param>
+    /// <returns>The condition.</returns>
     public static KvExpectation Value(ReadOnlyMemory<byte> value) => new(Kind.Value, value, 0);
 
-    /// <summary>The key exists and its value is this text (UTF-8).</summary>
+    /// <summary>Creates the condition that the key exists and has a value.</summary>
+    /// <param name="value">The expected value, which may be empty.</param>
+    /// <returns>The condition.</returns>
     public static KvExpectation Value(string value) => Value(TextBytes.Of(value, nameof(value)));
 
     /// <summary>
-    /// The key exists and was written last by the write of this revision, as reads and receipts tell it. Unlike a value
-    /// it is never the same again after a change and its undoing.
+    /// Creates the condition that the key exists and has a revision. Unlike a value, a revision never repeats, which
+    /// avoids the ABA problem.
     /// </summary>
+    /// <param name="revision">The revision from a read or a receipt.</param>
+    /// <returns>The condition.</returns>
     public static KvExpectation Revision(ulong revision) => new(Kind.Revision, default, revision);
 
     /// <inheritdoc/>
@@ -55,10 +60,10 @@ public readonly struct KvExpectation : IEquatable<KvExpectation>
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(_kind, _revision, _value.Length);
 
-    /// <summary>Whether both expect the same.</summary>
+    /// <summary>Tests whether two conditions are equal.</summary>
     public static bool operator ==(KvExpectation left, KvExpectation right) => left.Equals(right);
 
-    /// <summary>Whether they expect different things.</summary>
+    /// <summary>Tests whether two conditions differ.</summary>
     public static bool operator !=(KvExpectation left, KvExpectation right) => !left.Equals(right);
 
     internal Expectation ToMessage() => _kind switch

@@ -5,15 +5,24 @@ using System.Text.Json.Serialization.Metadata;
 namespace Kv.Client;
 
 /// <summary>
-/// Values as JSON. Without options they are written as web APIs write them (<see cref="JsonSerializerOptions.Web"/>).
-/// The methods that take a <see cref="JsonTypeInfo{T}"/>, as source generation makes them, also work in programs that
-/// are trimmed or compiled ahead of time. A value that is no JSON of the type throws <see cref="JsonException"/>.
+/// Reads and writes values as JSON, by default with <see cref="JsonSerializerOptions.Web"/>. The overloads that take a
+/// <see cref="JsonTypeInfo{T}"/> also work in trimmed and ahead-of-time compiled programs.
 /// </summary>
 public static partial class KvJsonExtensions
 {
     private const string Reflects = "JSON of types that are found at run time; give a JsonTypeInfo<T> instead.";
 
-    /// <summary>Reads a value; default when the key does not exist or holds a JSON null.</summary>
+    /// <summary>Reads the value of a key as JSON.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>
+    /// The value, or the default of <typeparamref name="T"/> if the key does not exist or holds a JSON null.
+    /// </returns>
+    /// <exception cref="JsonException">The value is not JSON of this type.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static async ValueTask<T?> GetJsonAsync<T>(
         this IKvClient client, string key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
@@ -31,7 +40,16 @@ public static partial class KvJsonExtensions
         CancellationToken cancellationToken = default) =>
         client.GetJsonAsync(key, TypeOf<T>(options), cancellationToken);
 
-    /// <summary>Sets a key to a value.</summary>
+    /// <summary>Sets a key to a value as JSON.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value to serialize.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The receipt, with the key's new revision.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<WriteReceipt> PutJsonAsync<T>(
         this IKvClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
@@ -51,11 +69,20 @@ public static partial class KvJsonExtensions
         client.PutJsonAsync(key, value, TypeOf<T>(options), cancellationToken);
 
     /// <summary>
-    /// Sets a key to what <paramref name="change"/> makes of its value, default when it does not exist, and returns
-    /// that.
-    /// See <see cref="KvUpdateExtensions.UpdateAsync(IKvClient, string, Func{byte[], byte[]}, CancellationToken)"/>:
-    /// <paramref name="change"/> may be called several times.
+    /// Replaces a JSON value with the result of a function, using compare-and-swap. The function runs again after a
+    /// conflict, so it must have no side effects.
     /// </summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="change">
+    /// Computes the new value from the current one, which is the default if the key does not exist.
+    /// </param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<T> UpdateJsonAsync<T>(
         this IKvClient client,
         string key,

@@ -7,11 +7,10 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// A lock that is held; <see cref="KvLocks.LockAsync(IKvClient, string, TimeSpan, CancellationToken)"/> makes it, and
-/// disposing of it lets go. It is renewed in the background. Whoever stands still for longer than its time, or is cut
-/// off from the cluster, loses it: <see cref="Lost"/> says so as soon as this process runs again. What must never
-/// happen twice is guarded in the store: see <see cref="WriteBatch.Require(KvLock)"/>. Safe for use from several
-/// threads.
+/// A held lock, which the client renews in the background until it is disposed. A holder that is paused or disconnected
+/// for longer than the TTL loses the lock, and <see cref="Lost"/> is then canceled. To reject the late writes of a
+/// former holder, use <see cref="WriteBatch.Require(KvLock)"/> or the fencing <see cref="Token"/>. This type is
+/// thread-safe.
 /// </summary>
 public sealed class KvLock : IAsyncDisposable
 {
@@ -46,22 +45,24 @@ public sealed class KvLock : IAsyncDisposable
         _renewing = RenewAsync();
     }
 
-    /// <summary>The key that holds it.</summary>
+    /// <summary>Gets the lock's name, which is its key.</summary>
     public string Name { get; }
 
     /// <summary>
-    /// Rises with each holder, for ever. Systems outside the cluster that remember the highest they have seen, and
-    /// refuse lower ones, keep out whoever has lost the lock and does not know it yet.
+    /// Gets the fencing token, which increases with every acquisition. An external system that rejects tokens below the
+    /// highest it has seen keeps out former holders.
     /// </summary>
     public ulong Token { get; }
 
     /// <summary>
-    /// Canceled when the lock may be another's. Letting go of it does not cancel. It comes late where the process was
-    /// stopped, or its machine asleep.
+    /// Gets a token that is canceled when the lock may have been lost. Releasing the lock does not cancel it. The
+    /// cancellation comes late if the process was suspended.
     /// </summary>
     public CancellationToken Lost { get; }
 
-    /// <summary>Whether nobody else can have the lock at this moment, unless clocks differ by a twentieth.</summary>
+    /// <summary>
+    /// Gets whether the lock is certainly held now, provided that clock rates differ by less than 5 %.
+    /// </summary>
     public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !Lost.IsCancellationRequested && Left > TimeSpan.Zero;
 
     /// <summary>Gets how long the lock is sure to be held without another renewal; zero once it is not held.</summary>
@@ -76,8 +77,8 @@ public sealed class KvLock : IAsyncDisposable
         - _clock.GetElapsedTime(Volatile.Read(ref _renewedAt));
 
     /// <summary>
-    /// Lets go, so that the next one can have it at once. That is tried for as long as the lock is held: a cluster that
-    /// cannot be reached is no error, and the lock ends by itself.
+    /// Releases the lock. An unreachable cluster is not an error: the client retries while the lock is held, and then
+    /// the lock expires.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

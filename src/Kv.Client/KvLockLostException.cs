@@ -1,7 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// A transaction required a lock (<see cref="KvTransaction.Require"/>) that its holder has lost. Nothing was written.
+/// Thrown when a transaction requires a lock (<see cref="KvTransaction.Require"/>) that its holder has lost. Nothing
+/// was written.
 /// </summary>
 public sealed class KvLockLostException : KvException
 {

@@ -1,19 +1,19 @@
 namespace Kv.Client;
 
-/// <summary>Options of a lock. Immutable.</summary>
+/// <summary>Options of a lock.</summary>
 public sealed record KvLockOptions
 {
-    /// <summary>What applies when none are given.</summary>
+    /// <summary>The default options.</summary>
     public static readonly KvLockOptions Default = new();
 
     /// <summary>
-    /// How long the lock stays with a holder who cannot be heard any more, up to 7 days. It is renewed each third of
-    /// that, so a short time costs writes, and a long one lets others wait for a holder who has died.
+    /// Gets the lock's TTL, up to 7 days. The lock expires one TTL after its holder crashes. The client renews it every
+    /// TTL/3.
     /// </summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// What others are told who ask who holds the lock, such as the name of a leader; null = machine and process.
+    /// Gets the holder's name, which <c>LockOwnerAsync</c> returns; null = the machine name and process id.
     /// </summary>
     public string? Owner { get; init; }
 

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
-/// <summary>Locks and elections.</summary>
+/// <summary>Provides distributed locks and leader election. They require protocol 5 on every store.</summary>
 public static class KvLocks
 {
     private const string MarkStart = " #";
@@ -27,16 +27,29 @@ public static class KvLocks
     private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// Waits until nobody else has the lock <paramref name="name"/>, an ordinary key, and takes it. It is for one
-    /// holder at a time: whoever takes it twice waits for itself. <paramref name="timeToLive"/> is how long others wait
-    /// for a holder who has died. Throws <see cref="KvInvalidRequestException"/> until every store of the cluster has a
-    /// program that knows locks.
+    /// Waits until a lock is free, and acquires it. Locks are not reentrant: a second acquisition by the holder waits
+    /// too.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The lock's name, an ordinary key.</param>
+    /// <param name="timeToLive">The time after which the lock expires if its holder crashes.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The held lock; dispose it to release it.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static ValueTask<KvLock> LockAsync(
         this IKvClient client, string name, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
         client.LockAsync(name, new KvLockOptions { TimeToLive = timeToLive }, cancellationToken);
 
-    /// <inheritdoc cref="LockAsync(IKvClient, string, TimeSpan, CancellationToken)"/>
+    /// <summary>
+    /// Waits until a lock is free, and acquires it. Locks are not reentrant: a second acquisition by the holder waits
+    /// too.
+    /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The lock's name, an ordinary key.</param>
+    /// <param name="options">The lock options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The held lock; dispose it to release it.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static async ValueTask<KvLock> LockAsync(
         this IKvClient client, string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -60,31 +73,42 @@ public static class KvLocks
         }
     }
 
-    /// <summary>Waits for a lock and takes it, with the default options.</summary>
+    /// <inheritdoc cref="LockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock> LockAsync(
         this IKvClient client, string name, CancellationToken cancellationToken) =>
         client.LockAsync(name, KvLockOptions.Default, cancellationToken);
 
-    /// <summary>Takes a lock with the default options if it is free; returns null if it is held.</summary>
+    /// <inheritdoc cref="TryLockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, CancellationToken cancellationToken) =>
         client.TryLockAsync(name, KvLockOptions.Default, cancellationToken);
 
-    /// <summary>Takes a lock with the given TTL if it is free; returns null if it is held.</summary>
+    /// <inheritdoc cref="TryLockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
         client.TryLockAsync(name, new KvLockOptions { TimeToLive = timeToLive }, cancellationToken);
 
-    /// <summary>Takes the lock if nobody has it; null = somebody does.</summary>
+    /// <summary>Acquires a lock if it is free, without waiting.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The lock's name, an ordinary key.</param>
+    /// <param name="options">The lock options; null = the defaults.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The held lock, or null if another client holds it.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
         new Attempt(client, name, options ?? KvLockOptions.Default).TakeAsync(cancellationToken);
 
-    /// <summary>Who has the lock, by <see cref="KvLockOptions.Owner"/>; null = nobody.</summary>
+    /// <summary>Gets the holder of a lock.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The lock's name, an ordinary key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The holder's <see cref="KvLockOptions.Owner"/>, or null if the lock is free.</returns>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static async ValueTask<string?> LockOwnerAsync(
         this IKvClient client, string name, CancellationToken cancellationToken = default)
     {
@@ -104,12 +128,18 @@ public static class KvLocks
     }
 
     /// <summary>
-    /// Takes part in an election: of all processes that call this with the same <paramref name="name"/>, one at a time
-    /// runs <paramref name="lead"/>. Its token is canceled when this process leads no more; once the function has
-    /// ended, the process waits for its next turn. When the function returns while it leads, leadership is handed on
-    /// and this returns too. While the cluster is unavailable it waits, until <paramref name="cancellationToken"/> is
-    /// canceled; an operation of the function that fails for that reason only ends the turn.
+    /// Takes part in a leader election: of all processes that call this method with one name, one at a time runs the
+    /// function. After losing leadership the process waits for its next turn, also through an outage of the cluster.
+    /// The method returns when the function returns while the process leads.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The election's name, an ordinary key.</param>
+    /// <param name="options">The lock options; null = the defaults.</param>
+    /// <param name="lead">
+    /// Runs while this process leads. Its token is canceled when leadership is lost. An operation that fails in an
+    /// outage only ends the turn.
+    /// </param>
+    /// <param name="cancellationToken">Leaves the election.</param>
     public static async Task LeadAsync(
         this IKvClient client,
         string name,
@@ -152,9 +182,9 @@ public static class KvLocks
         }
     }
 
-    /// <summary>
-    /// Takes part in an election with the default options: one process at a time runs <paramref name="lead"/>.
-    /// </summary>
+    /// <inheritdoc
+    ///     cref="LeadAsync(IKvClient, string, KvLockOptions?, Func{KvLock, CancellationToken, Task},
+    ///     CancellationToken)"/>
     public static Task LeadAsync(
         this IKvClient client,
         string name,

@@ -1,9 +1,13 @@
 namespace Kv.Client;
 
-/// <summary>Some keys of a multi-get could be read and others not. The inner exception is the first cause.</summary>
+/// <summary>Thrown when only some keys of a multi-get could be read. The inner exception is the first cause.</summary>
 public sealed class KvMultiGetException : KvException
 {
-    /// <summary>Makes the error for a multi-get of which some keys failed.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="values">The values that were read.</param>
+    /// <param name="failedKeys">The indexes of the keys that failed.</param>
+    /// <param name="innerException">The cause, if any.</param>
     public KvMultiGetException(
         string message,
         IReadOnlyList<ValueWithRevision?> values,
@@ -15,9 +19,9 @@ public sealed class KvMultiGetException : KvException
         FailedKeys = failedKeys;
     }
 
-    /// <summary>The values that were read, in the order of the keys; null = absent, or the key failed.</summary>
+    /// <summary>Gets the values in the order of the keys; null if the key is absent or failed.</summary>
     public IReadOnlyList<ValueWithRevision?> Values { get; }
 
-    /// <summary>Places, in the order of the keys, of those about which nothing is known; rising.</summary>
+    /// <summary>Gets the indexes of the keys that could not be read, in ascending order.</summary>
     public IReadOnlyList<int> FailedKeys { get; }
 }

@@ -1,20 +1,24 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The caller cancelled, and <see cref="MaybeApplied"/> says whether a write may have taken effect all the same. Thrown
-/// in place of every other exception of a cancelled operation when <see cref="KvClientOptions.CancelsAsCanceled"/> is
-/// on; the inner exception is what would have been thrown without it.
+/// Thrown for every cancelled operation if <see cref="KvClientOptions.CancelsAsCanceled"/> is set.
+/// <see cref="MaybeApplied"/> shows whether a write may still have taken effect. The inner exception is the one that
+/// would have been thrown otherwise.
 /// </summary>
 public sealed class KvOperationCanceledException : OperationCanceledException
 {
-    /// <summary>Makes the error for an operation that <paramref name="cancellationToken"/> ended.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="maybeApplied">Whether a write may have taken effect.</param>
+    /// <param name="innerException">The cause, if any.</param>
+    /// <param name="cancellationToken">The token that cancelled the operation.</param>
     public KvOperationCanceledException(
         string message, bool maybeApplied, Exception? innerException, CancellationToken cancellationToken)
         : base(message, innerException, cancellationToken) => MaybeApplied = maybeApplied;
 
     /// <summary>
-    /// Whether a write may have taken effect, or may still take effect. False: it has not and never will. Reads always
-    /// say false.
+    /// Gets whether a write may have taken effect, or still may. If false, it has not and never will. Reads always
+    /// return false.
     /// </summary>
     public bool MaybeApplied { get; }
 }

@@ -2,21 +2,22 @@ using Kv.Base;
 
 namespace Kv.Client;
 
-/// <summary>
-/// The keys [<see cref="Start"/>, <see cref="End"/>), given as bytes or text; without bounds, all keys. The bytes given
-/// must not be changed while it is in use.
-/// </summary>
-/// <param name="Start">The first key; empty = from the first there is.</param>
-/// <param name="End">The key behind the last one; empty = to the last there is.</param>
+/// <summary>A key range, given as bytes or text. Its bytes must not change while it is in use.</summary>
+/// <param name="Start">The first key, inclusive; empty = no lower bound.</param>
+/// <param name="End">The end key, exclusive; empty = no upper bound.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
-    /// <summary>Every key.</summary>
+    /// <summary>Gets the range of all keys.</summary>
     public static KvRange All => default;
 
-    /// <summary>All keys that begin so.</summary>
+    /// <summary>Creates the range of all keys that begin with a prefix.</summary>
+    /// <param name="prefix">The key prefix.</param>
+    /// <returns>The range.</returns>
     public static KvRange Prefix(KvBytes prefix) => new(prefix, KeyOrder.PrefixEnd(prefix.Span));
 
-    /// <summary>Whether the key lies in it.</summary>
+    /// <summary>Checks whether a key is in the range.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>True if the range contains the key.</returns>
     public bool Contains(KvBytes key) => key.Span.SequenceCompareTo(Start.Span) >= 0
         && (End.IsEmpty || key.Span.SequenceCompareTo(End.Span) < 0);
 

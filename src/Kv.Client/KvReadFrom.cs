@@ -1,14 +1,14 @@
 namespace Kv.Client;
 
-/// <summary>Which store answers a read.</summary>
+/// <summary>Selects the replica that serves a read.</summary>
 public enum KvReadFrom
 {
-    /// <summary>The leader of the key's region: it answers alone while its lease runs.</summary>
+    /// <summary>The region's leader, which needs no other replica while its lease is valid.</summary>
     Leader = 0,
 
     /// <summary>
-    /// The store of the region whose answers come soonest. It asks the leader first how far it has to be, unless
-    /// <see cref="GetOptions.MaxStaleness"/> spares it that.
+    /// The replica with the lowest latency. It first gets a read index from the leader, unless
+    /// <see cref="GetOptions.MaxStaleness"/> allows a stale read.
     /// </summary>
     Nearest = 1,
 }

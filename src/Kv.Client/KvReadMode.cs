@@ -1,15 +1,17 @@
 namespace Kv.Client;
 
 /// <summary>
-/// How a read makes sure that it sees every write acknowledged before it began. Both modes do (Read law).
+/// Selects how a read achieves linearizability. Both modes see every write acknowledged before the read.
 /// </summary>
 public enum KvReadMode
 {
     /// <summary>
-    /// The region's leader answers at once while its lease runs; otherwise as <see cref="ReadIndex"/>.
+    /// The leader responds at once while its lease is valid, and otherwise uses <see cref="ReadIndex"/>.
     /// </summary>
     Lease = 0,
 
-    /// <summary>Always one round to a quorum of the region: slower, and independent of clocks.</summary>
+    /// <summary>
+    /// Every read waits for a round trip to a quorum. This mode is slower, and independent of clocks.
+    /// </summary>
     ReadIndex = 1,
 }

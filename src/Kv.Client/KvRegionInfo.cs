@@ -1,29 +1,29 @@
 namespace Kv.Client;
 
-/// <summary>A region as placement knows it: a hint, since the stores are the truth. Immutable.</summary>
+/// <summary>A region as placement knows it, which may be slightly out of date.</summary>
 public sealed record KvRegionInfo
 {
-    /// <summary>Its id.</summary>
+    /// <summary>Gets the region's id.</summary>
     public required ulong Id { get; init; }
 
-    /// <summary>Its first key; empty = from the first key there can be.</summary>
+    /// <summary>Gets the region's first key; empty = no lower bound.</summary>
     public required ReadOnlyMemory<byte> StartKey { get; init; }
 
-    /// <summary>The key behind its last; empty = to the last key there can be.</summary>
+    /// <summary>Gets the region's end key, exclusive; empty = no upper bound.</summary>
     public required ReadOnlyMemory<byte> EndKey { get; init; }
 
-    /// <summary>Raised by every membership change.</summary>
+    /// <summary>Gets the membership version, which increases with every change of the region's replicas.</summary>
     public required ulong ConfVersion { get; init; }
 
-    /// <summary>Raised by every split and merge.</summary>
+    /// <summary>Gets the range version, which increases with every split and merge.</summary>
     public required ulong Version { get; init; }
 
-    /// <summary>The store that leads it; 0 = not known.</summary>
+    /// <summary>Gets the id of the leader's store; 0 if unknown.</summary>
     public required ulong LeaderStoreId { get; init; }
 
-    /// <summary>The raft term of that leader; 0 = not known.</summary>
+    /// <summary>Gets the leader's raft term; 0 if unknown.</summary>
     public required ulong Term { get; init; }
 
-    /// <summary>The stores that hold a peer of it.</summary>
+    /// <summary>Gets the ids of the stores that hold a replica.</summary>
     public required IReadOnlyList<ulong> StoreIds { get; init; }
 }

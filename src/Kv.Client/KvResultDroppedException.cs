@@ -1,18 +1,20 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The write took effect, but what it should have handed back is lost: its first answer did not arrive, and the region
-/// remembers large results for retries only as "applied". The value that was there before cannot be read any more.
+/// Thrown when a write took effect but its result is lost: the first response did not arrive, and the result was too
+/// large to be remembered for the retry. The previous value cannot be read any more.
 /// </summary>
 public sealed class KvResultDroppedException : KvException
 {
-    /// <summary>Makes the error for the write that is <paramref name="receipt"/>.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
+    /// <param name="receipt">The receipt of the write.</param>
     public KvResultDroppedException(string message, WriteReceipt receipt)
         : base(message) => Receipt = receipt;
 
-    /// <summary>Proof that the write took effect.</summary>
+    /// <summary>Gets the receipt of the write.</summary>
     public WriteReceipt Receipt { get; }
 
-    /// <summary>Always true: it was applied.</summary>
+    /// <summary>Gets true: the write took effect.</summary>
     public override bool MaybeApplied => true;
 }

@@ -1,7 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// A sequence has fewer numbers left than were asked for. None was handed out; a smaller step may do, or a reset.
+/// Thrown when a sequence has fewer numbers left than requested. No numbers were allocated; request fewer, or reset the
+/// sequence.
 /// </summary>
 public sealed class KvSequenceExhaustedException : KvException
 {

@@ -1,9 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The keys of a batch that has to take effect as a whole (<see cref="WriteBatch.MustBeAtomic"/>) lie in several
-/// regions. Nothing was written. Regions split as they grow, so that it may happen to keys that have long gone
-/// together; send the batch again without the demand, or in parts.
+/// Thrown when the keys of an atomic batch (<see cref="WriteBatch.MustBeAtomic"/>) are in several regions, which can
+/// happen whenever a region splits. Nothing was written. Use a transaction instead.
 /// </summary>
 public sealed class KvSeveralRegionsException : KvException
 {

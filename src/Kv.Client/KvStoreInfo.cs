@@ -1,23 +1,23 @@
 namespace Kv.Client;
 
-/// <summary>A store as the cluster knows it. Immutable.</summary>
+/// <summary>A store as placement knows it.</summary>
 public sealed record KvStoreInfo
 {
-    /// <summary>Its id, given once for its whole life.</summary>
+    /// <summary>Gets the store's permanent id.</summary>
     public required ulong Id { get; init; }
 
-    /// <summary>host:port where clients reach it.</summary>
+    /// <summary>Gets the address (host:port) for clients.</summary>
     public required string ClientAddress { get; init; }
 
-    /// <summary>host:port where other stores reach it.</summary>
+    /// <summary>Gets the address (host:port) for other stores.</summary>
     public required string PeerAddress { get; init; }
 
-    /// <summary>host:port of its status and metrics; empty when it has none.</summary>
+    /// <summary>Gets the address (host:port) for status and metrics; empty if the store has none.</summary>
     public required string HttpAddress { get; init; }
 
-    /// <summary>Raised at each start of the store.</summary>
+    /// <summary>Gets the incarnation, which increases with every start of the store.</summary>
     public required ulong Incarnation { get; init; }
 
-    /// <summary>Its program version; empty when not known.</summary>
+    /// <summary>Gets the version of the store's binary; empty if unknown.</summary>
     public required string Version { get; init; }
 }

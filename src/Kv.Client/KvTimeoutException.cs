@@ -1,8 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The operation's time budget ran out. Nothing was written: a write that may have been executed is a
-/// <see cref="KvUndeterminedException"/> instead. The message lists what the time was spent on and the last error seen.
+/// Thrown when an operation timed out and nothing was written. A write that may have been executed throws
+/// <see cref="KvUndeterminedException"/> instead. The message lists the retries and the last error.
 /// </summary>
 public sealed class KvTimeoutException : KvException
 {

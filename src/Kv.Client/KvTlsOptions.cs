@@ -1,22 +1,21 @@
 namespace Kv.Client;
 
 /// <summary>
-/// How a client speaks TLS with the stores: certificates in PEM files, which are read again while it runs, so that
-/// renewed ones need no restart.
+/// TLS options of a client. The client reloads the PEM files while it runs, so renewed certificates need no restart.
 /// </summary>
 public sealed record KvTlsOptions
 {
-    /// <summary>Whom the stores' certificates have to come from; null = whom the system trusts.</summary>
+    /// <summary>Gets the CA file that verifies the stores' certificates; null = the system's trusted CAs.</summary>
     public string? CaFile { get; set; }
 
-    /// <summary>The client's own certificate, for stores that ask for one; null = none.</summary>
+    /// <summary>Gets the client certificate file, for stores that require one; null = none.</summary>
     public string? CertificateFile { get; set; }
 
-    /// <summary>Its key; null = it stands in <see cref="CertificateFile"/>.</summary>
+    /// <summary>Gets the client's private key file; null if the key is in <see cref="CertificateFile"/>.</summary>
     public string? KeyFile { get; set; }
 
     /// <summary>
-    /// The name that every store's certificate has; null = each has the name or address that the store is called by.
+    /// Gets the host name that every store's certificate must have; null = the name or address of each store.
     /// </summary>
     public string? StoreName { get; set; }
 }

@@ -6,10 +6,9 @@ using Kv.Protocol.V1;
 namespace Kv.Client;
 
 /// <summary>
-/// One run of a transaction, as the function given to <see cref="KvClient.TransactAsync"/> sees it. Reads are answered
-/// at once and looked at again when it commits; writes wait until then. So what was read is only sure to fit together
-/// once it has committed: the function must have no other effect, and may run again. Keys and values are given as bytes
-/// or text, never null. Several reads may be under way at a time.
+/// One run of a transaction's function; see <see cref="KvClient.TransactAsync"/>. Reads are validated at the commit,
+/// and writes are buffered until then. The values read are consistent only if the transaction commits. Reads may run
+/// concurrently.
 /// </summary>
 public sealed class KvTransaction
 {
@@ -23,21 +22,33 @@ public sealed class KvTransaction
     }
 
     /// <summary>
-    /// Reads a key; null = it does not exist. The transaction takes effect only if nobody has written the key until
-    /// then. What the transaction itself has written to the key is seen.
+    /// Reads a key, including the transaction's own writes. The transaction commits only if the key has not changed
+    /// since.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
     public ValueTask<byte[]?> GetAsync(KvBytes key) => _state.GetAsync(KeyOf(key));
 
-    /// <summary>The same as text; bytes that are not UTF-8 become U+FFFD.</summary>
+    /// <summary>
+    /// Reads a key as UTF-8 text; invalid bytes become U+FFFD. The transaction commits only if the key has not changed
+    /// since.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
     public async ValueTask<string?> GetTextAsync(KvBytes key) =>
         await GetAsync(key).ConfigureAwait(false) is { } value ? Encoding.UTF8.GetString(value) : null;
 
     /// <summary>
-    /// Reads a key as any other client does, and lets the transaction take effect whatever becomes of it.
+    /// Reads a key without validating it at the commit, so that a later change of the key causes no conflict.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The value, or null if the key does not exist.</returns>
     public ValueTask<byte[]?> PeekAsync(KvBytes key) => _state.PeekAsync(KeyOf(key));
 
-    /// <summary>Sets a key to a value, which may be empty.</summary>
+    /// <summary>Sets a key to a value when the transaction commits.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
     public void Put(KvBytes key, KvBytes value, PutOptions? options = null)
     {
         Mutation put = NewMutation(MutationKind.Put, key, value.NotNull());
@@ -45,13 +56,16 @@ public sealed class KvTransaction
         _state.Write(put);
     }
 
-    /// <summary>Deletes a key; that it does not exist is no error.</summary>
+    /// <summary>Deletes a key when the transaction commits. A missing key is not an error.</summary>
+    /// <param name="key">The key.</param>
     public void Delete(KvBytes key) => _state.Write(NewMutation(MutationKind.Delete, key, default));
 
     /// <summary>
-    /// Adds to the decimal number that the key holds, which need not be read for it; an absent key holds 0. When it
-    /// holds anything else, the transaction fails with <see cref="KvValueException"/>.
+    /// Adds to a key's decimal value without reading it; a missing key counts as 0. If the value is not an integer, the
+    /// transaction throws <see cref="KvValueException"/>.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="by">The amount to add, which may be negative.</param>
     public void Add(KvBytes key, long by)
     {
         Mutation add = NewMutation(MutationKind.Add, key, default);
@@ -59,14 +73,17 @@ public sealed class KvTransaction
         _state.Write(add);
     }
 
-    /// <summary>Appends to what the key holds, which need not be read for it.</summary>
+    /// <summary>Appends to a key's value without reading it.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="more">The bytes to append.</param>
     public void Append(KvBytes key, KvBytes more) =>
         _state.Write(NewMutation(MutationKind.Append, key, more.NotNull()));
 
     /// <summary>
-    /// Commits the transaction only while the lock still has this holder, even if it writes nothing. The stores decide
-    /// that together with the writes, in any regions; otherwise it fails with <see cref="KvLockLostException"/>.
+    /// Lets the transaction commit only while the lock still has this holder, even if it writes nothing. Otherwise the
+    /// transaction throws <see cref="KvLockLostException"/>. The keys may be in any regions.
     /// </summary>
+    /// <param name="held">The held lock.</param>
     public void Require(KvLock held)
     {
         ArgumentNullException.ThrowIfNull(held);

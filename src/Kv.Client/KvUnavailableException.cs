@@ -1,8 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// The operation was refused without being sent: no seed could be reached, the client has too many operations waiting,
-/// or it is closed. Nothing was written.
+/// Thrown when an operation was rejected before it was sent: no seed was reachable, too many operations are waiting, or
+/// the client is closed. Nothing was written.
 /// </summary>
 public sealed class KvUnavailableException : KvException
 {
@@ -13,8 +13,8 @@ public sealed class KvUnavailableException : KvException
     }
 
     /// <summary>
-    /// Whether stores did answer, but none that runs placement could be found: the system region has no leader now. It
-    /// gets one by itself, unless most of its stores are lost for good.
+    /// Gets whether stores responded, but none that runs placement: the system region has no leader. It elects one by
+    /// itself, unless most of its stores are permanently lost.
     /// </summary>
     public bool IsPlacementMissing { get; init; }
 
@@ -24,11 +24,12 @@ public sealed class KvUnavailableException : KvException
     internal static KvUnavailableException Closed() => new("the client was closed") { IsClosed = true };
 
     internal static KvUnavailableException NoStore(IReadOnlyList<string> seeds, Exception cause) => new(
-        $"no store answered at {string.Join(", ", seeds)}; is the cluster running and founded? {cause.Message}", cause);
+        $"no store responded at {string.Join(", ", seeds)}; is the cluster running and bootstrapped? "
+            + $"{cause.Message}", cause);
 
     internal static KvUnavailableException NoPlacement(string answers, Exception cause) => new(
-        "stores answered, but none that runs placement: the system region (region 1) has no leader, or it cannot be "
-        + $"reached: {answers}",
+        "stores responded, but none that runs placement: the system region (region 1) has no leader, or its leader is "
+            + $"unreachable: {answers}",
         cause)
     {
         IsPlacementMissing = true,

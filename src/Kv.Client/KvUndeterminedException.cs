@@ -1,10 +1,9 @@
 namespace Kv.Client;
 
 /// <summary>
-/// A write was sent and its outcome cannot be known: it may have taken effect, or may still. Thrown when the time
-/// budget ran out, the caller cancelled or the client was closed after the write had been sent, and when a store says
-/// that it forgot the outcome.
-/// The client never sends such a write again. To find out, read the key.
+/// Thrown when a write was sent and may or may not have taken effect: after a timeout, a cancellation or the closing of
+/// the client, or when the region no longer remembers the outcome. The client never resends such a write. Read the key
+/// to find out.
 /// </summary>
 public sealed class KvUndeterminedException : KvException
 {
@@ -14,6 +13,6 @@ public sealed class KvUndeterminedException : KvException
     {
     }
 
-    /// <summary>Always true.</summary>
+    /// <summary>Gets true: the write may have taken effect.</summary>
     public override bool MaybeApplied => true;
 }

@@ -7,9 +7,8 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// Changes that depend on what a key holds: read, computed and put back on the condition that nobody else has written
-/// meanwhile, and begun anew when somebody has. Each change happens at most once; an undetermined outcome is as for a
-/// put. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep one.
+/// Provides read-modify-write operations, which use compare-and-swap and retry after a conflict. Each change is applied
+/// at most once. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep one.
 /// </summary>
 public static class KvUpdateExtensions
 {
@@ -17,13 +16,19 @@ public static class KvUpdateExtensions
     private const int RacesMax = 1000;
 
     /// <summary>
-    /// Adds <paramref name="by"/>, which may be negative, to the whole number that the key holds as decimal text, and
-    /// returns the sum; an absent key counts as 0. Throws <see cref="KvInvalidRequestException"/> when the key holds
-    /// anything else or the sum does not fit. It costs two round trips, and more when many change the same key:
-    /// <see cref="IKvClient.AddAsync"/> costs one. For
-    /// numbers that are only handed out, <see cref="IKvClient.NextSequenceAsync(string, long, CancellationToken)"/>
-    /// costs one.
+    /// Adds to a key's decimal value using compare-and-swap; a missing key counts as 0. It takes two round trips or
+    /// more, while <see cref="IKvClient.AddAsync"/> takes one.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="by">The amount to add, which may be negative.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The sum.</returns>
+    /// <exception cref="KvInvalidRequestException">
+    /// The value is not a decimal integer, or the sum would overflow 64 bits.
+    /// </exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<long> IncrementAsync(
         this IKvClient client, string key, long by = 1, CancellationToken cancellationToken = default) =>
         client.IncrementAsync(TextBytes.Of(key, nameof(key)), by, cancellationToken);
@@ -33,15 +38,27 @@ public static class KvUpdateExtensions
         this IKvClient client, ReadOnlyMemory<byte> key, long by = 1, CancellationToken cancellationToken = default) =>
         client.IncrementAsync(key, by, PutOptions.Default, cancellationToken);
 
-    /// <summary>Adds 1 to the decimal number that a key holds, and returns the sum.</summary>
+    /// <inheritdoc cref="IncrementAsync(IKvClient, KvBytes, long, PutOptions, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<long> IncrementAsync(
         this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
         client.IncrementAsync(key, 1, PutOptions.Default, cancellationToken);
 
     /// <summary>
-    /// Adds to the decimal number that a key holds, and returns the sum. The options set or keep the TTL.
+    /// Adds to a key's decimal value using compare-and-swap; a missing key counts as 0. It takes two round trips or
+    /// more, while <see cref="IKvClient.AddAsync"/> takes one.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="by">The amount to add, which may be negative.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The sum.</returns>
+    /// <exception cref="KvInvalidRequestException">
+    /// The value is not a decimal integer, or the sum would overflow 64 bits.
+    /// </exception>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     [OverloadResolutionPriority(-1)]
     public static async ValueTask<long> IncrementAsync(
         this IKvClient client, KvBytes key, long by, PutOptions options, CancellationToken cancellationToken = default)
@@ -53,10 +70,19 @@ public static class KvUpdateExtensions
     }
 
     /// <summary>
-    /// Sets a key to what <paramref name="change"/> makes of its value, and returns that. Null stands for a key that
-    /// does not exist, both ways: the key is deleted when <paramref name="change"/> returns null. It is called again,
-    /// with the newer value, each time that somebody else has written meanwhile, so it must do nothing but compute.
+    /// Replaces a value with the result of a function, using compare-and-swap. The function runs again after a
+    /// conflict, so it must have no side effects.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="change">
+    /// Computes the new value from the current one. It receives null for a missing key, and returns null to delete the
+    /// key.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<byte[]?> UpdateAsync(
         this IKvClient client,
         string key,
@@ -73,9 +99,20 @@ public static class KvUpdateExtensions
         client.UpdateAsync(key, change, PutOptions.Default, cancellationToken);
 
     /// <summary>
-    /// Sets a key to the result of <paramref name="change"/>, which may run several times, and returns that result.
-    /// Null stands for an absent key. <paramref name="options"/> set or keep the TTL.
+    /// Replaces a value with the result of a function, using compare-and-swap. The function runs again after a
+    /// conflict, so it must have no side effects.
     /// </summary>
+    /// <param name="client">The client.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="change">
+    /// Computes the new value from the current one. It receives null for a missing key, and returns null to delete the
+    /// key.
+    /// </param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<byte[]?> UpdateAsync(
         this IKvClient client,
@@ -123,8 +160,7 @@ public static class KvUpdateExtensions
         }
 
         throw new KvException(
-            $"key {KeyText.Of(own)} was changed by others each of the {RacesMax} times that it was to be updated; "
-            + "nothing was written");
+            $"the update of key {KeyText.Of(own)} conflicted with other writes {RacesMax} times; nothing was written");
     }
 
     private static byte[] Add(byte[] key, byte[]? held, long by)
@@ -135,7 +171,7 @@ public static class KvUpdateExtensions
             ? Encoding.ASCII.GetBytes(sum.ToString(CultureInfo.InvariantCulture))
             : throw new KvInvalidRequestException(
                 nameof(by),
-                $"by: {number} and {by} make more than a number of 64 bits holds, for key {KeyText.Of(key)}");
+                $"by: adding {by} to {number} would overflow 64 bits, for key {KeyText.Of(key)}");
     }
 
     private static long Parse(byte[] key, byte[]? held)
@@ -148,6 +184,6 @@ public static class KvUpdateExtensions
         return Utf8Parser.TryParse(held, out long number, out int length) && length == held.Length
             ? number
             : throw new KvInvalidRequestException(
-                nameof(key), $"key: {KeyText.Of(key)} holds {KeyText.Of(held)}, which is no whole number of 64 bits");
+                nameof(key), $"key: {KeyText.Of(key)} holds {KeyText.Of(held)}, which is not a 64-bit decimal integer");
     }
 }

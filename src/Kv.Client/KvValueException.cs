@@ -1,8 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>
-/// What a key holds does not allow the change that was asked for: it is no number, the sum does not fit into 64 bits,
-/// or the value would become too long. Nothing was written.
+/// Thrown when a key's value does not allow an add or append: it is not an integer, the sum would overflow 64 bits, or
+/// the value would be too long. Nothing was written.
 /// </summary>
 public sealed class KvValueException : KvException
 {

@@ -8,11 +8,9 @@ using Kv.Protocol.V1;
 namespace Kv.Client;
 
 /// <summary>
-/// Keys as they were at one moment (<see cref="KvClient.OpenViewAsync"/>), to be read as often and as slowly as one
-/// likes while everybody writes on. The stores keep it as long as this process says that it is needed, and as it is not
-/// too old; dispose of it soon, since nothing that is overwritten meanwhile can be given back to their disks. Any store
-/// answers, so it outlives the restart of some. Reads throw <see cref="KvViewLostException"/> when no store has what
-/// they need any more. Safe for use by several threads.
+/// A snapshot read of a key range, opened by <see cref="KvClient.OpenViewAsync"/>. It can be read repeatedly while
+/// writes continue. Dispose it soon, since the stores keep overwritten data on disk until then. This type is
+/// thread-safe.
 /// </summary>
 public sealed class KvView : IAsyncDisposable
 {
@@ -41,14 +39,18 @@ public sealed class KvView : IAsyncDisposable
         _keeping = KeepAsync();
     }
 
-    /// <summary>The keys that it has.</summary>
+    /// <summary>Gets the key range of the view.</summary>
     public KvRange Range { get; private set; }
 
-    /// <summary>Its regions, by rising keys. They follow each other without a gap.</summary>
+    /// <summary>Gets the view's regions, in key order and without gaps.</summary>
     public IReadOnlyList<KvViewRegion> Regions { get; private set; }
 
-    /// <summary>Reads a value as it was when the view was opened; null if the key did not exist.</summary>
+    /// <summary>Reads a value as it was when the view was opened.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The value, or null if the key did not exist.</returns>
     /// <exception cref="KvInvalidRequestException">The key is empty or outside <see cref="Range"/>.</exception>
+    /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
     public async ValueTask<byte[]?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
     {
         byte[] own = key.NotNull().ToArray();
@@ -61,29 +63,32 @@ public sealed class KvView : IAsyncDisposable
             .Select(static row => row.Value.ToArray()).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Reads a value as UTF-8 text, as it was when the view was opened; null if the key did not exist.
-    /// </summary>
+    /// <summary>Reads a value as UTF-8 text, as it was when the view was opened.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The value, or null if the key did not exist.</returns>
     /// <exception cref="KvInvalidRequestException">The key is empty or outside <see cref="Range"/>.</exception>
+    /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
     public async ValueTask<string?> GetTextAsync(KvBytes key, CancellationToken cancellationToken = default) =>
         await GetAsync(key, cancellationToken).ConfigureAwait(false) is { } value
             ? Encoding.UTF8.GetString(value)
             : null;
 
-    /// <summary>Scans all keys of the view, in order.</summary>
+    /// <inheritdoc cref="ScanAsync(KvRange, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(CancellationToken cancellationToken) =>
         ScanAsync(KvRange.All, cancellationToken);
 
-    /// <summary>Reads all keys of the view with their expiry, lease and sequence, in order.</summary>
+    /// <inheritdoc cref="ReadRowsAsync(KvRange, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<KvViewRow> ReadRowsAsync(CancellationToken cancellationToken) =>
         ReadRowsAsync(KvRange.All, cancellationToken);
 
-    /// <summary>
-    /// All keys with their values, in order, as far as they lie in <paramref name="range"/>; the default is all of the
-    /// view.
-    /// </summary>
+    /// <summary>Scans the keys of the view, in order.</summary>
+    /// <param name="range">Narrows the scan; the default is the whole view.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The rows.</returns>
+    /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
     public async IAsyncEnumerable<KeyValueEntry> ScanAsync(
         KvRange range = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -98,7 +103,13 @@ public sealed class KvView : IAsyncDisposable
         }
     }
 
-    /// <summary>The same with everything that the cluster keeps of a key, as a copy of it needs.</summary>
+    /// <summary>
+    /// Scans the keys of the view with their expiry, lease and sequence, in order, as a backup needs them.
+    /// </summary>
+    /// <param name="range">Narrows the scan; the default is the whole view.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The rows.</returns>
+    /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
     public async IAsyncEnumerable<KvViewRow> ReadRowsAsync(
         KvRange range = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -116,7 +127,7 @@ public sealed class KvView : IAsyncDisposable
         }
     }
 
-    /// <summary>Lets the stores give back what they kept for it. That they cannot be reached is no error.</summary>
+    /// <summary>Closes the view, so that the stores can free its data. An unreachable store is not an error.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isClosed, 1) == 1)

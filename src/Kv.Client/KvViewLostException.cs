@@ -1,12 +1,13 @@
 namespace Kv.Client;
 
 /// <summary>
-/// A part of a view can be had from no store any more: all that had it were restarted, the view has become too old, or
-/// a disk had no room for it. What was read before is right; for the rest, open another view and begin anew.
+/// Thrown when no store has a part of a view any more: its stores restarted, the view expired, or a disk was full.
+/// Earlier reads remain valid; open another view for the rest.
 /// </summary>
 public sealed class KvViewLostException : KvException
 {
-    /// <summary>Makes the error.</summary>
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The error message, in one line.</param>
     public KvViewLostException(string message)
         : base(message)
     {

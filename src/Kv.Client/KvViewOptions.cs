@@ -1,25 +1,26 @@
 namespace Kv.Client;
 
-/// <summary>Options of a view. Immutable.</summary>
+/// <summary>Options of a view.</summary>
 public sealed record KvViewOptions
 {
-    /// <summary>What applies when none are given.</summary>
+    /// <summary>The default options.</summary>
     public static readonly KvViewOptions Default = new();
 
     /// <summary>
-    /// Each region as it is at a moment of its own: writers do not wait, and what lies in several regions need not fit
-    /// together. Otherwise all regions are seen at one moment, for which their writers wait a little.
+    /// Gets whether each region is read at its own point in time. Writers then never pause, but data in different
+    /// regions may be inconsistent.
     /// </summary>
     public bool PerRegion { get; init; }
 
     /// <summary>
-    /// Writers wait no longer than this for an attempt to open the view, up to 10 s. Thousands of regions need more
-    /// than the half second that is usual.
+    /// Gets the longest pause of writers for one attempt to open the view, up to 10 s. Thousands of regions need more
+    /// than the default of 500 ms.
     /// </summary>
     public TimeSpan PauseMax { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The view ends after this time, up to 7 days: until then the stores keep all that is overwritten or deleted.
+    /// Gets the time after which the view expires, up to 7 days. Until then the stores keep overwritten and deleted
+    /// data.
     /// </summary>
     public TimeSpan AgeMax { get; init; } = TimeSpan.FromHours(1);
 }

@@ -1,8 +1,8 @@
 namespace Kv.Client;
 
 /// <summary>A region as it was when the view was opened.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Range">Its keys, as far as the view has them.</param>
-/// <param name="Revision">No value of the region had a higher one.</param>
-/// <param name="RegionTime">The region's own time, by which values end.</param>
+/// <param name="Id">The region's id.</param>
+/// <param name="Range">The region's keys within the view.</param>
+/// <param name="Revision">The region's revision; no key had a higher one.</param>
+/// <param name="RegionTime">The region's time, by which its keys expire.</param>
 public sealed record KvViewRegion(ulong Id, KvRange Range, ulong Revision, DateTimeOffset RegionTime);

@@ -1,25 +1,23 @@
 namespace Kv.Client;
 
-/// <summary>All that a view has of one key. The bytes are never changed afterwards and may be kept.</summary>
+/// <summary>Everything that a view holds for one key. The caller may keep its bytes.</summary>
 public sealed record KvViewRow
 {
-    /// <summary>The key.</summary>
+    /// <summary>Gets the key.</summary>
     public required ReadOnlyMemory<byte> Key { get; init; }
 
-    /// <summary>Its value; null = it has only a sequence.</summary>
+    /// <summary>Gets the value; null if the key has only a sequence.</summary>
     public ReadOnlyMemory<byte>? Value { get; init; }
 
-    /// <summary>The revision of the write that made the value; 0 without one.</summary>
+    /// <summary>Gets the revision of the key's last write; 0 if the key has no value.</summary>
     public ulong Revision { get; init; }
 
-    /// <summary>When the value ends, by the time of its region; null = it does not end so.</summary>
+    /// <summary>Gets when the key expires, in region time; null if it has no TTL or is under a lease.</summary>
     public DateTimeOffset? Expires { get; init; }
 
-    /// <summary>
-    /// How long the value stays after its holder was last heard; null = it is under no lease, as locks are.
-    /// </summary>
+    /// <summary>Gets the duration of the key's lease, as locks have one; null if it has none.</summary>
     public TimeSpan? Lease { get; init; }
 
-    /// <summary>The next number of the key's sequence; null = it has none.</summary>
+    /// <summary>Gets the next number of the key's sequence; null if it has none.</summary>
     public long? Sequence { get; init; }
 }

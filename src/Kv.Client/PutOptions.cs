@@ -1,15 +1,14 @@
 namespace Kv.Client;
 
-/// <summary>Options of a put. Immutable.</summary>
+/// <summary>Options of a put.</summary>
 public sealed record PutOptions
 {
-    /// <summary>What applies when none are given.</summary>
+    /// <summary>The default options.</summary>
     public static readonly PutOptions Default = new();
 
     /// <summary>
-    /// How long the value lives, 1 ms to 100 years; null = until it is deleted. Then the key is absent, for everybody
-    /// and in every respect. It counts from the moment that the put takes effect, by the clock of the store that leads
-    /// the key's region. Another put without it gives the key a value that stays.
+    /// Gets the TTL, from 1 ms to 100 years; null = the key never expires. The TTL starts when the put takes effect, by
+    /// the clock of the region's leader. A later put without a TTL removes it.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 

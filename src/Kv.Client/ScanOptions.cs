@@ -3,54 +3,56 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// What to scan. The range is [<see cref="Start"/>, <see cref="End"/>) in both directions; with <see cref="Prefix"/> it
-/// is further narrowed to keys that begin so. Bounds are given as bytes or as text: <c>Prefix = "user/"</c>. Immutable;
-/// the bytes given must not be changed while a scan runs.
+/// Options of a scan. The range is <see cref="Start"/> (inclusive) to <see cref="End"/> (exclusive) in both directions,
+/// and <see cref="Prefix"/> narrows it. Bounds are bytes or text, and must not change while the scan runs.
 /// </summary>
 public sealed record ScanOptions : ScanOptionsBase
 {
-    /// <summary>The first key that may be returned; empty = from the first key.</summary>
+    /// <summary>Gets the first key, inclusive; empty = no lower bound.</summary>
     public new KvBytes Start
     {
         get => base.Start;
         init => base.Start = value;
     }
 
-    /// <summary>Keys from here on are not returned; empty = to the last key.</summary>
+    /// <summary>Gets the end key, exclusive; empty = no upper bound.</summary>
     public new KvBytes End
     {
         get => base.End;
         init => base.End = value;
     }
 
-    /// <summary>Only keys that begin with these bytes; empty = all.</summary>
+    /// <summary>Gets the prefix of the keys to return; empty = all keys.</summary>
     public new KvBytes Prefix
     {
         get => base.Prefix;
         init => base.Prefix = value;
     }
 
-    /// <summary>Most rows to return; null = no limit, 0 = none. Negative is refused.</summary>
+    /// <summary>Gets the maximum number of rows, 0 or more; null = no limit.</summary>
     public long? Limit { get; init; }
 
-    /// <summary>Whether rows come from the greatest key down.</summary>
+    /// <summary>Gets whether the scan runs in descending key order.</summary>
     public bool Reverse { get; init; }
 
-    /// <summary>Whether values are left out.</summary>
+    /// <summary>Gets whether the scan omits values.</summary>
     public bool KeysOnly { get; init; }
 
-    /// <summary>
-    /// How each page is made safe. Each page is a read of its own: a scan is not a snapshot as a whole.
-    /// </summary>
+    /// <summary>Gets how each page achieves linearizability. The scan as a whole is not a snapshot.</summary>
     public KvReadMode Mode { get; init; }
 
-    /// <summary>Most rows fetched at a time; 0 = as many as a page's bytes take. Negative is refused.</summary>
+    /// <summary>Gets the maximum number of rows per page; 0 = as many as fit.</summary>
     public int PageRowsMax { get; init; }
 
-    /// <summary>All keys that begin with <paramref name="prefix"/>, given as text (UTF-8).</summary>
+    /// <summary>Creates the options for all keys that begin with a prefix.</summary>
+    /// <param name="prefix">The key prefix.</param>
+    /// <returns>The options.</returns>
     public static ScanOptions ForPrefix(string prefix) => new() { Prefix = TextBytes.Of(prefix, nameof(prefix)) };
 
-    /// <summary>The range [start, end), given as text (UTF-8); null = open on that side.</summary>
+    /// <summary>Creates the options for a key range.</summary>
+    /// <param name="start">The first key, inclusive; null = no lower bound.</param>
+    /// <param name="end">The end key, exclusive; null = no upper bound.</param>
+    /// <returns>The options.</returns>
     public static ScanOptions ForRange(string? start, string? end) => new()
     {
         Start = TextBytes.Of(start ?? "", nameof(start)),

@@ -3,10 +3,7 @@ using System.Text;
 
 namespace Kv.Client;
 
-/// <summary>
-/// The bounds of <see cref="ScanOptions"/> as plain bytes. Programs that were built when these stood there themselves
-/// find them here; new ones see those of <see cref="ScanOptions"/>, which take text too.
-/// </summary>
+/// <summary>Keeps the byte bounds of <see cref="ScanOptions"/> for programs that were compiled against 0.1.0.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ScanOptionsBase
 {
@@ -23,6 +20,8 @@ public abstract record ScanOptionsBase
     /// <inheritdoc cref="ScanOptions.Prefix"/>
     public ReadOnlyMemory<byte> Prefix { get; init; }
 
-    /// <summary>Adds nothing: <see cref="ScanOptions"/> prints the same bounds.</summary>
+    /// <summary>Prints nothing, since <see cref="ScanOptions"/> prints these bounds.</summary>
+    /// <param name="builder">Receives the text.</param>
+    /// <returns>False.</returns>
     protected virtual bool PrintMembers(StringBuilder builder) => false;
 }

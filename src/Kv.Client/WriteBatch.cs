@@ -6,10 +6,8 @@ using Kv.Protocol.V1;
 namespace Kv.Client;
 
 /// <summary>
-/// Mutations to send together. Several mutations of one key take effect in the order in which they were added, so the
-/// last one wins.
-/// Keys and values are copied when added. Not safe for use from several threads at once; it may be sent again, or added
-/// to, once the call it was given to has returned its task.
+/// Mutations to send together. They take effect in the order in which they were added. Keys and values are copied. This
+/// type is not thread-safe; a batch can be changed or sent again once <c>BatchAsync</c> has returned its task.
 /// </summary>
 public sealed class WriteBatch
 {
@@ -18,39 +16,38 @@ public sealed class WriteBatch
     // Indexes of the checks of locks, whose keys have their whole prefix already.
     private HashSet<int>? _storedKeys;
 
-    /// <summary>Mutations added so far.</summary>
+    /// <summary>Gets the number of mutations.</summary>
     public int Count => _mutations.Count;
 
-    /// <summary>Key and value bytes added so far.</summary>
+    /// <summary>Gets the total size of the keys and values.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Whether it takes effect as a whole or not at all: it is refused with <see cref="KvSeveralRegionsException"/>
-    /// unless all its keys lie in one region. Off: it goes in one part for each region, see
-    /// <see cref="KvClient.BatchAsync"/>. <see cref="Clear"/> leaves it as it is.
+    /// Gets or sets whether the batch must be atomic. If true, it throws <see cref="KvSeveralRegionsException"/> unless
+    /// all keys are in one region. If false, it is split by region. <see cref="Clear"/> keeps this setting.
     /// </summary>
     public bool MustBeAtomic { get; set; }
 
     internal IReadOnlyList<Mutation> Mutations => _mutations;
 
-    /// <summary>
-    /// Sets <paramref name="key"/> to <paramref name="value"/>, which may be empty. Limits are checked when it is sent.
-    /// </summary>
+    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.Put, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
 
-    /// <summary>Sets a key to a value, both given as text (UTF-8).</summary>
+    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     public WriteBatch Put(string key, string value) =>
         Add(MutationKind.Put, OfKey(key), OfValue(value));
 
-    /// <summary>Sets a key given as text (UTF-8) to a value given as bytes.</summary>
+    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     [OverloadResolutionPriority(-1)]
     public WriteBatch Put(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.Put, OfKey(key), ByteString.CopyFrom(value.Span));
 
-    /// <summary>
-    /// Sets <paramref name="key"/> to a value that may end by itself: <see cref="PutOptions.TimeToLive"/>.
-    /// </summary>
+    /// <summary>Adds a put. Size limits are checked when the batch is sent.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -59,54 +56,60 @@ public sealed class WriteBatch
         return this;
     }
 
-    /// <summary>The same with key and value as text (UTF-8).</summary>
+    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     public WriteBatch Put(string key, string value, PutOptions options) =>
         Put(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), options);
 
-    /// <summary>
-    /// Sets a key to a value, each given as text or bytes, with the TTL of <paramref name="options"/>.
-    /// </summary>
+    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     [OverloadResolutionPriority(-2)]
     public WriteBatch Put(KvBytes key, KvBytes value, PutOptions? options = null) =>
         Put(key.NotNull(), value.NotNull(), options ?? PutOptions.Default);
 
-    /// <summary>Sets a key unless it exists; key and value are text or bytes.</summary>
+    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-2)]
     public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) => PutIfAbsent(key.NotNull(), value.NotNull());
 
-    /// <summary>Sets a key if it is as <paramref name="expected"/>; key and value are text or bytes.</summary>
+    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-2)]
     public WriteBatch CompareAndPut(KvBytes key, KvExpectation expected, KvBytes value) =>
         CompareAndPut(key.NotNull(), expected, value.NotNull());
 
-    /// <summary>Deletes <paramref name="key"/>; that it does not exist is no error.</summary>
+    /// <summary>Adds a delete. A missing key is not an error.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch Delete(ReadOnlyMemory<byte> key) =>
         Add(MutationKind.Delete, ByteString.CopyFrom(key.Span), ByteString.Empty);
 
-    /// <summary>Deletes a key given as text (UTF-8).</summary>
+    /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
     public WriteBatch Delete(string key) => Add(MutationKind.Delete, OfKey(key), ByteString.Empty);
 
     /// <summary>
-    /// Sets <paramref name="key"/>, on the condition that it does not exist. Conditions see what was added before them.
-    /// When one does not hold, nothing of the batch in that key's region takes effect; see
-    /// <see cref="BatchPartOutcome.ConditionFailed"/>.
+    /// Adds a put on the condition that the key does not exist. Conditions see the earlier mutations of the batch. If
+    /// one fails, no mutation in its region takes effect.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.PutIfAbsent, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
 
-    /// <summary>The same with key and value as text (UTF-8).</summary>
+    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
     public WriteBatch PutIfAbsent(string key, string value) =>
         Add(MutationKind.PutIfAbsent, OfKey(key), OfValue(value));
 
-    /// <summary>The same with the key as text (UTF-8).</summary>
+    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-1)]
     public WriteBatch PutIfAbsent(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.PutIfAbsent, OfKey(key), ByteString.CopyFrom(value.Span));
 
     /// <summary>
-    /// Sets <paramref name="key"/>, on the condition that it is as <paramref name="expected"/>; see
-    /// <see cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/> for the rest.
+    /// Adds a put on the condition that the key matches an expectation. If the condition fails, no mutation in its
+    /// region takes effect.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
+    /// <param name="value">The value, which may be empty.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch CompareAndPut(
         ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
         Add(
@@ -115,7 +118,7 @@ public sealed class WriteBatch
             ByteString.CopyFrom(value.Span),
             expected.ToMessage());
 
-    /// <summary>The same with key and value as text (UTF-8).</summary>
+    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
     public WriteBatch CompareAndPut(string key, KvExpectation expected, string value) =>
         Add(
             MutationKind.CompareAndPut,
@@ -123,7 +126,7 @@ public sealed class WriteBatch
             OfValue(value),
             expected.ToMessage());
 
-    /// <summary>The same with the key as text (UTF-8).</summary>
+    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-1)]
     public WriteBatch CompareAndPut(string key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
         Add(
@@ -133,35 +136,43 @@ public sealed class WriteBatch
             expected.ToMessage());
 
     /// <summary>
-    /// Deletes <paramref name="key"/>, on the condition that it is as <paramref name="expected"/>, which cannot be
-    /// absent; see <see cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/> for the rest.
+    /// Adds a delete on the condition that the key matches an expectation. If the condition fails, no mutation in its
+    /// region takes effect.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The value or revision that the key must have.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch CompareAndDelete(ReadOnlyMemory<byte> key, KvExpectation expected) =>
         Add(
             MutationKind.CompareAndDelete, ByteString.CopyFrom(key.Span), ByteString.Empty, expected.ToMessage());
 
-    /// <summary>The same with the key as text (UTF-8).</summary>
+    /// <inheritdoc cref="CompareAndDelete(ReadOnlyMemory{byte}, KvExpectation)"/>
     public WriteBatch CompareAndDelete(string key, KvExpectation expected) =>
         Add(MutationKind.CompareAndDelete, OfKey(key), ByteString.Empty, expected.ToMessage());
 
     /// <summary>
-    /// Nothing of the batch takes effect unless <paramref name="key"/> is as <paramref name="expected"/>. It is not
-    /// changed. The batch must be atomic from then on: <see cref="MustBeAtomic"/>.
+    /// Adds the condition that a key matches an expectation, without changing the key, and sets
+    /// <see cref="MustBeAtomic"/>. If the condition fails, nothing takes effect.
     /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch Require(ReadOnlyMemory<byte> key, KvExpectation expected)
     {
         MustBeAtomic = true;
         return Add(MutationKind.Check, ByteString.CopyFrom(key.Span), ByteString.Empty, expected.ToMessage());
     }
 
-    /// <summary>The same with the key as text (UTF-8).</summary>
+    /// <inheritdoc cref="Require(ReadOnlyMemory{byte}, KvExpectation)"/>
     public WriteBatch Require(string key, KvExpectation expected) =>
         Require(TextBytes.Of(key, nameof(key)), expected);
 
     /// <summary>
-    /// Nothing of the batch takes effect unless the lock still has this holder, as the store decides it at that moment.
-    /// The keys have to lie in the region of the lock: give it a name that begins like them.
+    /// Adds the condition that a lock still has this holder, which rejects the late writes of a former holder. The
+    /// batch's keys must be in the lock's region, so give them a common prefix.
     /// </summary>
+    /// <param name="held">The held lock.</param>
+    /// <returns>This batch, for chaining.</returns>
     public WriteBatch Require(KvLock held)
     {
         ArgumentNullException.ThrowIfNull(held);
@@ -174,7 +185,7 @@ public sealed class WriteBatch
         return Require(key.Memory, KvExpectation.Revision(held.Token));
     }
 
-    /// <summary>Empties the batch for use again.</summary>
+    /// <summary>Removes all mutations, so that the batch can be reused.</summary>
     public void Clear()
     {
         _mutations.Clear();

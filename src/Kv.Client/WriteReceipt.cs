@@ -1,9 +1,8 @@
 namespace Kv.Client;
 
-/// <summary>Proof that a write took effect.</summary>
+/// <summary>The receipt of a write that took effect.</summary>
 /// <param name="Revision">
-/// The revision the key has from this write. It strictly rises for one key over the key's whole life; between keys it
-/// orders nothing.
+/// The key's new revision. Revisions increase strictly for one key, and do not order different keys.
 /// </param>
-/// <param name="RegionId">The region that did it, at that time.</param>
+/// <param name="RegionId">The region that executed the write.</param>
 public readonly record struct WriteReceipt(ulong Revision, ulong RegionId);

@@ -31,7 +31,7 @@ internal static class CtlCommandLine
         {
             string command = Path(parsed.CommandResult.Command);
             string what = parsed.UnmatchedTokens is [var unknown, ..]
-                ? $"'{unknown}' is no command, option or further argument of '{command}'"
+                ? $"'{unknown}' is not a command, option or argument of '{command}'"
                 : fault ?? parsed.Errors[0].Message.TrimEnd('.');
             await environment.Error.WriteLineAsync($"kvctl: {CtlFailures.OneLine(what)}; see '{command} --help'");
             return ExitCode.Usage;
@@ -68,11 +68,11 @@ internal static class CtlCommandLine
     {
         var root = new RootCommand(
             """
-            Talks to a KvStore cluster: data, regions, stores, and a playground on this machine.
+            Reads, writes and administers a KvStore cluster, and runs a playground on this machine.
 
             Keys and values are text, 0x… (hexadecimal), b64:… (base64), or text:… for text that looks like these.
             Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no such key (get, exists),
-            4 outcome not known, 5 not as expected (--expect-…), 6 damaged (… verify),
+            4 outcome not known, 5 not as expected (--expect-…), 6 corrupt (… verify),
             7 unhealthy (cluster check, store can-stop), 130 stopped.
             """);
         for (int i = 0; i < root.Options.Count; i++)

@@ -16,11 +16,11 @@ internal static class CtlFailures
             ExitCode.Undetermined, With(cause.Message, "the write may or may not have taken effect: read the key "
                 + "before writing again"), cause),
         KvDeleteRangeException => CtlException.Failure(
-            With(cause.Message, "the rest is still there: run it again"), cause),
+            With(cause.Message, "the remaining keys were not deleted: run the command again"), cause),
         KvTimeoutException => CtlException.Failure(
-            With(cause.Message, "try again, give it longer with --timeout, or see 'kvctl cluster status'"), cause),
+            With(cause.Message, "try again, raise --timeout, or see 'kvctl cluster status'"), cause),
         KvUnavailableException { IsPlacementMissing: true } => CtlException.Failure(
-            With(cause.Message, "an election takes seconds: try again, or give it longer with --timeout"), cause),
+            With(cause.Message, "an election takes seconds: try again, or raise --timeout"), cause),
         KvUnavailableException => CtlException.Failure(
             With(cause.Message,
                 "check that the stores run and that --seeds or KVCTL_SEEDS names their client addresses"), cause),
@@ -45,10 +45,10 @@ internal static class CtlFailures
         string stores = string.Join(',', lost.UnheardStores);
         return CtlException.Failure(
             With(cause.Message, stores.Length > 0
-                ? $"the system region has no quorum, and nobody hears the stores {stores}: start them again (with "
+                ? $"the system region has no quorum, and the stores {stores} are unreachable: start them again (with "
                     + "--join if all addresses have changed), or if they are permanently lost, see 'kvctl unsafe "
                     + $"recover --failed-stores {stores} --dry-run' (with --surely-off if their machines are off)"
-                : "most of its voters are damaged: see 'kvctl unsafe recover --dry-run'"),
+                : "most of its voters are corrupt: see 'kvctl unsafe recover --dry-run'"),
             cause);
     }
 

@@ -7,7 +7,7 @@ public static class Answer
     public const string NotHere = "placement does not run on this store";
 
     /// <summary>How an operator ends whose placement has moved: its outcome is not known.</summary>
-    public const string Moved = "placement moved to another store; what it had ordered may still be carried out";
+    public const string Moved = "placement moved to another store; its earlier orders may still be carried out";
 
     internal const string Busy = "placement is busy, try again";
 }

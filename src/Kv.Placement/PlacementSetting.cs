@@ -32,35 +32,38 @@ public sealed record PlacementSetting(
 
     public static readonly IReadOnlyList<PlacementSetting> All =
     [
-        new("placement.regionBytesMax", "a region above this is split; 0: none is", SettingUnit.Bytes, 0,
+        new("placement.regionBytesMax", "regions above this size are split; 0: never", SettingUnit.Bytes, 0,
             1_024 * Gibi, static o => (long)o.RegionBytesMax, static (o, v) => o with { RegionBytesMax = (ulong)v }),
-        new("placement.regionKeysMax", "a region with more keys than this is split; 0: none is", SettingUnit.Count, 0,
+        new("placement.regionKeysMax", "regions with more keys are split; 0: never", SettingUnit.Count, 0,
             1_000_000_000_000, static o => (long)o.RegionKeysMax,
             static (o, v) => o with { RegionKeysMax = (ulong)v }),
-        new("placement.regionBytesMin", "a region below this is merged with a neighbour; 0: none is",
+        new("placement.regionBytesMin", "regions below this size are merged with a neighbour; 0: never",
             SettingUnit.Bytes, 0, Gibi, static o => (long)o.RegionBytesMin,
             static (o, v) => o with { RegionBytesMin = (ulong)v }),
-        new("placement.mergeAfterMs", "time for which small regions must have been as they are to be merged",
+        new("placement.mergeAfterMs", "time for which small regions must be unchanged before they are merged",
             SettingUnit.Ms, 60_000, 30 * DayMs, static o => o.MergeAfterMs,
             static (o, v) => o with { MergeAfterMs = v }),
-        new("placement.regionRequestsMax", "a region with more requests per second, for 10 s, is split; 0: none is",
+        new("placement.regionRequestsMax", "regions with more requests per second, for 10 s, are split; 0: never",
             SettingUnit.Count, 0, 1_000_000_000, static o => (long)o.RegionRequestsMax,
             static (o, v) => o with { RegionRequestsMax = (ulong)v }),
         new("placement.hotRequestsMin",
-            "requests per second above the mean from which a store hands busy leaders on; 0: none does",
+            "requests per second above the mean at which a store transfers busy leaders; 0: never",
             SettingUnit.Count, 0, 1_000_000_000, static o => o.HotRequestsMin,
             static (o, v) => o with { HotRequestsMin = v }),
-        new("placement.hotPercentMax", "and percent of the mean that it must have", SettingUnit.Count, 101, 10_000,
+        new("placement.hotPercentMax",
+            "percent of the mean request rate that a store must also exceed to transfer busy "
+                + "leaders", SettingUnit.Count, 101, 10_000,
             static o => o.HotPercentMax, static (o, v) => o with { HotPercentMax = (int)v }),
-        new("placement.votersPerRegion", "voters of each region, as far as there are stores for them",
+        new("placement.votersPerRegion", "voting replicas per region, if there are enough stores",
             SettingUnit.Count, 1, 9, static o => o.VotersPerRegion,
             static (o, v) => o with { VotersPerRegion = (int)v }),
-        new("placement.storeDownMs", "silence after which a store's peers are made anew elsewhere", SettingUnit.Ms,
+        new("placement.storeDownMs",
+            "time after which the replicas of an unreachable store are re-created elsewhere", SettingUnit.Ms,
             10_000, 7 * DayMs, static o => o.StoreDownMs, static (o, v) => o with { StoreDownMs = v }),
-        new("placement.peerMovesMax", "peers that placement moves to one store, and from one, at a time; 0: none",
+        new("placement.peerMovesMax", "concurrent replica moves to one store, and from one store; 0: none",
             SettingUnit.Count, 0, 10_000, static o => o.PeerMovesOpenMax,
             static (o, v) => o with { PeerMovesOpenMax = (int)v }),
-        new("placement.leaderTransfersMax", "leaders moved in one round to spread them evenly; 0: none are",
+        new("placement.leaderTransfersMax", "leader transfers per balancing round; 0: none",
             SettingUnit.Count, 0, 10_000, static o => o.TransfersPerRoundMax,
             static (o, v) => o with { TransfersPerRoundMax = (int)v }),
     ];
@@ -69,6 +72,6 @@ public sealed record PlacementSetting(
 
     /// <summary>Why the value cannot be set; null = it can.</summary>
     public string? Refuse(long value) => value < Min || value > Max
-        ? string.Create(CultureInfo.InvariantCulture, $"{Name} lies between {Min} and {Max}, not at {value}")
+        ? string.Create(CultureInfo.InvariantCulture, $"{Name} must be between {Min} and {Max}, not {value}")
         : null;
 }

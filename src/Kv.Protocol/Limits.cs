@@ -11,7 +11,7 @@ public sealed record Limits
 
     public const int ValueBytesCeiling = 8 * 1024 * 1024;
 
-    /// <summary>Longest key that can be written, in bytes. Empty keys are refused for point operations.</summary>
+    /// <summary>Longest key that can be written, in bytes. Empty keys are rejected for point operations.</summary>
     public int KeyBytesMax { get; init; } = KeyBytesCeiling;
 
     /// <summary>
@@ -20,29 +20,28 @@ public sealed record Limits
     /// </summary>
     public int KnownKeyBytesMax => Math.Max(KeyBytesMax, KeyBytesCeiling);
 
-    /// <summary>Longest bound of a range: it may lie right behind the longest key, which takes one byte more.</summary>
+    /// <summary>Longest bound of a range: one byte more than the longest key, so that it can follow that key.</summary>
     public int BoundBytesMax => Math.Max(KeyBytesMax, KeyBytesCeiling + 1);
 
     public int ValueBytesMax { get; init; } = 1024 * 1024;
 
-    /// <summary>Most mutations in one write.</summary>
+    /// <summary>Maximum mutations in one write.</summary>
     public int BatchCountMax { get; init; } = 10_000;
 
-    /// <summary>Most key and value bytes in one write.</summary>
+    /// <summary>Maximum key and value bytes in one write.</summary>
     public int BatchBytesMax { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>Most keys in one multi-get.</summary>
+    /// <summary>Maximum keys in one multi-get.</summary>
     public int MultiGetCountMax { get; init; } = 10_000;
 
     /// <summary>
-    /// Most bytes in one scan page or one answer to a multi-get; stock gRPC clients refuse responses above 4 MiB (Wire
-    /// law).
+    /// Maximum bytes in one scan page or multi-get response; stock gRPC clients reject responses above 4 MiB.
     /// </summary>
     public int ScanPageBytesMax { get; init; } = 1024 * 1024;
 
     public int ScanPageRowsMax { get; init; } = 10_000;
 
-    /// <summary>Most requests in one message of a pipeline.</summary>
+    /// <summary>Maximum requests in one message of a pipeline.</summary>
     public int PipelineCountMax { get; init; } = 4096;
 
     /// <summary>Largest message accepted on the client port.</summary>

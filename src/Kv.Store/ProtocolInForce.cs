@@ -55,7 +55,7 @@ public sealed class ProtocolInForce
 
         return row.Length == RowBytes && row[0] == Format
             ? new ProtocolInForce(BinaryPrimitives.ReadUInt32LittleEndian(row.AsSpan(1)), newest)
-            : throw new MalformedDataException("the protocol version in force is written in an unknown format");
+            : throw new MalformedDataException("the protocol version active is written in an unknown format");
     }
 
     /// <summary>
@@ -120,6 +120,6 @@ public sealed class ProtocolInForce
     internal void OnDurable(uint version) => Volatile.Write(ref _current, version);
 
     private static string TooOld(StoreId store, uint knows, uint version) =>
-        $"protocol {version} is in force in the cluster, and the program of store {store} knows up to {knows}: start "
-        + $"store {store} with a newer program";
+        $"protocol {version} is active in the cluster, and the binary of store {store} supports up to {knows}: upgrade "
+            + $"store {store}";
 }

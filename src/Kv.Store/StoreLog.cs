@@ -8,7 +8,8 @@ internal static partial class StoreLog
     [LoggerMessage(2001, LogLevel.Error, "region {Region} peer {Peer} has stopped: {Reason}")]
     public static partial void PeerStopped(ILogger logger, ulong region, ulong peer, string reason);
 
-    [LoggerMessage(2002, LogLevel.Warning, "store {Store} is silent for {SilenceMs} ms: the regions it led elect")]
+    [LoggerMessage(2002, LogLevel.Warning,
+        "store {Store} has missed heartbeats for {SilenceMs} ms: the regions it led elect new leaders")]
     public static partial void StoreSilent(ILogger logger, ulong store, int silenceMs);
 
     [LoggerMessage(2003, LogLevel.Information, "store {Store} is heard, incarnation {Incarnation}")]
@@ -25,10 +26,10 @@ internal static partial class StoreLog
 
     [LoggerMessage(
         2007, LogLevel.Error,
-        "the {Loop} has not moved for {ProgressMs} ms: this store gives up its leaderships until it moves again")]
+        "the {Loop} has made no progress for {ProgressMs} ms: this store transfers its leaderships until it recovers")]
     public static partial void Stalls(ILogger logger, string loop, int progressMs);
 
-    [LoggerMessage(2008, LogLevel.Warning, "log and apply move again")]
+    [LoggerMessage(2008, LogLevel.Warning, "log and apply make progress again")]
     public static partial void Moves(ILogger logger);
 
     [LoggerMessage(2009, LogLevel.Warning, "region {Region} was not changed: {Reason}")]
@@ -52,40 +53,41 @@ internal static partial class StoreLog
     public static partial void RegionMerged(ILogger logger, ulong region, ulong into);
 
     [LoggerMessage(
-        2016, LogLevel.Information, "data in {Ranges} ranges that no peer here answers for is removed")]
+        2016, LogLevel.Information, "removed the data of {Ranges} ranges that belong to no peer on this store")]
     public static partial void StraysRemoved(ILogger logger, int ranges);
 
     [LoggerMessage(
         2017,
         LogLevel.Warning,
-        "the wall clock here is wrong, if most other stores are right: data goes by theirs, {Ms} ms from it")]
+        "this store's wall clock differs by {Ms} ms from most other stores: region time follows theirs")]
     public static partial void ClockCorrected(ILogger logger, long ms);
 
     [LoggerMessage(
         2018,
         LogLevel.Error,
-        "the data folder is not what it was: {Reason}. No peer here votes or serves until placement has replaced it")]
+        "the data directory is inconsistent: {Reason}. No peer here votes or serves until placement has replaced it")]
     public static partial void FolderApart(ILogger logger, string reason);
 
     [LoggerMessage(
         2019,
         LogLevel.Error,
-        "the raft log is damaged and set aside: {Reason}. No peer here votes or serves until it is replaced")]
+        "the raft log is corrupt and set aside: {Reason}. No peer here votes or serves until it is replaced")]
     public static partial void LogSetAside(ILogger logger, string reason);
 
-    [LoggerMessage(2020, LogLevel.Error, "table {File} of the engine is damaged: {Reason}")]
+    [LoggerMessage(2020, LogLevel.Error, "table {File} of the engine is corrupt: {Reason}")]
     public static partial void TableDamaged(ILogger logger, string file, string reason);
 
-    [LoggerMessage(2021, LogLevel.Warning, "damaged table {File} stays for now: {Why}")]
+    [LoggerMessage(2021, LogLevel.Warning, "corrupt table {File} stays for now: {Why}")]
     public static partial void TableStays(ILogger logger, string file, string why);
 
     [LoggerMessage(
         2022,
         LogLevel.Warning,
-        "region {Region} peer {Peer}: its data is damaged ({Reason}); it votes on, and a snapshot will bring the data")]
+        "region {Region} peer {Peer}: its data is corrupt ({Reason}); it keeps voting, and will be rebuilt from a "
+            + "snapshot")]
     public static partial void DataDamaged(ILogger logger, ulong region, ulong peer, string reason);
 
-    [LoggerMessage(2023, LogLevel.Information, "region {Region}: its damaged data was made anew")]
+    [LoggerMessage(2023, LogLevel.Information, "region {Region}: its corrupt data was rebuilt")]
     public static partial void DataHealed(ILogger logger, ulong region);
 
     [LoggerMessage(
@@ -95,6 +97,6 @@ internal static partial class StoreLog
     [LoggerMessage(2025, LogLevel.Information, "region {Region}: a client asks to delete all its keys")]
     public static partial void RegionCleared(ILogger logger, ulong region);
 
-    [LoggerMessage(2013, LogLevel.Information, "operator {Operator}, region {Region}: refused: {Why}")]
+    [LoggerMessage(2013, LogLevel.Information, "operator {Operator}, region {Region}: rejected: {Why}")]
     public static partial void OrderRefused(ILogger logger, ulong @operator, ulong region, string why);
 }

@@ -69,7 +69,7 @@ public sealed class TextInputTests
             byte[] cut = packed[..length];
             InvalidDataException error = Assert.Throws<InvalidDataException>(
                 () => TextInput.ReadAll(new MemoryStream(cut), bytesMax: 10_000_000));
-            Assert.Contains("damaged or cut short", error.Message, StringComparison.Ordinal);
+            Assert.Contains("corrupt or truncated", error.Message, StringComparison.Ordinal);
         }
     }
 
@@ -86,7 +86,7 @@ public sealed class TextInputTests
     [InlineData("28b52ffd0458", "zstd")]
     [InlineData("fd377a585a0000", "xz")]
     [InlineData("425a683931415926", "bzip2")]
-    [InlineData("7b22003132", "no text")]
+    [InlineData("7b22003132", "not text")]
     public void ReadAll_WhatIsNoText_IsRefusedByName(string start, string name)
     {
         byte[] bytes = [.. Convert.FromHexString(start), .. new byte[100]];

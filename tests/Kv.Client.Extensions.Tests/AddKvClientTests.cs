@@ -65,7 +65,7 @@ public sealed class AddKvClientTests
     [InlineData("Kv:OperationTimeout", "soon", "Kv:OperationTimeout: 'soon' is not a time as 00:00:10")]
     [InlineData("Kv:OperationsMax", "-1", "Kv:OperationsMax: '-1' is not a whole number")]
     [InlineData("Kv:ConnectLazily", "", "Kv:ConnectLazily: '' is not true or false")]
-    [InlineData("Other", "", "no store is named: set Kv:Seeds or ConnectionStrings:Kv")]
+    [InlineData("Other", "", "no seeds are configured: set Kv:Seeds or ConnectionStrings:Kv")]
     public void Mistakes_AreNamed(string key, string value, string message)
     {
         using ServiceProvider services = Services(new() { [key] = value });

@@ -55,7 +55,7 @@ public sealed class KvFakeTests
         await kv.PutAsync("session", "one", PutOptions.Default, Ct);
         KvValueException refused =
             await Assert.ThrowsAsync<KvValueException>(async () => await kv.AddAsync("session", 1, Ct));
-        Assert.Contains("which is no decimal number", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("which is not a 64-bit decimal integer", refused.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<KvInvalidRequestException>(
             async () => await kv.PutAsync("a", "b", new PutOptions { TimeToLive = TimeSpan.Zero }, Ct));
     }

@@ -30,7 +30,7 @@ public sealed class ArgumentTests
     {
         { "expected", "expected: nothing is expected; give absent, value or revision" },
         { "no expectation", "expected: nothing is expected; give absent, value or revision" },
-        { "revision 0", "expected: no write has revision 0; to expect no key, say absent" },
+        { "revision 0", "expected: no write has revision 0; to expect a missing key, use absent" },
         { "absent", "expected: a key that is expected to be absent cannot be deleted; give a value or revision" },
         { "long", "expected: 1048577 bytes for key \"a\", the limit is 1048576" },
         { "negative", "number: -1, must be 0 or more" },

@@ -30,7 +30,7 @@ public sealed class AtomicBatchTests
 
         var error = Assert.IsType<KvSeveralRegionsException>(write.Error);
         Assert.False(error.MaybeApplied);
-        Assert.Contains("key \"z\" lies behind region 10", error.Message);
+        Assert.Contains("key \"z\" is after region 10", error.Message);
         Assert.Equal(BatchPartOutcome.NotApplied, Assert.Single(write.ToResult().Parts).Outcome);
         rig.ExpectNothing();
     }

@@ -24,15 +24,15 @@ public sealed class ConnectTests
     [InlineData(" , ", "name at least one store")]
     [InlineData("localhost", "'localhost' has no port")]
     [InlineData("[::1]", "'[::1]' has no port")]
-    [InlineData("::1:7400", "'::1:7400' is no address")]
+    [InlineData("::1:7400", "'::1:7400' is not an address")]
     [InlineData("a:1,b:0", "'b:0' has no port from 1 to 65535")]
     [InlineData("a:1,b:70000", "'b:70000' has no port from 1 to 65535")]
     [InlineData("a:x", "'a:x' has no port from 1 to 65535")]
     [InlineData("http://a:1/path", "'http://a:1/path' has no port from 1 to 65535")]
     [InlineData("https://a:1,http://b:1", "'http://b:1' asks for no TLS")]
-    [InlineData("redis://a:1", "'redis://a:1' has a scheme that is not spoken here")]
-    [InlineData("user@a:1", "'user@a:1' is no address")]
-    [InlineData("a b:1", "'a b:1' is no address")]
+    [InlineData("redis://a:1", "'redis://a:1' has an unsupported scheme")]
+    [InlineData("user@a:1", "'user@a:1' is not an address")]
+    [InlineData("a b:1", "'a b:1' is not an address")]
     [InlineData(":7400", "':7400' has no port")]
     public async Task Seeds_ThatAreNone_AreRefusedAtOnceByName(string seeds, string why)
     {
@@ -71,7 +71,7 @@ public sealed class ConnectTests
             Ct);
 
         var error = await Assert.ThrowsAsync<KvUnavailableException>(async () => await client.PutAsync("k", "v", Ct));
-        Assert.StartsWith($"no store answered at 127.0.0.1:{port}; is the cluster running", error.Message);
+        Assert.StartsWith($"no store responded at 127.0.0.1:{port}; is the cluster running", error.Message);
         Assert.False(error.MaybeApplied);
 
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(1, port);

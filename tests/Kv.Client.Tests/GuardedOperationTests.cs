@@ -63,7 +63,7 @@ public sealed class GuardedOperationTests
 
         var error = Assert.IsType<KvSequenceExhaustedException>(write.Error);
         Assert.False(error.MaybeApplied);
-        Assert.Contains("stands at 42, and 5 more", error.Message, StringComparison.Ordinal);
+        Assert.Contains("is at 42, and 5 more", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -262,7 +262,7 @@ public sealed class KvClientLoopbackTests
 
         var error = await Assert.ThrowsAsync<KvUnavailableException>(() => KvClient.ConnectAsync(options, Cancelled));
 
-        Assert.StartsWith("no store answered at 127.0.0.1:1;", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("no store responded at 127.0.0.1:1;", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', error.Message);
     }
 
@@ -276,7 +276,7 @@ public sealed class KvClientLoopbackTests
         var error = await Assert.ThrowsAsync<KvUnavailableException>(() => cluster.ConnectAsync(options));
 
         Assert.True(error.IsPlacementMissing);
-        Assert.StartsWith("stores answered, but none that runs placement", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("stores responded, but none that runs placement", error.Message, StringComparison.Ordinal);
         Assert.Contains("region 1", error.Message, StringComparison.Ordinal);
     }
 

@@ -243,7 +243,7 @@ public sealed class RegionErrorTests
 
         rig.ReplyError(1, rig.Expect(storeId: 1), new RegionError
         {
-            Message = "data of region 1 is damaged on store 1, and no other store has it",
+            Message = "data of region 1 is corrupt on store 1, and no other store has it",
             NotReady = new NotReady { DataDamaged = new DataDamaged { StoreId = 1 } },
         });
 

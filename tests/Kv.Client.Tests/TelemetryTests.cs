@@ -103,12 +103,12 @@ public sealed class TelemetryTests
             await cluster.KillAsync(2, successor: 1);
             await client.PutAsync("z", "w", Ct);
 
-            Assert.Contains($"store at {address} does not answer: ", Assert.Single(log.Of(LogLevel.Warning)));
+            Assert.Contains($"store at {address} does not respond: ", Assert.Single(log.Of(LogLevel.Warning)));
             await LoopbackStore.StartAsync(3, cluster, int.Parse(address.Split(':')[1]));
             await cluster.KillAsync(1, successor: 3);
             await client.PutAsync("z", "x", Ct);
 
-            Assert.Equal($"store at {address} answers again", log.Of(LogLevel.Information)[0]);
+            Assert.Equal($"store at {address} responds again", log.Of(LogLevel.Information)[0]);
         }
     }
 

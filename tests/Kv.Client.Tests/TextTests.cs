@@ -37,8 +37,8 @@ public sealed class TextTests
         var error = Assert.Throws<KvInvalidRequestException>(() => new WriteBatch().Put("ab\udc01c", "v"));
 
         Assert.Equal(
-            "key: the text is not valid UTF-16: half a surrogate pair (U+DC01) at place 2; "
-            + "give bytes to store anything but text",
+            "key: the text is not valid UTF-16: half a surrogate pair (U+DC01) at index 2; pass bytes to store binary "
+                + "data",
             error.Message);
     }
 

@@ -32,7 +32,7 @@ public sealed partial class UpdateTests
         var text = await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await client.IncrementAsync("text"));
         var full = await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await client.IncrementAsync("full"));
 
-        Assert.Equal("key: \"text\" holds \"12 apples\", which is no whole number of 64 bits", text.Message);
+        Assert.Equal("key: \"text\" holds \"12 apples\", which is not a 64-bit decimal integer", text.Message);
         Assert.Equal("by", full.Argument);
         Assert.Equal("9223372036854775807", await client.GetTextAsync("full", Ct));
     }

@@ -77,8 +77,8 @@ public sealed class MistakenInputTests
     }
 
     [Theory]
-    [InlineData("01/02/2090", "no time such as")]
-    [InlineData("12:00", "no time such as")]
+    [InlineData("01/02/2090", "not a time such as")]
+    [InlineData("12:00", "not a time such as")]
     [InlineData("9999-01-01T00:00:00Z", "100 years")]
     public async Task Import_BadExpiry_IsBadInADryRunToo(string expires, string reason)
     {
@@ -108,7 +108,7 @@ public sealed class MistakenInputTests
         CtlResult result = await _ctl.RunAsync("import", "-");
 
         Assert.Equal(1, result.ExitCode);
-        Assert.StartsWith("kvctl: standard input is damaged", result.Error, StringComparison.Ordinal);
+        Assert.StartsWith("kvctl: standard input is corrupt", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public class AdministrationTests
         ObedientWorld world = new ObedientWorld(3).Start();
         Assert.Contains("no setting 'x'", Set(world, "x", 1).Refusal, StringComparison.Ordinal);
         Assert.Equal(
-            "placement.votersPerRegion lies between 1 and 9, not at 10",
+            "placement.votersPerRegion must be between 1 and 9, not 10",
             Set(world, "placement.votersPerRegion", 10).Refusal);
         Assert.Null(Set(world, "placement.votersPerRegion", 5, dryRun: true).Refusal);
         Assert.Equal(("3", false), Value(Of(Show(world), "placement.votersPerRegion")));
@@ -113,7 +113,7 @@ public class AdministrationTests
         var world = new ObedientWorld(4, new PlacementOptions { PeerMovesOpenMax = 0 });
         world.Add(1, 2, 3);
         world.Start().Run(1);
-        Assert.Contains("what this store holds is not known", Remove(world, 4).Refusal, StringComparison.Ordinal);
+        Assert.Contains("this store's replicas are not all known", Remove(world, 4).Refusal, StringComparison.Ordinal);
         world.Cover().Start(term: 7).Run(1);
         Assert.Contains("holds 2 peers", Remove(world, 1).Refusal, StringComparison.Ordinal);
         Assert.Null(Remove(world, 4).Refusal);

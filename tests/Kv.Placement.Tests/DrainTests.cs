@@ -53,8 +53,8 @@ public class DrainTests
         "kvctl scheduler resume repair-peers")]
     [InlineData(
         "stuck",
-        "none of their regions can change its peers, as region 10: 2 of its 3 voters are damaged or on silent "
-            + "stores: it can commit nothing",
+        "none of their regions can change its peers, as region 10: 2 of its 3 voters are corrupt or on unreachable "
+            + "stores: the region has no quorum",
         "start these stores again; if they are permanently lost (add --surely-off if their machines are off): "
             + "kvctl unsafe recover --failed-stores 2,3 --dry-run")]
     public void StuckDrain_SaysWhy_AndWhatToDo(string how, string blocked, string next)

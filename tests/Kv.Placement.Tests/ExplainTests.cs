@@ -46,7 +46,7 @@ public class ExplainTests
         world.World.Refuse(1, Assert.Single(world.World.Operators()).Id, "its disk is full");
         Explanation found = world.Explain(new ExplainRequest { RegionId = 10 }).Explanations.Single(
             static one => one.Reason == "being-changed");
-        Assert.EndsWith("; still tried, for store 1 refused: its disk is full", found.Text, StringComparison.Ordinal);
+        Assert.EndsWith("; still tried, for store 1 rejected: its disk is full", found.Text, StringComparison.Ordinal);
     }
 
     [Theory]

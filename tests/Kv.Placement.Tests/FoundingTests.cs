@@ -123,7 +123,7 @@ public class FoundingTests
         var taken = new FoundingWorld(3);
         taken.InitUntilAnswered(_ => 2, taken.InitRequest(taken.AddressOf(2)));
         Assert.Contains(
-            $"founder {taken.AddressOf(2)} belongs to cluster", taken.InitUntilAnswered(_ => 0, trial).Refusal,
+            $"initial store {taken.AddressOf(2)} belongs to cluster", taken.InitUntilAnswered(_ => 0, trial).Refusal,
             StringComparison.Ordinal);
     }
 
@@ -180,7 +180,7 @@ public class FoundingTests
 
         ulong cluster = world.InitUntilAnswered(_ => 0, world.InitRequest()).Value!.ClusterId;
         world.Run(50);
-        Assert.Equal($"store at {world.AddressOf(1)} takes part in another founding", wished!.Value.Failure);
+        Assert.Equal($"store at {world.AddressOf(1)} takes part in another bootstrap", wished!.Value.Failure);
         Assert.Equal(FoundingStep.Committed, world.Stores[1].Disk.Step);
         Assert.Equal(cluster, world.Stores[1].Disk.Plan.ClusterId);
     }
@@ -191,7 +191,8 @@ public class FoundingTests
         var world = new FoundingWorld(3);
         ulong first = world.InitUntilAnswered(_ => 2, world.InitRequest(world.AddressOf(2))).Value!.ClusterId;
         string? refusal = world.InitUntilAnswered(_ => 0, world.InitRequest()).Refusal;
-        Assert.Equal($"founder {world.AddressOf(2)} belongs to cluster {new ClusterId(first)} as store 1", refusal);
+        Assert.Equal(
+            $"initial store {world.AddressOf(2)} belongs to cluster {new ClusterId(first)} as store 1", refusal);
         Assert.Equal(FoundingStep.None, world.Stores[0].Disk.Step);
         Assert.Equal(FoundingStep.None, world.Stores[1].Disk.Step);
     }
@@ -203,7 +204,7 @@ public class FoundingTests
         world.Aliases["other-name:7401"] = world.AddressOf(1);
         string? refusal = world.InitUntilAnswered(
             _ => 0, world.InitRequest(world.AddressOf(0), world.AddressOf(1), "Other-Name:7401")).Refusal;
-        Assert.Equal($"founders {world.AddressOf(1)} and other-name:7401 are the same store", refusal);
+        Assert.Equal($"initial stores {world.AddressOf(1)} and other-name:7401 are the same store", refusal);
         Assert.Equal(FoundingStep.None, world.Stores[1].Disk.Step);
     }
 
@@ -215,7 +216,7 @@ public class FoundingTests
         world.Stores[0].Pump!.Init(
             world.InitRequest(world.AddressOf(0), world.AddressOf(1), "10.9.9.9:7401"), reply => answer = reply);
         world.Run(500, () => answer is not null);
-        Assert.Equal("founder 10.9.9.9:7401 cannot be reached: connection refused", answer!.Value.Failure);
+        Assert.Equal("initial store 10.9.9.9:7401 cannot be reached: connection refused", answer!.Value.Failure);
         Assert.All(world.Stores, static store => Assert.Equal(FoundingStep.None, store.Disk.Step));
         Assert.NotNull(world.InitUntilAnswered(_ => 0, world.InitRequest(world.AddressOf(0))).Value);
     }
@@ -268,7 +269,7 @@ public class FoundingTests
         Assert.Contains("--join", world.InitUntilAnswered(_ => 2, world.InitRequest()).Refusal,
             StringComparison.Ordinal);
         Assert.Contains(
-            $"founder {world.AddressOf(2)} was started with --join",
+            $"initial store {world.AddressOf(2)} was started with --join",
             world.InitUntilAnswered(_ => 0, world.InitRequest()).Refusal,
             StringComparison.Ordinal);
     }
@@ -278,8 +279,8 @@ public class FoundingTests
     [InlineData("", "name one, or an odd number")]
     [InlineData("a:1 b:1 c", "c is not host:port")]
     [InlineData("a:1 b:1 c:70000", "c:70000 is not host:port")]
-    [InlineData("a:1 b:1 A.:1", "founder address a:1 is named twice")]
-    [InlineData("x:1", "is not among the founders (x:1)")]
+    [InlineData("a:1 b:1 A.:1", "initial store address a:1 is named twice")]
+    [InlineData("x:1", "is not among the initial stores (x:1)")]
     [InlineData("10.0.0.1:7400", "10.0.0.1:7400 is the client address of the store at 10.0.0.1:7401")]
     public void WrongFounders_AreRefusedByName(string founders, string expected)
     {

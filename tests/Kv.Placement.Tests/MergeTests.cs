@@ -86,7 +86,7 @@ public class MergeTests
     }
 
     [Theory]
-    [InlineData(10, 30, "regions 10 and 30 are no neighbours")]
+    [InlineData(10, 30, "regions 10 and 30 are not neighbours")]
     [InlineData(10, 10, "region 10 cannot be merged into itself")]
     [InlineData(10, 99, "region 99 is not known to placement")]
     [InlineData(99, 10, "region 99 is not known to placement")]
@@ -106,7 +106,7 @@ public class MergeTests
         SplitResult? split = null;
         world.Driver.SplitRegion(new RegionId(20), [], 2, dryRun: false, answer => split = answer);
         world.Run();
-        Assert.Equal("region 20 is taking region 10 over already", split!.Value.Refusal);
+        Assert.Equal("region 20 is being merged with region 10 already", split!.Value.Refusal);
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public class MergeTests
             world.Refuse(2, id, "no");
         }
 
-        Assert.Equal("region 10 was not merged: store 2 refused: no", _result!.Value.Refusal);
+        Assert.Equal("region 10 was not merged: store 2 rejected: no", _result!.Value.Refusal);
     }
 
     /// <summary>Nobody asked: small regions are joined when they have been quiet for long, and stay small.</summary>

@@ -43,7 +43,7 @@ public class PeerChangeTests
     [InlineData("1V 2v 3v", "add 2", "region 10 has a voter on store 2 already")]
     [InlineData("1V 2l", "add 2", "region 10 has a learner on store 2 already")]
     [InlineData("1V 2v 3v", "add 9", "there is no store 9")]
-    [InlineData("1V 2v 3v", "learn 5", "store 5 is silent")]
+    [InlineData("1V 2v 3v", "learn 5", "store 5 is unreachable")]
     [InlineData("1V 2l", "promote 2, promote 2", "the peer of region 10 on store 2 is a voter already")]
     [InlineData("1V", "promote 2", "region 10 has no peer on store 2")]
     [InlineData("1V", "remove 2", "region 10 has no peer on store 2")]
@@ -52,8 +52,8 @@ public class PeerChangeTests
     [InlineData("1V 2l", "remove 2", null)]
     [InlineData("1V 2v 5v", "remove 5", null)]
     [InlineData("1V 2v 5v", "remove 2",
-        "without its voter on store 2 region 10 would have 2 voters, 1 of them on "
-        + "stores that are up: too few to go on")]
+        "without its voter on store 2 region 10 would have 2 voters, 1 of them on stores that are up: too few for a "
+            + "quorum")]
     [InlineData("1V 2i", "add 3", "the peers of region 10 are being changed already")]
     [InlineData("1V", "none 3", "a change of kind 0 is not known")]
     [InlineData("1V", "", "no change is named")]
@@ -173,7 +173,7 @@ public class PeerChangeTests
         }
 
         Assert.Equal(
-            "the peers of region 10 were not changed as asked: store 1 refused: no room", result!.Value.Refusal);
+            "the peers of region 10 were not changed as asked: store 1 rejected: no room", result!.Value.Refusal);
         Assert.Empty(world.TakePeerChanges());
     }
 
@@ -195,8 +195,8 @@ public class PeerChangeTests
         }
 
         Assert.Equal(
-            "the peers of region 10 were not changed as asked: not done within 20000 ms: "
-            + "store 1 refused: the learner lags",
+            "the peers of region 10 were not changed as asked: not done within 20000 ms: store 1 rejected: the learner "
+                + "lags",
             result!.Value.Refusal);
     }
 

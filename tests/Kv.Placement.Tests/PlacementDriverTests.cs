@@ -414,7 +414,7 @@ public class PlacementDriverTests
         world.MoveTo(world.Driver, term: 4);
         Assert.Empty(answers);
         world.EndHanging();
-        Assert.Contains("it is not known", Assert.Single(answers), StringComparison.Ordinal);
+        Assert.Contains("may not have been recorded", Assert.Single(answers), StringComparison.Ordinal);
         Assert.Null(world.Status().Stores[1].Drain);
         var again = new DrainStoreRequest { StoreId = 2 };
         Assert.NotNull(world.Ask<DrainStoreResponse>((driver, done) => driver.Ask(again, done)).Value!.Store.Drain);

@@ -16,7 +16,7 @@ public class PriorityTests
         ObedientWorld world = Spreading();
         RegionReport region = world.Regions.First(static one => one.Region.Peers.Count == 4);
         var id = new RegionId(region.Region.Id);
-        string? refusal = "not told";
+        string? refusal = "not reported";
         switch (wish)
         {
             case "transfer":
@@ -36,7 +36,7 @@ public class PriorityTests
 
         world.Run(4);
         OperatorStatus given = world.World.Operators(ended: true).First(one => one.RegionId == id.Value
-            && one.Failure.Contains("an administrator's wish goes first", StringComparison.Ordinal));
+            && one.Failure.Contains("an administrative request takes priority", StringComparison.Ordinal));
         Assert.Equal("low", given.Priority);
         Assert.DoesNotContain(region.Region.Peers, static peer => peer.Role == PeerRole.Learner);
         if (wish == "split")
@@ -113,7 +113,8 @@ public class PriorityTests
         Assert.Contains("add a voter on store 4", repair.What, StringComparison.Ordinal);
         Assert.Contains(
             world.World.Operators(ended: true),
-            one => one.RegionId == drained && one.Failure == $"region {damaged} has lost a peer, and needs the room");
+            one => one.RegionId == drained && one.Failure ==
+                $"region {damaged} has lost a peer, and its repair takes priority");
     }
 
     /// <summary>What has lost a peer in one zone waits for room in that zone: no other can do for it.</summary>

@@ -162,7 +162,7 @@ public class ReasonTests
 
     [Theory]
     [InlineData(7, "its learner on store 4 has not caught up: it is 299993 entries behind")]
-    [InlineData(null, "its learner on store 4 has not caught up: that store has told nothing of it")]
+    [InlineData(null, "its learner on store 4 has not caught up: that store has not reported it")]
     [InlineData(250_000, null)]
     public void LearnerThatStaysBehind_IsNamed_WithTheWayToRemoveIt(int? applied, string? text)
     {
@@ -170,7 +170,8 @@ public class ReasonTests
             .SingleOrDefault(static one => one.Reason == "learner-behind");
         Assert.Equal(text, found?.Text);
         Assert.Equal(
-            text is null ? null : "if nobody wants it: kvctl region remove-peer --region 10 --store 4", found?.Next);
+            text is null ? null : "if the learner is not needed: kvctl region remove-peer --region 10 --store "
+                + "4", found?.Next);
     }
 
     [Fact]

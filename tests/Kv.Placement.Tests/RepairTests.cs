@@ -122,7 +122,8 @@ public class RepairTests
         world.Run(11);
         Explanation lost = world.Explain(new ExplainRequest { RegionId = 10 }).Explanations.Single(
             static one => one.Reason == "majority-lost");
-        Assert.StartsWith("2 of its 3 voters are damaged or on silent stores", lost.Text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "2 of its 3 voters are corrupt or on unreachable stores", lost.Text, StringComparison.Ordinal);
         Assert.Equal(next, lost.Next);
     }
 
@@ -274,7 +275,7 @@ public class RepairTests
         Drain(world, 1);
         world.Run(2);
         Assert.Equal(
-            "no other store that can hold peers has room for one of its regions: add a store",
+            "no other eligible store has enough free space for one of its regions: add a store",
             world.World.Status().Stores[0].Drain.Blocked);
         world[4].Change = static report => (report.FreeBytes, report.DataBytes) = (200 * MiB, MiB);
         world.Run(70);

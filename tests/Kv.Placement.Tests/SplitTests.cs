@@ -61,10 +61,10 @@ public class SplitTests
     [InlineData(10, "", 1, "a region is split into 2 regions or more")]
     [InlineData(10, "", 257, "256 new regions were asked for; at most 64 are made at a time")]
     [InlineData(10, "c c", 0, "split key \"c\" is given twice")]
-    [InlineData(10, "d c", 0, "split key \"c\" comes after a greater one; they must rise")]
+    [InlineData(10, "d c", 0, "split key \"c\" follows a greater key; split keys must be in ascending order")]
     [InlineData(10, "b", 0, "split key \"b\" is where region 10 begins already")]
-    [InlineData(10, "c m", 0, "split key \"m\" lies outside of region 10")]
-    [InlineData(10, "a", 0, "split key \"a\" lies outside of region 10")]
+    [InlineData(10, "c m", 0, "split key \"m\" is outside region 10")]
+    [InlineData(10, "a", 0, "split key \"a\" is outside region 10")]
     [InlineData(11, "x", 0, "region 11 has no known leader")]
     [InlineData(1, "x", 0, "the system region is never split")]
     [InlineData(99, "x", 0, "region 99 is not known to placement")]
@@ -118,7 +118,7 @@ public class SplitTests
         world.Refuse(1, id - 1_000_000, "of another term");
         Assert.Null(result);
         world.Refuse(1, id, "the log is full");
-        Assert.Equal("region 10 was not split: store 1 refused: the log is full", result!.Value.Refusal);
+        Assert.Equal("region 10 was not split: store 1 rejected: the log is full", result!.Value.Refusal);
     }
 
     [Fact]

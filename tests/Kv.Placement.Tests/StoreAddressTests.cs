@@ -29,8 +29,8 @@ public class StoreAddressTests
     {
         ObedientWorld world = World();
         Assert.Equal(
-            "address 10.0.0.3:7401 is that of store 3, which was heard a moment ago; a new store takes its place as "
-            + "soon as it is silent",
+            "address 10.0.0.3:7401 is that of store 3, which was heard a moment ago; a new store replaces it as soon "
+                + "as it is unreachable",
             world.Join(ThirdAddress, attempt: 7).NotReady);
         world.Run(20);
         Assert.Equal(StoreState.Up, Status(world, 3)!.State);
@@ -48,7 +48,8 @@ public class StoreAddressTests
             Assert.Equal(["replaced", "down"], Status(world, 3)!.Troubles);
             Explanation why = world.Explain(new ExplainRequest { StoreId = 3 }).Explanations[0];
             Assert.Equal(
-                ("store-replaced", "store 3 counts as lost: a new store with an empty folder is at its address", false),
+                ("store-replaced",
+                    "store 3 counts as lost: a new store with an empty directory is at its address", false),
                 (why.Reason, why.Text, why.Blocks));
             Assert.Single(
                 world.Explain(new ExplainRequest { RegionId = 10 }).Explanations,

@@ -93,7 +93,7 @@ public class UnwantedLeaderTests
     }
 
     [Theory]
-    [InlineData("evicted", "store 2 shall lead nothing, so that the leader would be moved away again")]
+    [InlineData("evicted", "the leaders of store 2 are evicted, so that the leader would be moved away again")]
     [InlineData(
         "behind", "the peer of region 10 on store 2 has not caught up: it is 300000 entries behind")]
     public void TransferThatWouldNotLast_IsRefusedByName(string how, string refusal)

@@ -28,8 +28,9 @@ public class WishTests
         Start(new PlacementOptions { TransfersPerRoundMax = 0 });
         _world.Driver.OnContact(new StoreId(3), silent: true);
 
-        Assert.Equal("store 3 is silent", Transfer(10, 3, dryRun)!.Value.Refusal);
-        Assert.StartsWith("store 3 is silent: regions are merged", Merge(10, 11, dryRun), StringComparison.Ordinal);
+        Assert.Equal("store 3 is unreachable", Transfer(10, 3, dryRun)!.Value.Refusal);
+        Assert.StartsWith(
+            "store 3 is unreachable: regions are merged", Merge(10, 11, dryRun), StringComparison.Ordinal);
         Assert.Empty(_world.Operators());
     }
 
@@ -41,7 +42,8 @@ public class WishTests
     {
         _world.Driver.OnContact(new StoreId(2), silent: true);
         _world.Driver.OnContact(new StoreId(3), silent: true);
-        const string Why = "region 10: 2 of its 3 voters are damaged or on silent stores: it can commit nothing";
+        const string Why =
+            "region 10: 2 of its 3 voters are corrupt or on unreachable stores: the region has no quorum";
 
         var peer = new PeerChange { Kind = PeerChangeKind.Remove, StoreId = 3 };
         var change = new ChangePeersRequest { RegionId = 10, DryRun = dryRun, Changes = { peer } };

@@ -184,7 +184,7 @@ public sealed class CancellationTests
         Assert.All([ofCall, ofStream], e =>
         {
             Assert.Equal(
-                (StatusCode.Unavailable, $"{port.LocalEndPoint}: cannot connect: no answer in time"),
+                (StatusCode.Unavailable, $"{port.LocalEndPoint}: cannot connect: no response in time"),
                 (e.StatusCode, e.Detail));
             Assert.Equal(
                 HttpRequestError.ConnectionError,

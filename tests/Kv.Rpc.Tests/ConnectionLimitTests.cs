@@ -30,7 +30,7 @@ public sealed class ConnectionLimitTests
 
         Assert.Equal(200 - Max, await CountClosedAsync(crowd, 200 - Max));
         (_, string text) = Assert.Single(server.Log.Lines, static line => line.Level >= LogLevel.Warning);
-        Assert.Contains($"the grpc port has {Max} connections, the most it may have", text, StringComparison.Ordinal);
+        Assert.Contains($"the grpc port is at its limit of {Max} connections", text, StringComparison.Ordinal);
 
         foreach (Socket socket in crowd)
         {

@@ -23,6 +23,6 @@ public sealed class FolderMetaTests
         }
 
         StartException refused = Assert.Throws<StartException>(meta.LoadProtocol);
-        Assert.Contains($"knows up to {ProtocolVersion.Newest}", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"supports up to {ProtocolVersion.Newest}", refused.Message, StringComparison.Ordinal);
     }
 }

@@ -99,7 +99,7 @@ public class OptionsTests
     [InlineData("--listen-client somewhere:1", "IP address or localhost")]
     [InlineData("--listen-client 0.0.0.0:7400", "set listen.allowPlaintext to true")]
     [InlineData("--set listen.allowPlaintext=true --listen-peer 0.0.0.0:7401",
-        "say in advertise.peer what others shall")]
+        "set advertise.peer to the address that others should")]
     [InlineData("--listen-client 127.0.0.1:7401", "listen.client and listen.peer are both 127.0.0.1:7401")]
     [InlineData("--set log.bytesMax=-1",
         "--set log.bytesMax cannot be -1: allowed is bytes, or with KiB, MiB, GiB, from")]
@@ -149,9 +149,9 @@ public class OptionsTests
     public void SettingsThatJustFitTogether_AreTaken(string arguments) => Read([], arguments.Split(' '));
 
     [Theory]
-    [InlineData("{", "is no JSON, line 1")]
+    [InlineData("{", "is not valid JSON, line 1")]
     [InlineData("[]", "a configuration is one object")]
-    [InlineData("""{ "data": "a", "data": "b" }""", "is no JSON")]
+    [InlineData("""{ "data": "a", "data": "b" }""", "is not valid JSON")]
     [InlineData("""{ "dta": "a" }""", "dta is not a setting")]
     [InlineData("""{ "listen": { "admin": "127.0.0.1:1" } }""", "listen.admin is not a setting")]
     [InlineData("""{ "data": ["a", "b"] }""", "data takes one value, not 2")]

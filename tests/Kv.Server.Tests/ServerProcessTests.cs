@@ -192,10 +192,10 @@ public class ServerProcessTests
         await using RunningServer impostor = Start(
             folder, addresses, 1, "--join", addresses[1], "--set", $"advertise.peer={addresses[1]}");
         Assert.Equal(ExitCode.Refused, await impostor.EndAsync());
-        Assert.Contains($"answers at {addresses[1]}: give the new store", impostor.Said, StringComparison.Ordinal);
+        Assert.Contains($"responds at {addresses[1]}: give the new store", impostor.Said, StringComparison.Ordinal);
         await using RunningServer hidden = Start(
             folder, addresses, 2, "--join", addresses[1], "--set", $"advertise.peer={addresses[9]}");
-        string why = $"the new store does not answer at its address {addresses[9]}";
+        string why = $"the new store does not respond at its address {addresses[9]}";
         await hidden.UntilAsync(() => Task.FromResult(
             hidden.Said.Contains(why, StringComparison.Ordinal) ? null : "not said yet: " + why));
         Assert.Single((await cluster.StatusAsync()).Stores);
@@ -247,8 +247,8 @@ public class ServerProcessTests
             ulong id = IdAt(addresses[7]);
             await using (OlderStore older = await OlderStore.StartAsync(id, addresses[7]))
             {
-                string why = $"protocol {ProtocolVersion.Newest} is in force in the cluster, and the program of store "
-                    + $"{id} knows up to {OlderStore.Version}: start store {id} with a newer program";
+                string why = $"protocol {ProtocolVersion.Newest} is active in the cluster, and the binary of store "
+                    + $"{id} supports up to {OlderStore.Version}: upgrade store {id}";
                 Assert.Equal(why, await older.CallAsync(founded.ClusterId, IdAt(addresses[1]), addresses[1]));
                 Assert.Equal(2, await SplitAsync(stores[..2], "m"));
                 foreach (RunningServer store in stores[..2])
@@ -286,9 +286,9 @@ public class ServerProcessTests
     }
 
     [Theory]
-    [InlineData("foreign", "holds notes.txt but no FORMAT: it is not a KvStore data folder")]
-    [InlineData("newer", "has format 99, this program knows up to 3: use a newer program")]
-    [InlineData("damaged", "FORMAT is damaged")]
+    [InlineData("foreign", "holds notes.txt but no FORMAT: it is not a KvStore data directory")]
+    [InlineData("newer", "has format 99, this binary supports up to 3: use a newer version")]
+    [InlineData("damaged", "FORMAT is corrupt")]
     [InlineData("lost-engine", "cannot be used")]
     [InlineData("lost-log", "cannot be used")]
     [InlineData("file", "cannot be used")]
@@ -349,7 +349,7 @@ public class ServerProcessTests
         await server.PutAsync("a", "1");
         StartException refusal = await RefusalAsync(folder["data"], TestPorts.Addresses(3));
         Assert.Equal(ExitCode.DataFolder, refusal.ExitCode);
-        Assert.Contains("the folder is in use by process", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("the directory is in use by process", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

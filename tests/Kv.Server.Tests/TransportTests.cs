@@ -147,8 +147,8 @@ public class TransportTests
             "store 2 of cluster 0000000000000005 was called as store 3",
             await RefusalAsync(peer, static hello => hello.ToStoreId = 3));
         Assert.Equal(
-            $"protocol 99 is in force in the cluster, and the program of store 2 knows up to {ProtocolVersion.Newest}: "
-            + "start store 2 with a newer program",
+            $"protocol 99 is active in the cluster, and the binary of store 2 supports up to {ProtocolVersion.Newest}: "
+                + "upgrade store 2",
             await RefusalAsync(peer, static hello => hello.ProtocolVersion = 99));
         Assert.Contains("names itself 2", await RefusalAsync(peer, static h => h.FromStoreId = 2),
             StringComparison.Ordinal);

@@ -406,7 +406,7 @@ public sealed partial class SimCluster
 
             foreach ((ulong region, string reason) in store.Stopped())
             {
-                bool isReplaced = reason.Contains("damaged", StringComparison.Ordinal)
+                bool isReplaced = reason.Contains("corrupt", StringComparison.Ordinal)
                     || reason.Contains("older", StringComparison.Ordinal);
                 if (DoesPlacementHearOf(region) || !isReplaced)
                 {

@@ -291,11 +291,12 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         return cause.StatusCode switch
         {
             StatusCode.Unavailable =>
-                new KvUnavailableException($"no store could be asked for {call}: {Describe(failures)}", cause),
+                new KvUnavailableException($"no store is reachable for {call}: {Describe(failures)}", cause),
             StatusCode.DeadlineExceeded =>
-                new KvTimeoutException($"{call} was not answered in time: {Describe(failures)}"),
+                new KvTimeoutException($"{call} got no response in time: {Describe(failures)}"),
             StatusCode.Unimplemented => new KvException(
-                $"{failure.Address} does not know {call}: it is no KvStore, of another version, or not its client port",
+                $"{failure.Address} does not implement {call}: the address is not the client port of a KvStore of this "
+                    + "version",
                 cause),
             _ => new KvException($"{cause.Detail} (said {failure.Address})", cause),
         };
@@ -304,7 +305,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
     private static KvException OnceFailure(string call, AdminFailure failure) =>
         failure is { IsSilence: true, IsNotTaken: false }
         ? new KvUndeterminedException(
-            $"{call}: {failure.Describe()}; what was begun goes on: look at the region before asking again",
+            $"{call}: {failure.Describe()}; the change continues if it has started: check the region before you retry",
             failure.Cause)
         : Failure(call, [failure]);
 
@@ -320,7 +321,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
 
         if (_channels.Count >= ChannelsMax || !TryParseAddress(address, out _))
         {
-            throw new KvException($"a store named '{address}' as the one to ask, which cannot be used as an address");
+            throw new KvException($"a store redirected the call to '{address}', which is not a valid address");
         }
 
         channel = GrpcChannel.To(address, new GrpcChannelOptions

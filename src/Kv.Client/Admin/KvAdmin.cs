@@ -7,26 +7,25 @@ using Kv.Rpc;
 namespace Kv.Client.Admin;
 
 /// <summary>
-/// Administration of a cluster (kv.v1.Admin) through any of its stores: seeds are tried in order, a store that names
-/// another one to ask is followed, and while none can be reached or knows whom to ask, all are tried again until the
-/// timeout ends. Every call may be repeated without harm, except <see cref="SplitRegionAsync"/>,
+/// Administers a cluster (kv.v1.Admin) through any of its stores. It tries the seeds in order, follows redirects, and
+/// retries until the timeout. Every call is idempotent, except <see cref="SplitRegionAsync"/>,
 /// <see cref="MergeRegionsAsync"/>, <see cref="ChangePeersAsync"/>, <see cref="ScatterRegionsAsync"/> and
-/// <see cref="AddOperatorAsync"/>: their request is not sent again once a store may have begun it. Failures are
-/// <see cref="KvException"/>s with one line for people, and <see cref="OperationCanceledException"/> when the caller
-/// cancelled. Safe for use by several threads.
+/// <see cref="AddOperatorAsync"/>, which are not resent once a store may have started them. This type is thread-safe.
 /// </summary>
 public sealed partial class KvAdmin : IAsyncDisposable
 {
-    /// <summary>Regions per page of <see cref="RegionsAsync"/>.</summary>
+    /// <summary>The number of regions that <see cref="RegionsAsync"/> fetches per page.</summary>
     public const int RegionPageMax = 1000;
 
     private readonly IAdminCalls _calls;
 
-    /// <summary>Connects to nothing yet.</summary>
-    /// <param name="seeds">host:port of the client port of stores, tried in order; at least one.</param>
-    /// <param name="timeout">For each call, all attempts included; more than 0.</param>
-    /// <param name="clock">Only tests replace it.</param>
-    /// <exception cref="KvInvalidRequestException">A seed is not of the form host:port, or there is none.</exception>
+    /// <summary>Creates an administration client, which connects with its first call.</summary>
+    /// <param name="seeds">The client addresses (host:port) of one or more stores, tried in order.</param>
+    /// <param name="timeout">The timeout of each call, including retries.</param>
+    /// <param name="clock">The clock; only tests replace it.</param>
+    /// <exception cref="KvInvalidRequestException">
+    /// There is no seed, or a seed is not of the form host:port.
+    /// </exception>
     public KvAdmin(IReadOnlyList<string> seeds, TimeSpan timeout, TimeProvider? clock = null)
     {
         ArgumentNullException.ThrowIfNull(seeds);
@@ -49,11 +48,11 @@ public sealed partial class KvAdmin : IAsyncDisposable
         _calls = new AdminCalls([.. seeds], timeout, clock ?? TimeProvider.System, tls: null);
     }
 
-    /// <summary>Connects to nothing yet.</summary>
-    /// <param name="options">Of these count the seeds, TLS, the clock, and the time for an operation: for each call,
-    /// all attempts included.</param>
-    /// <exception cref="KvInvalidRequestException">A seed is no address, there is none, or a file for TLS cannot be
-    /// used.</exception>
+    /// <summary>Creates an administration client, which connects with its first call.</summary>
+    /// <param name="options">Supplies the seeds, TLS, the clock, and the timeout of each call.</param>
+    /// <exception cref="KvInvalidRequestException">
+    /// There is no seed, a seed is invalid, or a TLS file cannot be used.
+    /// </exception>
     public KvAdmin(KvClientOptions options)
     {
         options = OptionChecks.Check(options);
@@ -64,29 +63,43 @@ public sealed partial class KvAdmin : IAsyncDisposable
     internal KvAdmin(IAdminCalls calls) => _calls = calls;
 
     /// <summary>
-    /// Founds the cluster from the named stores (peer addresses). Idempotent: sent again it answers the same cluster
-    /// id, with <see cref="InitResponse.Already"/> set (System region law). With <see cref="InitRequest.DryRun"/> the
-    /// founders are only asked whether they could.
+    /// Bootstraps the cluster from the initial stores. It is idempotent: a repeated call returns the same cluster id,
+    /// with <see cref="InitResponse.Already"/> set. With <see cref="InitRequest.DryRun"/> it only checks the stores.
     /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The cluster's id.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<InitResponse> InitAsync(InitRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.Init, request, cancellationToken);
 
-    /// <summary>The cluster as placement sees it.</summary>
+    /// <summary>Gets the state of the cluster, as placement sees it.</summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The cluster's status.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<ClusterStatusResponse> ClusterStatusAsync(CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.ClusterStatus, new ClusterStatusRequest(), cancellationToken);
 
-    /// <summary>Every store with its state and load.</summary>
+    /// <summary>Lists the stores with their state and load.</summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The stores.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<StoreListResponse> StoreListAsync(CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.StoreList, new StoreListRequest(), cancellationToken);
 
-    /// <summary>One page of regions in the order of their keys.</summary>
+    /// <summary>Lists one page of regions, in key order.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The page.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<RegionListResponse> RegionListAsync(
         RegionListRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.RegionList, request, cancellationToken);
 
-    /// <summary>
-    /// All regions in the order of their keys, the system region among them where the cluster lists it.
-    /// </summary>
+    /// <summary>Lists all regions in key order, including the system region.</summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The regions.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public async ValueTask<IReadOnlyList<RegionStatus>> RegionsAsync(CancellationToken cancellationToken = default)
     {
         var regions = new List<RegionStatus>();
@@ -102,23 +115,31 @@ public sealed partial class KvAdmin : IAsyncDisposable
 
             if (page.NextKey.Span.SequenceCompareTo(request.StartKey.Span) <= 0)
             {
-                throw new KvException("a store answered a page of regions that does not go on; see its log");
+                throw new KvException("a store returned a page of regions that does not advance; see the store's log");
             }
 
             request = new RegionListRequest { StartKey = page.NextKey, Limit = RegionPageMax };
         }
     }
 
-    /// <summary>One region as its leader sees it.</summary>
+    /// <summary>Gets one region, as its leader sees it.</summary>
+    /// <param name="regionId">The region's id.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region's details.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<RegionShowResponse> RegionShowAsync(
         ulong regionId, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.RegionShow, new RegionShowRequest { RegionId = regionId }, cancellationToken);
 
     /// <summary>
-    /// Raises the revision of a region to at least <paramref name="revision"/>, up to 2^63: whatever is written from
-    /// now on has a higher one. For a restored cluster, whose keys must not repeat revisions that somebody remembers.
-    /// Throws <see cref="KvInvalidRequestException"/> until every store of the cluster has a program that knows it.
+    /// Raises a region's revision, so that a restored cluster repeats no revision that a client remembers. Requires
+    /// protocol 6 on every store.
     /// </summary>
+    /// <param name="regionId">The region's id.</param>
+    /// <param name="revision">The minimum revision, at most 2^63. Later writes get higher ones.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region's new revision.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<RaiseRevisionResponse> RaiseRevisionAsync(
         ulong regionId, ulong revision, CancellationToken cancellationToken = default) =>
         CallAsync(
@@ -126,68 +147,95 @@ public sealed partial class KvAdmin : IAsyncDisposable
             new RaiseRevisionRequest { RegionId = regionId, Revision = revision },
             cancellationToken);
 
-    /// <summary>Makes the peer on <paramref name="storeId"/> the region's leader; done when it leads.</summary>
+    /// <summary>Transfers a region's leadership to a store, and waits until that store leads.</summary>
+    /// <param name="regionId">The region's id.</param>
+    /// <param name="storeId">The store that should lead.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region's leader.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<TransferLeaderResponse> TransferLeaderAsync(
         ulong regionId, ulong storeId, CancellationToken cancellationToken = default) =>
         TransferLeaderAsync(new TransferLeaderRequest { RegionId = regionId, StoreId = storeId }, cancellationToken);
 
     /// <summary>
-    /// The same; with <see cref="TransferLeaderRequest.DryRun"/> it is only checked, and the answer is who leads now.
+    /// Transfers a region's leadership to a store, and waits until that store leads. With
+    /// <see cref="TransferLeaderRequest.DryRun"/> it only checks the transfer.
     /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region's leader.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<TransferLeaderResponse> TransferLeaderAsync(
         TransferLeaderRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.TransferLeader, request, cancellationToken);
 
-    /// <summary>
-    /// Cuts a region into several; done when the new ones are led. Sent once: when no answer came it is a
-    /// <see cref="KvUndeterminedException"/>, and the split may still be done.
-    /// </summary>
+    /// <summary>Splits a region, and waits until the new regions have leaders.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The resulting regions.</returns>
+    /// <exception cref="KvUndeterminedException">No response arrived, and the change may be in progress.</exception>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<SplitRegionResponse> SplitRegionAsync(
         SplitRegionRequest request, CancellationToken cancellationToken = default) =>
         _calls.CallAsync(AdminMethods.SplitRegion, request, AdminRoute.Once, cancellationToken);
 
     /// <summary>
-    /// Adds, promotes and removes peers of a region, one change after the other; done when the last is in force. That
-    /// takes as long as a new peer needs for the region's data: up to 10 minutes, so the timeout should be as long.
-    /// Sent once: when no answer came it is a <see cref="KvUndeterminedException"/>, and the changes may go on.
+    /// Adds, promotes and removes replicas of a region, one at a time, and waits for the last change. Copying a new
+    /// replica may take up to 10 minutes, so choose the timeout accordingly.
     /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The region after the changes.</returns>
+    /// <exception cref="KvUndeterminedException">No response arrived, and the change may be in progress.</exception>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<ChangePeersResponse> ChangePeersAsync(
         ChangePeersRequest request, CancellationToken cancellationToken = default) =>
         _calls.CallAsync(AdminMethods.ChangePeers, request, AdminRoute.Once, cancellationToken);
 
-    /// <summary>
-    /// Has a store give up all its peers, or takes that back; done when it is recorded. How far it is shows in
-    /// <see cref="StoreListAsync"/>: peers left, time left, and what is in the way.
-    /// </summary>
+    /// <summary>Starts or cancels the drain of a store. <see cref="StoreListAsync"/> shows the progress.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The store after the request was recorded.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<DrainStoreResponse> DrainStoreAsync(
         DrainStoreRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.DrainStore, request, cancellationToken);
 
     /// <summary>
-    /// Joins a region to a neighbour; done when the neighbour holds both. Before that its peers are moved to the
-    /// neighbour's stores where they are not there already, which takes as long as
-    /// <see cref="ChangePeersAsync"/>. Sent once: when no answer came it is a <see cref="KvUndeterminedException"/>,
-    /// and the merge may still be done.
+    /// Merges a region into a neighbour, and waits for the merge. Its replicas first move to the neighbour's stores,
+    /// which takes as long as <see cref="ChangePeersAsync"/>.
     /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The merged region.</returns>
+    /// <exception cref="KvUndeterminedException">No response arrived, and the change may be in progress.</exception>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<MergeRegionsResponse> MergeRegionsAsync(
         MergeRegionsRequest request, CancellationToken cancellationToken = default) =>
         _calls.CallAsync(AdminMethods.MergeRegions, request, AdminRoute.Once, cancellationToken);
 
     /// <summary>
-    /// What one store holds of every region; for <see cref="UnsafeRecovery"/>. Answered by the seed itself.
+    /// Lists the replicas of the seed store itself, without placement; for <see cref="UnsafeRecovery"/>.
     /// </summary>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The store's replicas.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<UnsafeSurveyResponse> UnsafeSurveyAsync(CancellationToken cancellationToken = default) =>
         _calls.CallAsync(AdminMethods.UnsafeSurvey, new UnsafeSurveyRequest(), AdminRoute.Seeds, cancellationToken);
 
     /// <summary>
-    /// Makes a store's peer the only voter of its region: use <see cref="UnsafeRecovery"/>. Answered by the seed
-    /// itself; asked again it is refused, since the region is led by then.
+    /// Makes the seed store's replica the only voter of its region. Use <see cref="UnsafeRecovery"/> instead of calling
+    /// this directly. A repeated call is rejected, since the region then has a leader.
     /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The store's response.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
     public ValueTask<UnsafeRecoverResponse> UnsafeRecoverAsync(
         UnsafeRecoverRequest request, CancellationToken cancellationToken = default) =>
         _calls.CallAsync(AdminMethods.UnsafeRecover, request, AdminRoute.Seeds, cancellationToken);
 
-    /// <summary>Closes the connections; calls under way fail.</summary>
+    /// <summary>Closes the connections. Calls in progress fail.</summary>
     public ValueTask DisposeAsync() => _calls.DisposeAsync();
 
     /// <summary>For what may be repeated without harm.</summary>

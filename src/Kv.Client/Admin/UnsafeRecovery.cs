@@ -7,21 +7,20 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client.Admin;
 
-/// <summary>Asks the stores that are left, and has them recover what a plan says.</summary>
+/// <summary>Plans and runs the recovery of regions that have permanently lost their quorum. It may lose data.</summary>
 public sealed class UnsafeRecovery
 {
     private readonly Func<string, KvAdmin> _open;
 
-    /// <summary>Connects to nothing yet.</summary>
-    /// <param name="timeout">For each call to a store; more than 0.</param>
+    /// <summary>Creates a recovery, without connecting.</summary>
+    /// <param name="timeout">The timeout of each call to a store.</param>
     public UnsafeRecovery(TimeSpan timeout)
         : this(address => new KvAdmin([address], timeout))
     {
     }
 
-    /// <summary>Connects to nothing yet.</summary>
-    /// <param name="options">As for <see cref="KvAdmin"/>, but for the seeds: each store is asked at its own
-    /// address.</param>
+    /// <summary>Creates a recovery, without connecting.</summary>
+    /// <param name="options">Supplies TLS, the clock and the timeout. The seeds are not used.</param>
     public UnsafeRecovery(KvClientOptions options)
         : this(address => new KvAdmin(options with { Seeds = [address] }))
     {
@@ -31,19 +30,17 @@ public sealed class UnsafeRecovery
     internal UnsafeRecovery(Func<string, KvAdmin> open) => _open = open;
 
     /// <summary>
-    /// Asks every store but the lost ones, starting from the seeds, and makes sure that the lost ones do not live: they
-    /// are called at their addresses, and no other store may hear them.
+    /// Surveys every remaining store, checks that the lost stores are not running, and plans the recovery.
     /// </summary>
-    /// <param name="seeds">Client addresses of stores that are left; they name the others.</param>
-    /// <param name="lost">Stores that never come back.</param>
+    /// <param name="seeds">The client addresses of remaining stores, which name the others.</param>
+    /// <param name="lost">The permanently lost stores.</param>
     /// <param name="surelyOff">
-    /// The caller vouches for those of which nothing can be seen: without an answer from the machine, a store that is
-    /// off looks like one behind a broken network.
+    /// Confirms that lost stores whose machines do not respond are off, and not behind a broken network.
     /// </param>
-    /// <param name="cancellationToken">Ends the asking.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The plan.</returns>
     /// <exception cref="KvException">
-    /// A store that is named as lost is unknown, lives, or may live; or one that is not named cannot be asked, and its
-    /// copies may be the best ones.
+    /// A lost store is unknown or may be running, or a remaining store is unreachable.
     /// </exception>
     public async Task<UnsafeRecoveryPlan> PlanAsync(
         IEnumerable<string> seeds,
@@ -59,7 +56,7 @@ public sealed class UnsafeRecovery
         surveys = [.. surveys.Where(survey => !gone.Contains(survey.Store.Id))];
         if (surveys.Length == 0)
         {
-            throw new KvException($"no store could be asked: {string.Join("; ", failures)}");
+            throw new KvException($"no store is reachable: {string.Join("; ", failures)}");
         }
 
         string?[] refusals = await Task.WhenAll(lost.Where(id => !gone.Contains(id)).Order().Select(
@@ -78,7 +75,7 @@ public sealed class UnsafeRecovery
         if (silent.Length > 0)
         {
             throw new KvException(string.Join(
-                "; ", [$"store {silent[0]} could not be asked: bring it back, or name it as lost too", .. failures]));
+                "; ", [$"store {silent[0]} is unreachable: restart it, or name it as lost too", .. failures]));
         }
 
         Func<Peer, bool> isLost = UnsafeRecoveryPlan.FindLost(surveys, gone);
@@ -87,13 +84,17 @@ public sealed class UnsafeRecovery
         return leader is null
             ? UnsafeRecoveryPlan.Make(surveys, gone)
             : throw new KvException(
-                $"region {leader.Region.Id} still has a leader, which notices within seconds that most voters are "
-                + "lost: try again, and if it stays, some of the named stores live");
+                $"region {leader.Region.Id} still has a leader: try again in a few seconds; if the leader stays, some "
+                    + "of the named stores are still running");
     }
 
-    /// <summary>
-    /// Carries a step out. Refused when the region has a leader by now, or its store hears one that is named as lost.
-    /// </summary>
+    /// <summary>Runs one step of a plan.</summary>
+    /// <param name="step">The step.</param>
+    /// <param name="lost">The permanently lost stores.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="KvException">
+    /// The region has a leader again, or its store hears a store that is named as lost.
+    /// </exception>
     public async Task RunAsync(
         UnsafeRecoveryStep step, IReadOnlySet<ulong> lost, CancellationToken cancellationToken = default)
     {
@@ -153,7 +154,7 @@ public sealed class UnsafeRecovery
         string named = $"store {id} was named as lost, but";
         if (surveys.Any(survey => survey.Store.Id == id))
         {
-            return $"{named} it answers: it holds what would be lost";
+            return $"{named} it responds, and its data would be lost";
         }
 
         string[] addresses =
@@ -178,7 +179,7 @@ public sealed class UnsafeRecovery
                 UnsafeSurveyResponse there = await AskAsync(address, cancellationToken).ConfigureAwait(false);
                 if (there.Store.Id == id)
                 {
-                    return $"{named} it answers at {address}: it holds what would be lost";
+                    return $"{named} it responds at {address}, and its data would be lost";
                 }
             }
             catch (KvException cause) when (surelyOff || IsNobodyThere(cause))
@@ -187,8 +188,8 @@ public sealed class UnsafeRecovery
             }
             catch (KvException cause)
             {
-                return $"{named} it may still run, out of reach: make sure that it is off for good, then add "
-                    + $"--surely-off ({cause.Message})";
+                return $"{named} it may still be running behind a broken network: make sure that it is permanently "
+                    + $"off, then add --surely-off ({cause.Message})";
             }
         }
 

@@ -5,16 +5,17 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client.Admin;
 
-/// <summary>What a recovery would do.</summary>
-/// <param name="Steps">Regions to recover, the system region first.</param>
-/// <param name="Holes">Ranges of internal keys of which no copy is left.</param>
+/// <summary>The plan of an unsafe recovery.</summary>
+/// <param name="Steps">The regions to recover, the system region first.</param>
+/// <param name="Holes">The ranges of internal keys that have no replica left.</param>
 public sealed record UnsafeRecoveryPlan(
     IReadOnlyList<UnsafeRecoveryStep> Steps,
     IReadOnlyList<(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)> Holes)
 {
-    /// <summary>Plans from what every store that is left has told. Pure.</summary>
-    /// <param name="surveys">One per store.</param>
-    /// <param name="lost">Stores that never come back.</param>
+    /// <summary>Computes a plan from the surveys of all remaining stores.</summary>
+    /// <param name="surveys">One survey per store.</param>
+    /// <param name="lost">The permanently lost stores.</param>
+    /// <returns>The plan.</returns>
     public static UnsafeRecoveryPlan Make(IReadOnlyList<UnsafeSurveyResponse> surveys, IReadOnlySet<ulong> lost)
     {
         Func<Peer, bool> isLost = FindLost(surveys, lost);

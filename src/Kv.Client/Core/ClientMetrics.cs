@@ -37,10 +37,11 @@ internal static class ClientMetrics
         });
 
     private static readonly Histogram<double> Duration =
-        Meter.CreateHistogram<double>("kv.client.duration", "ms", "Operations from submission to completion.");
+        Meter.CreateHistogram<double>("kv.client.duration", "ms",
+            "Duration of operations, from submission to completion.");
 
     private static readonly Counter<long> Waits =
-        Meter.CreateCounter<long>("kv.client.waits", "{wait}", "Waits before an operation was tried again.");
+        Meter.CreateCounter<long>("kv.client.waits", "{wait}", "Back-off waits before retries.");
 
     public static void OnFinished(ClientOperation operation, double ms, Exception? error)
     {

@@ -223,7 +223,7 @@ public sealed partial class ClientPump
     {
         if (lane.IsDown)
         {
-            _log?.LogInformation("store at {Address} answers again", lane.Address);
+            _log?.LogInformation("store at {Address} responds again", lane.Address);
         }
 
         _hasHeard = true;
@@ -235,7 +235,7 @@ public sealed partial class ClientPump
     {
         if (!lane.IsDown && _closed is null)
         {
-            _log?.LogWarning("store at {Address} does not answer: {Reason}", lane.Address, reason);
+            _log?.LogWarning("store at {Address} does not respond: {Reason}", lane.Address, reason);
         }
 
         lane.OnFailed(Now, reason, _random);

@@ -205,7 +205,7 @@ public sealed partial class ClientPump
             lane.AttemptsDue = next;
             if (silent)
             {
-                FailLane(lane, "no answer within the time for one attempt");
+                FailLane(lane, "no response within AttemptTimeout");
                 AddCallsWithAnotherWay(lane);
             }
 

@@ -136,7 +136,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         {
             Interlocked.Decrement(ref _outstanding);
             operation.Complete(new KvUnavailableException(
-                $"the client has {_options.OperationsMax} operations under way, which is its limit (OperationsMax)"));
+                $"the client has {_options.OperationsMax} operations in progress, which is its limit (OperationsMax)"));
             return;
         }
 

@@ -28,8 +28,8 @@ internal static class TextBytes
         {
             throw new KvInvalidRequestException(
                 argument,
-                $"{argument}: the text is not valid UTF-16: half a surrogate pair (U+{(int)e.CharUnknown:X4}) at place "
-                + $"{e.Index}; give bytes to store anything but text");
+                $"{argument}: the text is not valid UTF-16: half a surrogate pair (U+{(int)e.CharUnknown:X4}) at index "
+                    + $"{e.Index}; pass bytes to store binary data");
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class StoreConnection : IAsyncDisposable
     {
         if (!Uri.TryCreate($"http://{_address}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/")
         {
-            await RefuseAllAsync($"'{_address}' is no address of the form host:port").ConfigureAwait(false);
+            await RefuseAllAsync($"'{_address}' is not an address of the form host:port").ConfigureAwait(false);
             return;
         }
 

@@ -15,11 +15,13 @@ public static class KvClientServiceCollectionExtensions
     private const string DefaultSection = "Kv";
 
     /// <summary>
-    /// Adds one <see cref="IKvClient"/> for the process, and a health check "kv". Its options come from the section
-    /// <paramref name="section"/> of the host's configuration, whose <c>Seeds</c> is one text or a list, or from the
-    /// connection string of that name; then from <paramref name="configure"/>. It connects with its first operation,
-    /// writes to the host's log, and ends what is cancelled as <see cref="OperationCanceledException"/>.
+    /// Registers a singleton <see cref="IKvClient"/> and the health check "kv". The client connects with its first
+    /// operation, writes to the host's log, and throws <see cref="OperationCanceledException"/> on cancellation.
     /// </summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="section">The configuration section, or the connection string, with the seeds and options.</param>
+    /// <param name="configure">Sets options after the configuration.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKvClient(
         this IServiceCollection services, string section = DefaultSection, Action<KvClientOptions>? configure = null)
     {
@@ -36,16 +38,24 @@ public static class KvClientServiceCollectionExtensions
         return services;
     }
 
-    /// <summary>The same with options from <paramref name="configure"/> after those of the section "Kv".</summary>
+    /// <summary>
+    /// Registers a singleton <see cref="IKvClient"/> and the health check "kv", configured by the section "Kv".
+    /// </summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="configure">Sets options after the configuration.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKvClient(
         this IServiceCollection services, Action<KvClientOptions> configure) =>
         services.AddKvClient(DefaultSection, configure);
 
     /// <summary>
-    /// Adds a client of another cluster as the keyed service <paramref name="name"/>, and a health check
-    /// "kv-<paramref name="name"/>". Its options are the named options of that name: from the configuration section or
-    /// connection string <paramref name="name"/>, then from <paramref name="configure"/>.
+    /// Registers the client of another cluster as a keyed <see cref="IKvClient"/>, with the health check "kv-" and its
+    /// name.
     /// </summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="name">The service key, and the name of the configuration section or connection string.</param>
+    /// <param name="configure">Sets options after the configuration.</param>
+    /// <returns>The services, for chaining.</returns>
     public static IServiceCollection AddKeyedKvClient(
         this IServiceCollection services, string name, Action<KvClientOptions>? configure = null)
     {
@@ -96,7 +106,7 @@ public static class KvClientServiceCollectionExtensions
         return options.Seeds.Count > 0
             ? new KvClient(options)
             : throw new InvalidOperationException(
-                $"no store is named: set {section}:Seeds or ConnectionStrings:{section} in the configuration to "
-                + "host:port, several with commas between");
+                $"no seeds are configured: set {section}:Seeds or ConnectionStrings:{section} to a comma-separated "
+                    + "list of host:port");
     }
 }

@@ -21,11 +21,11 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         try
         {
             await client.ExistsAsync(Key, options: null, patience.Token).ConfigureAwait(false);
-            return HealthCheckResult.Healthy("a read was answered");
+            return HealthCheckResult.Healthy("a read succeeded");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Failed($"no read was answered within {Patience.TotalSeconds} s", error: null);
+            return Failed($"no read succeeded within {Patience.TotalSeconds} s", error: null);
         }
         catch (KvException e)
         {

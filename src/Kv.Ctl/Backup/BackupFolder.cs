@@ -13,7 +13,7 @@ internal static class BackupFolder
     {
         if (File.Exists(folder))
         {
-            throw CtlException.Failure($"{folder} is a file; name a folder for the backup");
+            throw CtlException.Failure($"{folder} is a file; name a directory for the backup");
         }
 
         string[] names = !Directory.Exists(folder) ? [] :
@@ -24,7 +24,7 @@ internal static class BackupFolder
         ];
         if (names.Contains(BackupFormat.ManifestName))
         {
-            throw CtlException.Failure($"{folder} holds a finished backup already; name another folder");
+            throw CtlException.Failure($"{folder} holds a finished backup already; name another directory");
         }
 
         bool isOurs = names.Contains(BackupFormat.UnfinishedName)
@@ -32,8 +32,8 @@ internal static class BackupFolder
         if (names.FirstOrDefault(name => !isOurs || !BackupFormat.IsName(name)) is { } foreign)
         {
             throw CtlException.Failure(
-                $"{folder} holds {ByteText.Format(ByteText.ToBytes(foreign))}, which is no part of an unfinished "
-                    + "backup; name an empty folder");
+                $"{folder} holds {ByteText.Format(ByteText.ToBytes(foreign))}, which is not part of an unfinished "
+                    + "backup; name an empty directory");
         }
 
         return names.Contains(BackupFormat.UnfinishedName)

@@ -101,18 +101,18 @@ internal sealed class BackupRunner(
         {
             throw CtlException.Failure(
                 $"{options.Folder} holds an unfinished backup of another cluster, {new ClusterId(left.ClusterId)}; "
-                    + "name another folder");
+                    + "name another directory");
         }
 
         if (left.IsOneMoment || now.IsOneMoment)
         {
-            Tell($"{options.Folder} holds a backup that was not finished; it begins anew");
+            Tell($"{options.Folder} holds an unfinished backup; starting again");
             return now;
         }
 
         Tell(
-            $"going on with the backup in {options.Folder}: "
-            + $"{QuantityText.Of(left.Regions.Count, "region", "regions")} finished already");
+            $"resuming the backup in {options.Folder}: {QuantityText.Of(left.Regions.Count, "region", "regions")} "
+                + "finished already");
         return now with { Id = left.Id, Time = left.Time, Regions = left.Regions };
     }
 
@@ -173,7 +173,7 @@ internal sealed class BackupRunner(
             catch (KvViewLostException cause) when (attempt < AttemptsMax)
             {
                 writer.Remove(begun);
-                Tell($"{cause.Message}; copying it anew");
+                Tell($"{cause.Message}; copying the region again");
             }
         }
     }

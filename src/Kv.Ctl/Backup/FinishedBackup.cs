@@ -29,16 +29,17 @@ internal sealed class FinishedBackup
         {
             FileFailures.RequireAccess(Path.Combine(folder, BackupFormat.ManifestName));
             throw CtlException.Failure(
-                !files.DirectoryExists(folder) ? $"{folder} is no folder"
+                !files.DirectoryExists(folder) ? $"{folder} is not a directory"
                     : files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName))
-                        ? $"{folder} holds a backup that was not finished: 'kvctl backup {folder}' makes it whole"
-                        : $"{folder} holds no {BackupFormat.ManifestName}: it is no backup, or has lost that file");
+                        ? $"{folder} holds an unfinished backup: 'kvctl backup {folder}' completes it"
+                        : $"{folder} holds no {BackupFormat.ManifestName}: the directory is not a backup, or has lost "
+                            + "that file");
         }
 
         BackupManifest manifest = ReadManifest(files, folder, BackupFormat.ManifestName);
         return FindGap(manifest.Regions) is { } gap
             ? throw new CtlException(
-                ExitCode.Damaged, $"{folder} is damaged: {BackupFormat.ManifestName}: {gap}")
+                ExitCode.Damaged, $"{folder} is corrupt: {BackupFormat.ManifestName}: {gap}")
             : new FinishedBackup(files, folder, manifest);
     }
 
@@ -53,7 +54,7 @@ internal sealed class FinishedBackup
                 : throw new FormatException($"it has more than {ManifestBytesMax} bytes");
             return file.ReadAt(0, text) == text.Length
                 ? ManifestJson.Read(text)
-                : throw new FormatException("it grows shorter while it is read");
+                : throw new FormatException("the file shrank while it was read");
         }
         catch (NotSupportedException e)
         {
@@ -61,7 +62,7 @@ internal sealed class FinishedBackup
         }
         catch (Exception e) when (e is FormatException or StorageException)
         {
-            throw new CtlException(ExitCode.Damaged, $"{folder} is damaged: {name}: {e.Message}", e);
+            throw new CtlException(ExitCode.Damaged, $"{folder} is corrupt: {name}: {e.Message}", e);
         }
     }
 

@@ -79,7 +79,7 @@ internal static class ManifestJson
             JsonElement root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty(FormatName, out JsonElement format))
             {
-                throw new FormatException("it is no manifest of a backup");
+                throw new FormatException("the file is not a backup manifest");
             }
 
             bool isUnchanged = IsUnchanged(text.Span);
@@ -87,17 +87,18 @@ internal static class ManifestJson
             {
                 // A newer format may have another checksum.
                 throw new NotSupportedException(
-                    $"the backup has format {version}, and this kvctl knows {BackupFormat.Version}; use a newer kvctl"
-                    + (isUnchanged ? "" : ", unless the file is damaged: it does not match its checksum"));
+                    $"the backup has format {version}, and this kvctl supports {BackupFormat.Version}; use a newer "
+                        + "kvctl"
+                    + (isUnchanged ? "" : ", unless the file is corrupt: it does not match its checksum"));
             }
 
             return isUnchanged
                 ? ReadAll(root)
-                : throw new FormatException("it was changed: it does not match its checksum");
+                : throw new FormatException("the file does not match its checksum");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new FormatException("it was cut or changed: " + e.Message, e);
+            throw new FormatException("the file was truncated or changed: " + e.Message, e);
         }
     }
 

@@ -29,8 +29,8 @@ internal static class RegionFileReader
         if (checksum != region.Checksum || tally.RowCount != region.RowCount || tally.Bytes != region.Bytes)
         {
             throw new DamagedBackupException(
-                name, $"it is whole, and not the file that {BackupFormat.ManifestName} describes: it has "
-                    + $"{tally.RowCount} rows, of {region.RowCount}");
+                name, $"the file is intact, but not the one that {BackupFormat.ManifestName} describes: it has "
+                    + $"{tally.RowCount} rows instead of {region.RowCount}");
         }
     }
 
@@ -40,11 +40,11 @@ internal static class RegionFileReader
         {
             return files.FileExists(path)
                 ? files.Open(path, create: false)
-                : throw new DamagedBackupException(name, "it is missing");
+                : throw new DamagedBackupException(name, "the file is missing");
         }
         catch (StorageException e) when (e.Error.Split(' ')[0] is not ("EACCES" or "EPERM" or "EMFILE" or "ENFILE"))
         {
-            throw new DamagedBackupException(name, $"it cannot be opened: {e.Error}");
+            throw new DamagedBackupException(name, $"the file cannot be opened: {e.Error}");
         }
     }
 
@@ -55,8 +55,8 @@ internal static class RegionFileReader
         {
             throw new DamagedBackupException(
                 name, length < region.FileBytes
-                    ? $"it is cut: {length} bytes are left of {region.FileBytes}"
-                    : $"it has {length} bytes, and had {region.FileBytes}");
+                    ? $"the file is truncated: {length} of {region.FileBytes} bytes are left"
+                    : $"the file has {length} bytes instead of {region.FileBytes}");
         }
 
         byte[] header = new byte[BackupFormat.FileHeaderBytes];
@@ -65,8 +65,8 @@ internal static class RegionFileReader
             ? Crc32C.Compute(header)
             : throw new DamagedBackupException(
                 name, header.AsSpan().StartsWith(BackupFormat.Magic)
-                    ? "it belongs to another backup, or to another region of this one"
-                    : "it is no file of a backup");
+                    ? "the file belongs to another backup or another region"
+                    : "the file is not a backup file");
     }
 
     private static byte[] ReadBody(IFile file, string name, long offset, long end, ref uint checksum)
@@ -113,15 +113,15 @@ internal static class RegionFileReader
         {
             if (file.ReadAt(offset, destination) != destination.Length)
             {
-                throw new DamagedBackupException(name, $"it ends within the block at byte {offset}");
+                throw new DamagedBackupException(name, $"the file ends within the block at byte {offset}");
             }
         }
         catch (StorageException e)
         {
-            throw new DamagedBackupException(name, $"it cannot be read at byte {offset}: {e.Error}");
+            throw new DamagedBackupException(name, $"the file cannot be read at byte {offset}: {e.Error}");
         }
     }
 
     private static DamagedBackupException Changed(string name, long offset) =>
-        new(name, $"it was changed: the block at byte {offset} does not match its checksum");
+        new(name, $"the block at byte {offset} does not match its checksum");
 }

@@ -91,7 +91,7 @@ internal sealed class RestoreClaim : IDisposable
     public void Dispose() => _turn.Dispose();
 
     private static CtlException Taken() =>
-        CtlException.Failure("another process restores into this cluster since; this one has ended");
+        CtlException.Failure("another process has taken over the restore into this cluster, so this one has stopped");
 
     private async Task SaveAsync(CancellationToken cancellationToken)
     {

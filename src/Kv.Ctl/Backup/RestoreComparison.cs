@@ -52,7 +52,7 @@ internal static class RestoreComparison
             (null, _) => "has a value, and had none",
             (_, null) => mayHaveEnded ? null : "has lost its value",
             ({ } before, { } value) when !before.Span.SequenceEqual(value.Span) => "has another value",
-            _ when expected.Expires is null != found.Expires is null => "ends, or stays, and should not",
+            _ when expected.Expires is null != found.Expires is null => "has a different TTL",
             _ => null,
         };
     }

@@ -50,7 +50,7 @@ internal sealed record RestoreMark
         {
             throw CtlException.Failure(
                 $"the cluster holds only a part of its data: the restore of backup {mark.Backup} is not finished; run "
-                    + "'kvctl restore' with the same folder again");
+                    + "'kvctl restore' with the same directory again");
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed record RestoreMark
             e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             throw CtlException.Failure(
-                $"the key {Key} does not say how far a restore is: {e.Message}; kvctl keeps that key for itself", e);
+                $"the reserved key {Key} does not hold the progress of a restore: {e.Message}", e);
         }
     }
 }

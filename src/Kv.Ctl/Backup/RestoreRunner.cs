@@ -57,8 +57,8 @@ internal sealed class RestoreRunner(
         return mark.Backup == backup.Manifest.Id
             ? (mark, value.Revision)
             : throw CtlException.Failure(
-                $"the cluster holds a part of another backup, {mark.Backup}; finish that restore with its own folder, "
-                    + "or restore into a new cluster");
+                $"the cluster holds a part of another backup, {mark.Backup}; finish that restore with its own "
+                    + "directory, or restore into a new cluster");
     }
 
     private Task ForEachRegionAsync(
@@ -107,8 +107,8 @@ internal sealed class RestoreRunner(
         {
             await claim.SetWrittenAsync(number, isWritten: false, cancellationToken);
             throw CtlException.Failure(
-                $"what was restored is not what the backup holds: {difference}; has somebody else written to the "
-                    + "cluster? Run the same command again to write that part anew");
+                $"the restored data differs from the backup: {difference}; has another client written to the cluster? "
+                    + "Run the same command again to rewrite that part");
         }
 
         counters.Advance(region.Bytes);

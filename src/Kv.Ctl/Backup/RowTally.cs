@@ -19,12 +19,12 @@ internal sealed class RowTally(BackupRegion region)
         if (row.Key.IsEmpty || KeyOrder.Instance.Compare(row.Key, RowCount == 0 ? region.Start : _last) < 0
             || (RowCount > 0 && row.Key.Span.SequenceEqual(_last.Span)))
         {
-            throw new MalformedDataException($"key {ByteText.Format(row.Key.Span)} does not lie behind the one before");
+            throw new MalformedDataException($"key {ByteText.Format(row.Key.Span)} is not after the previous key");
         }
 
         if (region.End.Length > 0 && KeyOrder.Instance.Compare(row.Key, region.End) >= 0)
         {
-            throw new MalformedDataException($"key {ByteText.Format(row.Key.Span)} lies outside of the region");
+            throw new MalformedDataException($"key {ByteText.Format(row.Key.Span)} is outside the region");
         }
 
         if (row.Revision > region.Revision)

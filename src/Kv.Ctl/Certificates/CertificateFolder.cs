@@ -20,8 +20,8 @@ internal sealed class CertificateFolder(string path)
         if (!File.Exists(certificate) || !File.Exists(key))
         {
             throw CtlException.Failure(
-                $"{path} holds no authority ({AuthorityName}.crt and {AuthorityName}.key): make one with "
-                + $"'kvctl cert ca --dir {path}'");
+                $"{path} holds no CA ({AuthorityName}.crt and {AuthorityName}.key): create one with 'kvctl cert ca "
+                    + $"--dir {path}'");
         }
 
         try
@@ -40,7 +40,7 @@ internal sealed class CertificateFolder(string path)
         string taken = File.Exists(KeyPath(name)) ? KeyPath(name) : CertificatePath(name);
         if (!overwrite && File.Exists(taken))
         {
-            throw CtlException.Failure($"{taken} is there already: name another, or say --overwrite");
+            throw CtlException.Failure($"{taken} exists already: choose another name, or add --overwrite");
         }
 
         Directory.CreateDirectory(path);

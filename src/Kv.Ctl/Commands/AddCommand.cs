@@ -12,13 +12,13 @@ internal static class AddCommand
         Argument<byte[]> key = CommandArguments.Key();
         var by = new Argument<long>("by")
         {
-            Description = "What is added; may be negative (default: 1).",
+            Description = "The amount to add; may be negative (default: 1).",
             Arity = ArgumentArity.ZeroOrOne,
             DefaultValueFactory = static _ => 1,
             CustomParser = static result => CommandArguments.Parse(result, ParseNumber),
         };
         var command = new Command(
-            "add", "Adds to the decimal number that a key holds, and prints the sum; an absent key holds 0.")
+            "add", "Adds to a key's decimal value atomically, and prints the sum. A missing key counts as 0.")
         {
             key, by,
         };
@@ -37,5 +37,5 @@ internal static class AddCommand
     private static long ParseNumber(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number
-            : throw new FormatException($"'{text}' is not a whole number of 64 bits");
+            : throw new FormatException($"'{text}' is not a 64-bit integer");
 }

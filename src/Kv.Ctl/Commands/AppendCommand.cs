@@ -11,7 +11,8 @@ internal static class AppendCommand
         Argument<byte[]> key = CommandArguments.Key();
         var value = new ValueInput();
         var command = new Command(
-            "append", "Appends to what a key holds, and prints the length; an absent key holds nothing.") { key };
+            "append", "Appends to a key's value atomically, and prints the new length. A missing key counts as "
+                + "empty.") { key };
         value.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {

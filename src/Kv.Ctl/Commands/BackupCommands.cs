@@ -25,22 +25,23 @@ internal static class BackupCommands
 
     public static Command Build(CommandRunner runner)
     {
-        Argument<string> folder = Folder("An empty folder, or one that does not exist yet.");
+        Argument<string> folder = Folder("The backup directory, which must be empty or not exist.");
         Option<int> concurrency = CommandArguments.Concurrency(preset: 4, max: 64, "Regions copied at a time");
         var perRegion = new Option<bool>("--per-region")
         {
-            Description = "Copies each region as it is at a moment of its own: writers never pause, and an interrupted "
-                + "backup goes on. Without it all of it is of one moment.",
+            Description = "Copies each region at its own point in time: writers never pause, and an interrupted backup "
+                + "resumes (default: one point in time for all regions).",
         };
         var rate = new Option<int>("--rate")
         {
-            Description = $"Most MiB of keys and values to read in a second; 0 = no limit (default: {RatePreset}).",
+            Description =
+                $"The read rate limit, in MiB of keys and values per second; 0 = no limit (default: {RatePreset}).",
             HelpName = "n",
             DefaultValueFactory = static _ => RatePreset,
             CustomParser = static result =>
                 CommandArguments.Parse(result, static text => CommandArguments.Number(text, 0, MiB)),
         };
-        var command = new Command("backup", "Copies a running cluster into a folder.")
+        var command = new Command("backup", "Backs up a running cluster into a directory.")
         {
             folder, concurrency, perRegion, rate, BuildVerify(runner),
         };
@@ -72,11 +73,10 @@ internal static class BackupCommands
 
     private static Command BuildVerify(CommandRunner runner)
     {
-        Argument<string> folder = Folder("The folder of a backup.");
+        Argument<string> folder = Folder("The backup directory.");
         var command = new Command(
             "verify",
-            "Reads a whole backup against its checksums and counts. Needs no cluster. Exit code 6 when something is "
-            + "damaged.")
+            "Verifies a backup's checksums and counts, without a cluster. Exit code 6: the backup is corrupt.")
         {
             folder,
         };
@@ -127,6 +127,6 @@ internal static class BackupCommands
         string more = damage.Count > 1
             ? $"; and {QuantityText.Of(damage.Count - 1, "other file", "other files")}"
             : "";
-        return new CtlException(ExitCode.Damaged, $"{folder} is damaged: {damage[0].Message}{more}");
+        return new CtlException(ExitCode.Damaged, $"{folder} is corrupt: {damage[0].Message}{more}");
     }
 }

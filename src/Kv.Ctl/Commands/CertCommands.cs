@@ -13,7 +13,7 @@ internal static class CertCommands
     private const int DaysMax = 36_500;
 
     public static Command Build(CommandRunner runner) =>
-        new("cert", "Makes certificates for TLS: an authority first, then one for each store.")
+        new("cert", "Creates TLS certificates: first a CA, then a certificate for each store.")
         {
             BuildAuthority(runner), BuildStore(runner), BuildClient(runner),
         };
@@ -23,8 +23,8 @@ internal static class CertCommands
         Shared shared = new(AuthorityDays);
         var command = new Command(
             "ca",
-            "Makes the authority that certificates of stores and clients come from: ca.crt, which all of them need, "
-            + "and ca.key, which only these commands need.");
+            "Creates a CA: ca.crt, which all stores and clients need, and ca.key, which only the 'cert' commands "
+                + "need.");
         shared.AddTo(command);
         runner.Attach(command, (context, _) => shared.MakeAsync(
             context, CertificateFolder.AuthorityName, (_, life) =>
@@ -37,7 +37,7 @@ internal static class CertCommands
         Shared shared = new(Days);
         var hosts = new Argument<string[]>("host")
         {
-            Description = "Names and addresses that others call the store by; localhost is always among them.",
+            Description = "The host names and IP addresses of the store; localhost is always included.",
             Arity = ArgumentArity.OneOrMore,
             CustomParser = result =>
             {
@@ -45,7 +45,8 @@ internal static class CertCommands
                 {
                     if (!IsHost(host))
                     {
-                        result.AddError($"'{host}' is no host: a name such as store1.example.com, or an IP address");
+                        result.AddError(
+                            $"'{host}' is not a host: give a name such as store1.example.com, or an IP address");
                     }
                 }
 
@@ -53,7 +54,7 @@ internal static class CertCommands
             },
         };
         var command = new Command(
-            "store", "Makes a store's certificate. One may serve several stores when it names all their hosts.")
+            "store", "Creates a store certificate. Stores can share a certificate that names all their hosts.")
         {
             hosts,
         };
@@ -75,14 +76,14 @@ internal static class CertCommands
         Shared shared = new(Days);
         var name = new Argument<string>("name")
         {
-            Description = "Whose it is: letters, digits, '-', '_' and '.'.",
+            Description = "The client's name: letters, digits, '-', '_' and '.'.",
             CustomParser = result => CommandArguments.Parse(result, static text =>
                 text == FileName(text) && text is not (CertificateFolder.AuthorityName or "." or "..")
                     ? text
                     : throw new FormatException($"'{text}' cannot name a client: use letters, digits, '-', '_', '.'")),
         };
         var command = new Command(
-            "client", "Makes a client's certificate, for stores whose setting tls.clients asks for one.")
+            "client", "Creates a client certificate, for stores with tls.clients=certificate.")
         {
             name,
         };
@@ -113,14 +114,14 @@ internal static class CertCommands
     {
         private readonly Option<string> _folder = new("--dir")
         {
-            Description = "The folder of the certificates (default: certs).",
+            Description = "The directory of the certificates (default: certs).",
             HelpName = "folder",
             DefaultValueFactory = static _ => "certs",
         };
 
         private readonly Option<int> _days = new("--days")
         {
-            Description = $"How long it is valid (default: {days}).",
+            Description = $"The validity, in days (default: {days}).",
             HelpName = "n",
             CustomParser = static result => CommandArguments.Parse(
                 result, static text => CommandArguments.Number(text, 1, DaysMax)),
@@ -129,7 +130,7 @@ internal static class CertCommands
 
         private readonly Option<bool> _overwrite = new("--overwrite")
         {
-            Description = "Takes the place of one with the same name: stores read a renewed one without a restart.",
+            Description = "Replaces a certificate of the same name. Stores reload it without a restart.",
         };
 
         public void AddTo(Command command)

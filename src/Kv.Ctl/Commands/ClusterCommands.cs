@@ -22,7 +22,7 @@ internal static class ClusterCommands
     private const int KeysFileBytesMax = 64 * 1024 * 1024;
 
     public static Command Build(CommandRunner runner) =>
-        new("cluster", "Founds the cluster and shows its state.")
+        new("cluster", "Bootstraps the cluster, and shows and checks its state.")
         {
             BuildInit(runner), BuildStatus(runner), HealthCommands.BuildCheck(runner),
         };
@@ -31,15 +31,15 @@ internal static class ClusterCommands
     {
         Option<string[]> founders = Founders();
         Option<byte[][]> splitKeys = CommandArguments.KeysOption(
-            "--split-key", "A first region ends and the next begins at this key; may be given many times.");
+            "--split-key", "A boundary between two initial regions; may be repeated.");
         var splitKeysFile = new Option<string?>("--split-keys-file")
         {
-            Description = "A file with such keys, one a line.",
+            Description = "A file of split keys, one per line.",
             HelpName = "path",
         };
         Option<bool> dryRun = CommandArguments.DryRun(
-            "Only asks the founders whether they could found it; shows what it would be.");
-        var command = new Command("init", "Founds the cluster, once; done again it answers the same cluster.")
+            "Checks that the initial stores can be bootstrapped, and changes nothing.");
+        var command = new Command("init", "Bootstraps the cluster. Repeating the command returns the same cluster.")
         {
             founders, splitKeys, splitKeysFile, dryRun,
         };
@@ -67,7 +67,7 @@ internal static class ClusterCommands
 
     private static Option<string[]> Founders() => new Option<string[]>("--founders")
     {
-        Description = "Peer addresses of the stores that found it: one, or an odd number.",
+        Description = "The peer addresses of the initial stores: one, or an odd number.",
         HelpName = "host:port,...",
         Arity = ArgumentArity.ExactlyOne,
         Required = true,
@@ -78,7 +78,7 @@ internal static class ClusterCommands
             string? wrong = addresses.FirstOrDefault(address => !CommandArguments.IsAddress(address));
             if (wrong is not null)
             {
-                result.AddError($"founder '{wrong}' is not of the form host:port");
+                result.AddError($"initial store '{wrong}' is not of the form host:port");
             }
             else if (
                 addresses.Length % 2 == 0 || addresses.Distinct(StringComparer.Ordinal).Count() != addresses.Length)
@@ -153,7 +153,7 @@ internal static class ClusterCommands
 
             if (line != written)
             {
-                warnings.WriteLine($"{path}:{number}: the blanks around the key were dropped; text:… keeps them");
+                warnings.WriteLine($"{path}:{number}: the spaces around the key were dropped; text:… keeps them");
             }
 
             ByteString key;

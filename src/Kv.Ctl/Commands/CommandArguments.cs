@@ -161,5 +161,5 @@ internal static class CommandArguments
     public static ulong ParseId(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id) && id > 0
             ? id
-            : throw new FormatException($"'{text}' is no id: a number above 0");
+            : throw new FormatException($"'{text}' is not an id: give a number above 0");
 }

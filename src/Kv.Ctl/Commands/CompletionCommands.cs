@@ -32,7 +32,7 @@ internal static class CompletionCommands
             CustomParser = result => CommandArguments.Parse(
                 result, text => Shells.Split('|').Contains(text, StringComparer.Ordinal)
                     ? text
-                    : throw new FormatException($"'{text}' is no shell known here: {Shells}")),
+                    : throw new FormatException($"'{text}' is not a supported shell: {Shells}")),
         };
         var command = new Command(
             "completion", "Prints the script that makes a shell complete commands, options and ids.") { shell };
@@ -50,7 +50,7 @@ internal static class CompletionCommands
     private static Command BuildComplete(RootCommand root, CommandRunner runner)
     {
         var words = new Argument<string[]>("word") { Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("complete", "Says what may stand at the cursor; for the scripts of 'completion'.")
+        var command = new Command("complete", "Prints the completions at the cursor, for the scripts of 'completion'.")
         {
             words,
         };

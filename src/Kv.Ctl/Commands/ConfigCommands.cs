@@ -9,15 +9,15 @@ namespace Kv.Ctl.Commands;
 internal static class ConfigCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("config", "Shows and changes settings of placement while the cluster runs.")
+        new("config", "Shows and changes placement settings while the cluster runs.")
         {
             BuildShow(runner), BuildSet(runner), BuildReset(runner),
         };
 
     private static Command BuildShow(CommandRunner runner)
     {
-        var history = new Option<bool>("--history") { Description = "What was changed instead, newest first." };
-        var command = new Command("show", "Shows the settings with what they hold and mean.") { history };
+        var history = new Option<bool>("--history") { Description = "Lists the changes instead, newest first." };
+        var command = new Command("show", "Shows the settings with their values and meanings.") { history };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             bool isHistory = context.Parsed.GetValue(history);
@@ -32,9 +32,11 @@ internal static class ConfigCommands
     private static Command BuildSet(CommandRunner runner)
     {
         Argument<string> name = Name();
-        var value = new Argument<string>("value") { Description = "What it shall hold, as 'config show' writes it." };
+        var value = new Argument<string>("value") { Description =
+            "The new value, written as 'config show' prints it." };
         Option<bool> dryRun = DryRun();
-        var command = new Command("set", "Changes a setting for the whole cluster, at once and for good.")
+        var command = new Command("set",
+            "Changes a setting for the whole cluster. The change takes effect at once and survives restarts.")
         {
             name, value, dryRun,
         };
@@ -42,7 +44,7 @@ internal static class ConfigCommands
         {
             if (result.GetResult(value) is { Tokens: [{ Value: "" }] })
             {
-                result.AddError("value: it is empty; 'kvctl config reset' takes a change back");
+                result.AddError("the value is empty; 'kvctl config reset' undoes a change");
             }
         });
         runner.Attach(command, (context, cancellationToken) => SetAsync(
@@ -58,7 +60,7 @@ internal static class ConfigCommands
     {
         Argument<string> name = Name();
         Option<bool> dryRun = DryRun();
-        var command = new Command("reset", "Takes a change back: the setting is as the stores were started.")
+        var command = new Command("reset", "Resets a setting to the value that the stores were started with.")
         {
             name, dryRun,
         };
@@ -80,5 +82,5 @@ internal static class ConfigCommands
     private static Argument<string> Name() => new("name") { Description = "The setting, as 'config show' names it." };
 
     private static Option<bool> DryRun() =>
-        CommandArguments.DryRun("Only checks the value, and changes nothing.");
+        CommandArguments.DryRun("Checks the value, and changes nothing.");
 }

@@ -11,7 +11,7 @@ namespace Kv.Ctl.Commands;
 internal static class DebugCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("debug", "Looks into the data folder of a store that does not run, and changes nothing.")
+        new("debug", "Inspects the data directory of a stopped store, and changes nothing.")
         {
             BuildStore(runner), BuildVerify(runner),
         };
@@ -19,7 +19,7 @@ internal static class DebugCommands
     private static Command BuildStore(CommandRunner runner)
     {
         Argument<string> path = Path();
-        var command = new Command("store", "Shows whose folder it is, and its regions.") { path };
+        var command = new Command("store", "Shows the store's identity and its regions.") { path };
         runner.Attach(command, (context, _) => Task.FromResult(Show(context, context.Parsed.GetRequiredValue(path))));
         return command;
     }
@@ -29,8 +29,7 @@ internal static class DebugCommands
         Argument<string> path = Path();
         var command = new Command(
             "verify",
-            "Reads everything in it against its checksums, and whether its parts belong together. Exit code 6 when "
-            + "something is damaged.")
+            "Verifies all checksums, and that engine and raft log match. Exit code 6: the directory is corrupt.")
         {
             path,
         };
@@ -60,8 +59,8 @@ internal static class DebugCommands
 
         Finding first = checkup.Findings[0];
         string more = checkup.Findings.Count > 1 ? $"; and {checkup.Findings.Count - 1} more" : "";
-        throw new CtlException(ExitCode.Damaged, $"{folder.Path} is damaged: {first.Part}: {first.Reason}{more}");
+        throw new CtlException(ExitCode.Damaged, $"{folder.Path} is corrupt: {first.Part}: {first.Reason}{more}");
     }
 
-    private static Argument<string> Path() => new("path") { Description = "The data folder (the setting 'data')." };
+    private static Argument<string> Path() => new("path") { Description = "The data directory (the setting 'data')." };
 }

@@ -12,7 +12,7 @@ internal static class DeleteCommand
         Argument<byte[]> key = CommandArguments.Key();
         var expected = new ExpectOptions();
         var command = new Command(
-            "delete", "Deletes a key; that there is none is no error. Exit code 5 when it is not as expected.") { key };
+            "delete", "Deletes a key. A missing key is not an error. Exit code 5: a condition failed.") { key };
         expected.AddTo(command, mayBeAbsent: false);
         runner.Attach(command, async (context, cancellationToken) =>
         {

@@ -13,11 +13,11 @@ internal static class DeleteRangeCommand
     public static Command Build(CommandRunner runner)
     {
         var range = new RangeOptions();
-        var yes = new Option<bool>("--yes", "-y") { Description = "Deletes the range without asking further." };
-        var all = new Option<bool>("--all") { Description = "Deletes every key there is." };
-        Option<bool> dryRun = CommandArguments.DryRun("Only says how many keys there are in the range.");
+        var yes = new Option<bool>("--yes", "-y") { Description = "Confirms the delete." };
+        var all = new Option<bool>("--all") { Description = "Deletes all keys." };
+        Option<bool> dryRun = CommandArguments.DryRun("Counts the keys in the range, and deletes nothing.");
         var command = new Command(
-            "delete-range", "Deletes all keys of a range, region by region; sequences stay.");
+            "delete-range", "Deletes all keys of a range, region by region. Sequences are kept.");
         range.AddTo(command);
         command.Options.Add(yes);
         command.Options.Add(all);
@@ -35,7 +35,7 @@ internal static class DeleteRangeCommand
             }
             else if (isRange && !result.GetValue(yes) && !result.GetValue(dryRun))
             {
-                result.AddError("delete-range deletes for good: look with --dry-run first, then give --yes");
+                result.AddError("delete-range deletes permanently: check with --dry-run first, then add --yes");
             }
         });
         runner.Attach(command, async (context, cancellationToken) =>

@@ -9,7 +9,7 @@ internal static class ExistsCommand
     public static Command Build(CommandRunner runner)
     {
         Argument<byte[]> key = CommandArguments.Key();
-        var command = new Command("exists", "Says whether there is a key; exit code 3 when there is none.") { key };
+        var command = new Command("exists", "Checks whether a key exists. Exit code 3: it does not.") { key };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             byte[] keyBytes = context.Parsed.GetRequiredValue(key);

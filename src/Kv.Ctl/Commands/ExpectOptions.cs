@@ -11,7 +11,7 @@ internal sealed class ExpectOptions
 {
     private readonly Option<byte[]?> _value = new("--expect-value")
     {
-        Description = "Only if the key has this value; written as values are.",
+        Description = "Requires that the key has this value: text, 0x…, b64:… or text:….",
         HelpName = "value",
         Arity = ArgumentArity.ExactlyOne,
         CustomParser = result => CommandArguments.Parse(result, ByteText.Parse),
@@ -19,15 +19,17 @@ internal sealed class ExpectOptions
 
     private readonly Option<ulong?> _revision = new("--expect-revision")
     {
-        Description = "Only if the key was written last as this revision; 'get --revision' shows it.",
+        Description = "Requires that the key has this revision, which 'get --revision' prints.",
         HelpName = "n",
         Arity = ArgumentArity.ExactlyOne,
         CustomParser = result => CommandArguments.Parse(result, ParseRevision),
     };
 
-    private readonly Option<bool> _absent = new("--expect-absent") { Description = "Only if there is no such key." };
+    private readonly Option<bool> _absent = new("--expect-absent") { Description =
+        "Requires that the key does not exist." };
 
-    private readonly Option<bool> _ifAbsent = new("--if-absent") { Description = "The same as --expect-absent." };
+    private readonly Option<bool> _ifAbsent = new("--if-absent") { Description =
+        "Requires that the key does not exist, like --expect-absent." };
 
     /// <summary>Adds the options; a command that has no use for an absent key gets none for that.</summary>
     public void AddTo(Command command, bool mayBeAbsent)
@@ -46,7 +48,7 @@ internal sealed class ExpectOptions
             int count = (Given(result, _value) ? 1 : 0) + (Given(result, _revision) ? 1 : 0) + (isAbsent ? 1 : 0);
             if (count > 1)
             {
-                result.AddError("a key can be expected to be one thing only: give one of the --expect options");
+                result.AddError("the --expect options exclude each other: give one");
             }
         });
     }
@@ -98,5 +100,5 @@ internal sealed class ExpectOptions
     private static ulong? ParseRevision(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong revision) && revision > 0
             ? revision
-            : throw new FormatException($"'{text}' is no revision: a number above 0");
+            : throw new FormatException($"'{text}' is not a revision: give a number above 0");
 }

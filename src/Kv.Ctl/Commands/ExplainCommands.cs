@@ -9,18 +9,20 @@ internal static class ExplainCommands
 {
     public static Command Build(CommandRunner runner)
     {
-        var ofRegion = new Command("region", "Why a region is where it is, and what is being done with it.");
+        var ofRegion = new Command("region",
+            "Explains where a region's replicas are, and what placement is doing with them.");
         IdInput region = IdInput.Region(ofRegion);
         Attach(runner, ofRegion, parsed => new ExplainRequest { RegionId = region.Of(parsed) });
 
-        var ofStore = new Command("store", "Why a store gets or gives up peers and leaders, or does not.");
+        var ofStore = new Command("store", "Explains why a store gains or loses replicas and leaders, or does not.");
         IdInput store = IdInput.Store(ofStore);
         Attach(runner, ofStore, parsed => new ExplainRequest { StoreId = store.Of(parsed) });
 
         Argument<string> scheduler = SchedulerCommands.Name();
-        var ofScheduler = new Command("scheduler", "Why a scheduler moves something, or does not.") { scheduler };
+        var ofScheduler = new Command("scheduler",
+            "Explains why a scheduler moves regions, or does not.") { scheduler };
         Attach(runner, ofScheduler, parsed => new ExplainRequest { Scheduler = parsed.GetRequiredValue(scheduler) });
-        return new Command("explain", "Says why something is as it is, and what to do next.")
+        return new Command("explain", "Explains placement's decisions, and suggests the next step.")
         {
             ofRegion, ofStore, ofScheduler,
         };

@@ -16,15 +16,15 @@ internal static class ExportCommand
         var path = new Argument<string>("file")
         {
             Description =
-                """Gets lines of JSON, {"key":"…","value":"…"}, in the order of keys; - writes to standard output.""",
+                """The output file, for JSON lines {"key":"…","value":"…"} in key order; - is standard output.""",
         };
         var range = new RangeOptions();
         Option<int> concurrency = CommandArguments.Concurrency(preset: 4, max: 64, "Regions scanned at a time");
-        var resume = new Option<bool>("--resume") { Description = "Goes on behind the last key of the file." };
+        var resume = new Option<bool>("--resume") { Description = "Resumes after the last key in the file." };
         var overwrite = new Option<bool>("--overwrite") { Description = "Replaces the file when it exists." };
         var sequences = new Option<bool>("--sequences")
         {
-            Description = "Also writes where the sequences of keys stand.",
+            Description = "Also exports sequences.",
         };
         var command = new Command(
             "export", "Writes keys and values to a file.") { path, concurrency, resume, overwrite, sequences };
@@ -84,7 +84,7 @@ internal static class ExportCommand
             else if (!await data.HasViewsAsync(cancellationToken))
             {
                 await environment.Error.WriteLineAsync(
-                    "sequences are left out: not every store has a release that can show them");
+                    "sequences are left out: some stores run a version that cannot export them");
             }
 
             Report report = new Report()
@@ -114,7 +114,7 @@ internal static class ExportCommand
         return isInside
             ? range with { Start = ScanRange.Successor(lastKey) }
             : throw CtlException.Failure(
-                $"the last key of {path}, {ByteText.Format(lastKey)}, lies outside the range asked for; give the "
-                    + "same range as before, or another file");
+                $"the last key of {path}, {ByteText.Format(lastKey)}, is outside the range asked for; give the same "
+                    + "range as before, or another file");
     }
 }

@@ -21,12 +21,12 @@ internal static class GetCommand
         };
         var raw = new Option<bool>(
             "--raw")
-        { Description = "Writes the value's bytes as they are, without a line end; for one key." };
+        { Description = "Writes the value's bytes unchanged, without a newline; for one key only." };
         var revision = new Option<bool>(
             "--revision")
-        { Description = "Also the revision of the write that made each value." };
+        { Description = "Also prints the revision of each value." };
         var command = new Command(
-            "get", "Prints the value of a key, or of several with their keys; exit code 3 when one does not exist.")
+            "get", "Prints the value of one key, or several keys with their values. Exit code 3: a key does not exist.")
         {
             keys, raw, revision,
         };

@@ -11,7 +11,7 @@ internal static class GetPutCommand
     {
         Argument<byte[]> key = CommandArguments.Key();
         var value = new ValueInput();
-        var command = new Command("getput", "Sets a key to a value and prints what it held before.") { key };
+        var command = new Command("getput", "Sets a key to a value, and prints the previous value.") { key };
         value.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {

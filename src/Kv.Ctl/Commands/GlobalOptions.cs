@@ -28,7 +28,7 @@ internal sealed class GlobalOptions
     {
         _seeds = new Option<string[]>("--seeds", "-s")
         {
-            Description = $"Client addresses of stores to ask first, parted by commas (default: {SeedsVariable}, "
+            Description = $"Comma-separated client addresses of the stores to contact first (default: {SeedsVariable}, "
                 + $"else {DefaultSeed}).",
             HelpName = "host:port,...",
             Arity = ArgumentArity.ExactlyOne,
@@ -37,13 +37,13 @@ internal sealed class GlobalOptions
             DefaultValueFactory = result => ParseSeeds(
                 result, environment.Variable(SeedsVariable) is { Length: > 0 } seeds ? seeds : DefaultSeed),
         };
-        _ca = File(environment, "--ca", "KVCTL_CA", "TLS: the authorities of the stores' certificates");
+        _ca = File(environment, "--ca", "KVCTL_CA", "TLS: the CA file that verifies the stores' certificates");
         _certificate = File(
-            environment, "--cert", "KVCTL_CERT", "TLS: the certificate to show to stores that ask for one");
-        _key = File(environment, "--key", "KVCTL_KEY", "TLS: its key, if it is not in the same file");
+            environment, "--cert", "KVCTL_CERT", "TLS: the client certificate, for stores that require one");
+        _key = File(environment, "--key", "KVCTL_KEY", "TLS: the client's key, if it is not in the certificate file");
         _output = new Option<OutputFormat>("--output", "-o")
         {
-            Description = "How to print: table, json or plain (default: table on a terminal, else plain).",
+            Description = "The output format: table, json or plain (default: table on a terminal, else plain).",
             HelpName = "table|json|plain",
             Recursive = true,
             CustomParser = ParseFormat,
@@ -51,8 +51,8 @@ internal sealed class GlobalOptions
         };
         _timeout = new Option<TimeSpan>("--timeout")
         {
-            Description = "Most time for one operation, retries included: 250ms, 10s, 2m (default: 10s; "
-                + "longer where a command says so).",
+            Description = "The timeout of one operation, including retries: 250ms, 10s, 2m (default: 10s, unless a "
+                + "command names another).",
             HelpName = "time",
             Recursive = true,
             CustomParser = result => CommandArguments.Parse(result, DurationText.Parse),
@@ -132,7 +132,7 @@ internal sealed class GlobalOptions
             case "plain":
                 return OutputFormat.Plain;
             default:
-                result.AddError($"'{result.Tokens[^1].Value}' is no output format; use table, json or plain");
+                result.AddError($"'{result.Tokens[^1].Value}' is not an output format; use table, json or plain");
                 return OutputFormat.Plain;
         }
     }

@@ -83,7 +83,7 @@ internal static class HealthCommands
 
             context.Print(fromStores(survey));
             throw CtlException.Failure(
-                "placement does not answer, so the output is what each store reports itself: "
+                "placement does not respond, so the output is what each store reports itself: "
                     + CtlFailures.Explain(cause, survey).Message,
                 cause);
         }
@@ -94,6 +94,6 @@ internal static class HealthCommands
         ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
         return survey.Answers.Count > 0
             ? survey
-            : throw new KvUnavailableException($"no store answered: {string.Join(", ", survey.Failures.Values)}");
+            : throw new KvUnavailableException($"no store responded: {string.Join(", ", survey.Failures.Values)}");
     }
 }

@@ -9,7 +9,7 @@ internal static class HotCommands
     private const int LimitMax = 10_000;
 
     public static Command Build(CommandRunner runner) =>
-        new("hot", "Shows what is asked for most: regions, stores, keys.")
+        new("hot", "Shows the busiest regions, stores and keys.")
         {
             BuildRegions(runner), BuildStores(runner), BuildKeys(runner),
         };
@@ -18,11 +18,11 @@ internal static class HotCommands
     {
         var limit = new Option<int>("--limit", "-n")
         {
-            Description = "Most regions (default: 20).",
+            Description = "The maximum number of regions (default: 20).",
             HelpName = "n",
             CustomParser = result => CommandArguments.Parse(result, text => CommandArguments.Number(text, 1, LimitMax)),
         };
-        var command = new Command("regions", "The regions that are asked for most, the busiest first.") { limit };
+        var command = new Command("regions", "Lists regions by request rate, the busiest first.") { limit };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
@@ -35,7 +35,8 @@ internal static class HotCommands
 
     private static Command BuildStores(CommandRunner runner)
     {
-        var command = new Command("stores", "The stores by the requests to regions that they lead, the busiest first.");
+        var command = new Command("stores",
+            "Lists stores by the request rate of the regions that they lead, the busiest first.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
@@ -47,7 +48,7 @@ internal static class HotCommands
 
     private static Command BuildKeys(CommandRunner runner)
     {
-        var command = new Command("keys", "The keys of a region that are asked for most, the busiest first.");
+        var command = new Command("keys", "Lists the most requested keys of a region.");
         IdInput region = IdInput.Region(command, "The region's id; 'hot regions' lists them.");
         runner.Attach(command, async (context, cancellationToken) =>
         {

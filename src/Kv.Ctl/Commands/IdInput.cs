@@ -12,7 +12,8 @@ internal sealed class IdInput
     /// <summary>Adds both forms to the command.</summary>
     private IdInput(Command command, string name, string description, bool isRequired)
     {
-        _option = CommandArguments.IdOption($"--{name}", $"The same as <{name}>.", isRequired: false);
+        _option = CommandArguments.IdOption($"--{name}",
+            $"The {name}'s id, as an option instead of an argument.", isRequired: false);
         _argument = new Argument<ulong>(name)
         {
             Description = description,

@@ -14,25 +14,25 @@ internal static class ImportCommand
     {
         var path = new Argument<string>("file")
         {
-            Description = """Lines of JSON, {"key":"…","value":"…"}, an array of them, or CSV; - is standard input.""",
+            Description = """JSON lines {"key":"…","value":"…"}, an array of them, or CSV; - is standard input.""",
         };
-        Option<int> concurrency = CommandArguments.Concurrency(preset: 64, max: 4096, "Puts under way at a time");
+        Option<int> concurrency = CommandArguments.Concurrency(preset: 64, max: 4096, "Puts in flight at a time");
         var resume = new Option<string?>("--resume")
         {
-            Description = "Keeps in this file how far the import came, and goes on from there when it exists.",
+            Description = "Records the progress in this checkpoint file, and resumes from it if it exists.",
             HelpName = "checkpoint",
         };
         var notation = new Option<Notation>("--notation")
         {
-            Description = "What strings are that begin with 0x, b64: or text:. text: themselves; kvctl: bytes, as on "
-                + "the command line (default: detected; kvctl, with a warning, if the rows fit both).",
+            Description = "How to read strings that begin with 0x, b64: or text:. text: literally; kvctl: as on the "
+                + "command line (default: detected; kvctl, with a warning, if the rows fit both).",
             HelpName = "text|kvctl",
             CustomParser = result => CommandArguments.Parse(result, NotationText.Parse),
         };
         Option<bool> dryRun = CommandArguments.DryRun(
-            "Only reads and checks the lines, and says how many are good and bad.");
+            "Checks the input and counts good and bad lines, and writes nothing.");
         var command = new Command(
-            "import", "Puts the rows of a file; bad lines are counted and fail the command at the end.")
+            "import", "Imports the rows of a file. Bad lines are skipped, and fail the command at the end.")
         {
             path, concurrency, resume, notation, dryRun,
         };

@@ -8,7 +8,7 @@ internal static class LabelArguments
 {
     public static Argument<KeyValuePair<string, string>[]> Argument() => new("label")
     {
-        Description = "name=value sets a label, name= takes it away; may be given many times.",
+        Description = "name=value sets a label, name= removes it; may be repeated.",
         HelpName = "name=value",
         Arity = ArgumentArity.OneOrMore,
         CustomParser = Parse,
@@ -16,7 +16,7 @@ internal static class LabelArguments
 
     public static Option<KeyValuePair<string, string>[]> Option(string name, string description) => new(name)
     {
-        Description = description + " name= takes one away.",
+        Description = description + " name= removes a label.",
         HelpName = "name=value ...",
         AllowMultipleArgumentsPerToken = true,
         CustomParser = Parse,
@@ -34,7 +34,7 @@ internal static class LabelArguments
             string? wrong = names.FirstOrDefault(static label => label.Contains('='));
             if (wrong is not null)
             {
-                result.AddError($"{name}: '{wrong}' is no name of a label, such as zone; it takes no value");
+                result.AddError($"{name}: '{wrong}' is not a label name, such as zone; the option takes no value");
             }
             else if (Twice(names) is { } twice)
             {
@@ -55,7 +55,7 @@ internal static class LabelArguments
         string? wrong = words.FirstOrDefault(static word => word.IndexOf('=', StringComparison.Ordinal) <= 0);
         if (wrong is not null || words.Length == 0)
         {
-            result.AddError($"'{wrong}' is no label: write name=value, such as zone=a, or name= to take it away");
+            result.AddError($"'{wrong}' is not a label: write name=value, such as zone=a, or name= to remove it");
             return [];
         }
 

@@ -22,14 +22,14 @@ internal static class LockCommand
 
     public static Command Build(CommandRunner runner)
     {
-        var name = new Argument<string>("name") { Description = "The lock: an ordinary key, as text." };
+        var name = new Argument<string>("name") { Description = "The lock's name: an ordinary key, as text." };
         var program = new Argument<string[]>(ProgramName)
         {
-            Description = "The program and its arguments, after --.",
+            Description = "The command and its arguments, after --.",
             Arity = ArgumentArity.OneOrMore,
         };
         Option<TimeSpan?> ttl = Time(
-            "--ttl", "How long others wait if this process dies (default: 10s).", DurationText.Parse);
+            "--ttl", "The time after which the lock expires if kvctl crashes (default: 10s).", DurationText.Parse);
         Option<TimeSpan?> wait = Time(
             "--wait",
             "How long to wait for the holder, then exit with code 5; 0 tries once (default: no limit).",
@@ -100,7 +100,7 @@ internal static class LockCommand
             cancellationToken.ThrowIfCancellationRequested();
         }
 
-        string owner = await client.LockOwnerAsync(name, cancellationToken) ?? "nobody any more";
+        string owner = await client.LockOwnerAsync(name, cancellationToken) ?? "a client that has just released it";
         throw new CtlException(ExitCode.ConditionFailed, $"lock {name} is held by {owner}; nothing was run");
     }
 }

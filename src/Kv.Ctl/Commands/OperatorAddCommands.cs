@@ -11,25 +11,26 @@ namespace Kv.Ctl.Commands;
 internal static class OperatorAddCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("add", "Begins a change of a region and returns at once; 'operator list' shows how far it is.")
+        new("add", "Starts a change of a region and returns at once; 'operator list' shows its progress.")
         {
             Build(
-                runner, "transfer-leader", "Makes another store's peer the region's leader.",
+                runner, "transfer-leader", "Transfers a region's leadership to another store.",
                 RegionChangeOptions.Transfer, static request => new AddOperatorRequest { TransferLeader = request }),
             BuildChange(
-                runner, "move-peer", "Adds a voter on one store, then removes the peer of another.",
+                runner, "move-peer", "Moves a region's replica from one store to another.",
                 RegionChangeOptions.MovePeer),
             BuildChange(
-                runner, "add-peer", "Adds a voter: a learner until it has caught up.",
+                runner, "add-peer", "Adds a voting replica, which is a learner until it has caught up.",
                 RegionChangeOptions.OnePeer(PeerChangeKind.AddVoter)),
             BuildChange(
-                runner, "remove-peer", "Removes a peer; a leader is moved away first.",
+                runner, "remove-peer", "Removes a replica. A leader transfers its leadership first.",
                 RegionChangeOptions.OnePeer(PeerChangeKind.Remove)),
             Build(
-                runner, "split", "Cuts a region into several.", RegionChangeOptions.Split,
+                runner, "split", "Splits a region into several.", RegionChangeOptions.Split,
                 static request => new AddOperatorRequest { SplitRegion = request }),
             Build(
-                runner, "merge", "Joins a region to a neighbour, after moving its peers to the neighbour's stores.",
+                runner, "merge",
+                "Merges a region into a neighbour, after moving its replicas to the neighbour's stores.",
                 RegionChangeOptions.Merge, static request => new AddOperatorRequest { MergeRegions = request }),
         };
 

@@ -9,15 +9,15 @@ namespace Kv.Ctl.Commands;
 internal static class OperatorCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("operator", "Shows, begins and cancels changes of regions that are not over yet.")
+        new("operator", "Lists, starts and cancels operators: placement's tasks, each of which changes one region.")
         {
             BuildList(runner), BuildShow(runner), OperatorAddCommands.Build(runner), BuildCancel(runner),
         };
 
     private static Command BuildList(CommandRunner runner)
     {
-        var ended = new Option<bool>("--ended") { Description = "Those that are over instead, newest first." };
-        var command = new Command("list", "Lists operators: what is begun with regions and not over yet.") { ended };
+        var ended = new Option<bool>("--ended") { Description = "Lists finished operators instead, newest first." };
+        var command = new Command("list", "Lists the operators in progress.") { ended };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             bool isEnded = context.Parsed.GetValue(ended);
@@ -34,7 +34,7 @@ internal static class OperatorCommands
     private static Command BuildShow(CommandRunner runner)
     {
         Argument<ulong> id = Id();
-        var command = new Command("show", "Shows one operator with its steps, also when it is over.") { id };
+        var command = new Command("show", "Shows a running or finished operator with its steps.") { id };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             ulong wanted = context.Parsed.GetRequiredValue(id);
@@ -44,8 +44,8 @@ internal static class OperatorCommands
             OperatorStatus found = await FindAsync(admin, wanted, ended: false, cancellationToken)
                 ?? await FindAsync(admin, wanted, ended: true, cancellationToken)
                 ?? throw CtlException.Failure(
-                    $"operator {wanted} is not open, nor among those that ended lately; 'kvctl operator list' and "
-                        + "'kvctl operator list --ended' list them");
+                    $"operator {wanted} is neither in progress nor recently finished; 'kvctl operator list' and 'kvctl "
+                        + "operator list --ended' list them");
             context.Print(AdminReports.Operator(found));
             return ExitCode.Success;
         });
@@ -59,8 +59,8 @@ internal static class OperatorCommands
     private static Command BuildCancel(CommandRunner runner)
     {
         Argument<ulong> id = Id();
-        Option<bool> dryRun = CommandArguments.DryRun("Only shows the operator as it is.");
-        var command = new Command("cancel", "Ends an operator where it is: steps that are done stay done.")
+        Option<bool> dryRun = CommandArguments.DryRun("Shows the operator, and cancels nothing.");
+        var command = new Command("cancel", "Cancels an operator. Finished steps are not undone.")
         {
             id, dryRun,
         };

@@ -16,9 +16,9 @@ internal static class PlacementRulesCommands
     private const string LeadersPrefer = "leaders-prefer";
 
     public static Command Build(CommandRunner runner) =>
-        new("placement", "Says where peers and leaders shall be.")
+        new("placement", "Controls where replicas and leaders are placed.")
         {
-            new Command("rules", "Shows, changes and checks the rules for where peers and leaders shall be.")
+            new Command("rules", "Shows, changes and checks the placement rules for replicas and leaders.")
             {
                 BuildShow(runner), BuildSet(runner), BuildCheck(runner),
             },
@@ -40,20 +40,22 @@ internal static class PlacementRulesCommands
     private static Command BuildSet(CommandRunner runner)
     {
         Option<string[]> spreadBy = LabelArguments.NamesOption(
-            "--" + SpreadBy, "Peers of a region lie as far apart as can be by these labels, the widest first.");
+            "--" + SpreadBy, "Spreads each region's replicas by these labels, the widest failure domain first.");
         Option<KeyValuePair<string, string>[]> require = LabelArguments.Option(
-            "--" + Require, "Peers lie only on stores with these labels.");
+            "--" + Require, "Places replicas only on stores with these labels.");
         Option<KeyValuePair<string, string>[]> leadersPrefer = LabelArguments.Option(
-            "--" + LeadersPrefer, "Leaders lie on stores with these labels where there is one.");
+            "--" + LeadersPrefer, "Prefers stores with these labels for leaders.");
         var clear = new Option<string[]>("--clear")
         {
-            Description = "Takes whole rules away, before the other options set anything.",
+            Description = "Removes whole rules, before the other options apply.",
             HelpName = $"{SpreadBy}|{Require}|{LeadersPrefer} ...",
             AllowMultipleArgumentsPerToken = true,
         };
         clear.AcceptOnlyFromAmong(SpreadBy, Require, LeadersPrefer);
-        Option<bool> dryRun = CommandArguments.DryRun("Only shows how the cluster would keep the rules now.");
-        var command = new Command("set", "Changes the rules; what is not named stays as it is. The peers follow.")
+        Option<bool> dryRun = CommandArguments.DryRun(
+            "Shows how the cluster would satisfy the rules, and changes nothing.");
+        var command = new Command("set",
+            "Changes the named rules and keeps the others. Placement then moves replicas to match.")
         {
             spreadBy, require, leadersPrefer, clear, dryRun,
         };
@@ -90,7 +92,7 @@ internal static class PlacementRulesCommands
     private static Command BuildCheck(CommandRunner runner)
     {
         var command = new Command(
-            "check", "Shows how the cluster keeps the rules; exit code 1 when one is broken that could be kept.");
+            "check", "Checks the cluster against the rules. Exit code 1: a rule that could be satisfied is violated.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
@@ -100,8 +102,9 @@ internal static class PlacementRulesCommands
             return together + check.Misplaced == 0
                 ? ExitCode.Success
                 : throw CtlException.Failure(
-                    $"{together} regions have peers in one place that could lie apart, and {check.Misplaced} have "
-                        + "peers on stores without a required label; 'kvctl explain region' says why one is not moved");
+                    $"{together} regions have peers in one place that could be spread, and {check.Misplaced} have "
+                        + "peers on stores without a required label; 'kvctl explain region' says why a region is not "
+                        + "moved");
         });
         return command;
     }

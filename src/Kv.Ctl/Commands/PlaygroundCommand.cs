@@ -16,13 +16,13 @@ internal static class PlaygroundCommand
     {
         var stores = new Option<int?>("--stores")
         {
-            Description = "How many stores: 1, or an odd number up to 9 (default: what the folder has, else 3).",
+            Description = "The number of stores: 1, or an odd number up to 9 (default: as in the directory, else 3).",
             HelpName = "n",
             CustomParser = result => CommandArguments.Parse(result, ParseStores),
         };
         var folder = new Option<string>("--data", "-d")
         {
-            Description = "Folder for addresses, data and logs; one that has a playground already goes on with it.",
+            Description = "The directory for addresses, data and logs. An existing playground resumes.",
             HelpName = "folder",
             DefaultValueFactory = _ => "playground",
         };
@@ -78,7 +78,7 @@ internal static class PlaygroundCommand
     {
         TextWriter output = environment.Output;
         string seeds = string.Join(',', cluster.Seeds);
-        string how = cluster.IsNew ? "founded" : "goes on";
+        string how = cluster.IsNew ? "bootstrapped" : "resumed";
         await output.WriteLineAsync(
             $"cluster {new Base.ClusterId(founded.ClusterId)} {how}: {cluster.Stores.Count} stores up in "
                 + $"{DurationText.Format(time)}, data in {cluster.Folder}");
@@ -102,7 +102,7 @@ internal static class PlaygroundCommand
               await using KvClient client = await KvClient.ConnectAsync("{cluster.Seeds[0]}");
             from a .NET host with AddKvClient("Kv"):
               export ConnectionStrings__Kv={seeds}
-            stop it with Ctrl-C or kill {Environment.ProcessId}; the same command goes on with the same data
+            stop it with Ctrl-C or kill {Environment.ProcessId}; the same command resumes with the same data
             """);
         await output.FlushAsync(CancellationToken.None);
     }
@@ -122,12 +122,11 @@ internal static class PlaygroundCommand
                 watched.Remove(ended, out LocalStoreProcess? store);
                 lost = true;
                 string next = store!.ExitCode == RefusedByCluster
-                    ? "the cluster refused it"
+                    ? "the cluster rejected it"
                     : "run the playground again to start it";
                 await environment.Error.WriteLineAsync(
-                    $"kvctl: {store.Name} ended with exit code {store.ExitCode}: "
-                        + $"{CtlFailures.OneLine(store.LastLogLine())} "
-                    + $"(whole log: {store.LogPath}); {next}");
+                    $"kvctl: {store.Name} exited with code {store.ExitCode}: "
+                        + $"{CtlFailures.OneLine(store.LastLogLine())} (whole log: {store.LogPath}); {next}");
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -157,5 +156,5 @@ internal static class PlaygroundCommand
     private static int? ParseStores(string text) =>
         CommandArguments.Number(text, 1, 9) is var count && count % 2 == 1
             ? count
-            : throw new FormatException($"'{text}' stores cannot vote; use 1 or an odd number up to 9");
+            : throw new FormatException($"'{text}' is not a valid number of stores; use 1 or an odd number up to 9");
 }

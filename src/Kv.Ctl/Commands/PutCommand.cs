@@ -15,19 +15,19 @@ internal static class PutCommand
         var expected = new ExpectOptions();
         var ttl = new Option<TimeSpan?>("--ttl")
         {
-            Description = "How long the value lives, after which the key is absent: 30s, 5m, 7d (default: it stays).",
+            Description = "The TTL, after which the key expires: 30s, 5m, 7d (default: the key never expires).",
             HelpName = "time",
             CustomParser = static result =>
                 CommandArguments.Parse(result, static text => (TimeSpan?)DurationText.ParseTimeToLive(text)),
         };
-        var command = new Command("put", "Sets a key to a value; exit code 5 when it is not as expected.") { key, ttl };
+        var command = new Command("put", "Sets a key to a value. Exit code 5: a condition failed.") { key, ttl };
         value.AddTo(command);
         expected.AddTo(command, mayBeAbsent: true);
         command.Validators.Add(result =>
         {
             if (result.GetResult(ttl) is { Implicit: false } && expected.IsGiven(result))
             {
-                result.AddError("--ttl goes with no expectation");
+                result.AddError("--ttl cannot be combined with a condition");
             }
         });
         runner.Attach(command, async (context, cancellationToken) =>

@@ -9,12 +9,13 @@ namespace Kv.Ctl.Commands;
 /// <summary>The range of keys that scan, export and delete-range take: a prefix, or a start and an end.</summary>
 internal sealed class RangeOptions
 {
-    private readonly Option<byte[]?> _prefix = CommandArguments.KeyOption("--prefix", "Only keys that begin so.");
+    private readonly Option<byte[]?> _prefix = CommandArguments.KeyOption("--prefix",
+        "Selects the keys with this prefix.");
 
     private readonly Option<byte[]?> _start = CommandArguments.KeyOption("--start", "The first key (inclusive).");
 
     private readonly Option<byte[]?> _end = CommandArguments.KeyOption(
-        "--end", "The key behind the last one (exclusive).");
+        "--end", "The end key (exclusive).");
 
     public void AddTo(Command command)
     {
@@ -32,8 +33,8 @@ internal sealed class RangeOptions
             else if (start is not null && end is { Length: > 0 } && KeyOrder.Instance.Compare(start, end) > 0)
             {
                 result.AddError(
-                    $"the start {ByteText.Format(start)} lies behind the end {ByteText.Format(end)}; swap them "
-                        + "(--reverse turns the order)");
+                    $"the start {ByteText.Format(start)} is after the end {ByteText.Format(end)}; swap them (--reverse "
+                        + "reverses the order)");
             }
         });
     }

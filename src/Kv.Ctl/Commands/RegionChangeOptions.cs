@@ -16,7 +16,7 @@ internal static class RegionChangeOptions
     public static Func<ParseResult, TransferLeaderRequest> Transfer(Command command)
     {
         IdInput region = IdInput.Region(command);
-        IdInput store = IdInput.Store(command, "The id of the store whose peer shall lead.");
+        IdInput store = IdInput.Store(command, "The id of the store that should lead the region.");
         Option<bool> dryRun = DryRun();
         command.Options.Add(dryRun);
         return parsed => new TransferLeaderRequest
@@ -32,10 +32,10 @@ internal static class RegionChangeOptions
         IdInput region = IdInput.Region(
             command, "The region's id; may be left out when a key is given.", isRequired: false);
         Option<byte[][]> keys = CommandArguments.KeysOption(
-            "--key", "A new region begins at this key; may be given many times.");
+            "--key", "A new region begins at this key; may be repeated.");
         var count = new Option<int>("--count")
         {
-            Description = "Without keys: into how many regions of even size (default: 2).",
+            Description = "The number of equal-sized regions to split into, without --key (default: 2).",
             HelpName = "n",
             CustomParser = result =>
                 CommandArguments.Parse(result, text => CommandArguments.Number(text, 2, RegionCountMax)),
@@ -71,9 +71,9 @@ internal static class RegionChangeOptions
 
     public static Func<ParseResult, MergeRegionsRequest> Merge(Command command)
     {
-        IdInput region = IdInput.Region(command, "The region that ends.");
+        IdInput region = IdInput.Region(command, "The region to merge.");
         Option<ulong> into = CommandArguments.IdOption(
-            "--into", "The neighbour that takes it over (default: the smaller one).", isRequired: false);
+            "--into", "The neighbour to merge into (default: the smaller one).", isRequired: false);
         Option<bool> dryRun = DryRun();
         AddTo(command, into, dryRun);
         return parsed => new MergeRegionsRequest
@@ -88,7 +88,7 @@ internal static class RegionChangeOptions
     public static Func<Command, Func<ParseResult, ChangePeersRequest>> OnePeer(PeerChangeKind kind) => command =>
     {
         IdInput region = IdInput.Region(command);
-        IdInput store = IdInput.Store(command, "The id of the peer's store.");
+        IdInput store = IdInput.Store(command, "The id of the replica's store.");
         Option<bool> dryRun = DryRun();
         AddTo(command, dryRun);
         return parsed => ChangePeers(
@@ -101,8 +101,8 @@ internal static class RegionChangeOptions
     public static Func<ParseResult, ChangePeersRequest> MovePeer(Command command)
     {
         IdInput region = IdInput.Region(command);
-        Option<ulong> from = CommandArguments.IdOption("--from", "The store that loses its peer.", isRequired: true);
-        Option<ulong> to = CommandArguments.IdOption("--to", "The store that gets a voter first.", isRequired: true);
+        Option<ulong> from = CommandArguments.IdOption("--from", "The store that loses its replica.", isRequired: true);
+        Option<ulong> to = CommandArguments.IdOption("--to", "The store that gets the new replica.", isRequired: true);
         Option<bool> dryRun = DryRun();
         AddTo(command, from, to, dryRun);
         command.Validators.Add(result =>
@@ -126,8 +126,8 @@ internal static class RegionChangeOptions
     public static Func<ParseResult, ChangePeersRequest> ManyPeers(Command command)
     {
         IdInput region = IdInput.Region(command);
-        Option<ulong[]> add = CommandArguments.IdsOption("--add", "Stores that get a voter.");
-        Option<ulong[]> remove = CommandArguments.IdsOption("--remove", "Stores that lose their peer afterwards.");
+        Option<ulong[]> add = CommandArguments.IdsOption("--add", "The stores that get a voting replica.");
+        Option<ulong[]> remove = CommandArguments.IdsOption("--remove", "The stores that then lose their replica.");
         Option<bool> dryRun = DryRun();
         AddTo(command, add, remove, dryRun);
         command.Validators.Add(result =>
@@ -147,7 +147,7 @@ internal static class RegionChangeOptions
     }
 
     private static Option<bool> DryRun() =>
-        CommandArguments.DryRun("Only checks whether it could be begun, and shows the region as it is.");
+        CommandArguments.DryRun("Checks that the change can start, and shows the unchanged region.");
 
     private static IEnumerable<PeerChange> Changes(PeerChangeKind kind, ulong[]? stores) =>
         (stores ?? []).Select(store => new PeerChange { Kind = kind, StoreId = store });

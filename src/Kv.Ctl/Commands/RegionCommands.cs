@@ -13,7 +13,7 @@ internal static class RegionCommands
     public static Command Build(CommandRunner runner)
     {
         var region = new Command(
-            "region", "Shows regions, moves their leaders, splits and merges them, changes and spreads their peers.")
+            "region", "Lists, splits and merges regions, and moves their leaders and replicas (peers).")
         {
             BuildList(runner), BuildShow(runner), RegionTransferCommand.Build(runner), RegionSplitCommand.Build(runner),
             RegionMergeCommand.Build(runner), RegionScatterCommand.Build(runner),
@@ -28,10 +28,10 @@ internal static class RegionCommands
 
     private static Command BuildList(CommandRunner runner)
     {
-        Option<byte[]?> start = CommandArguments.KeyOption("--start", "From the region on that holds this key.");
+        Option<byte[]?> start = CommandArguments.KeyOption("--start", "Starts at the region that holds this key.");
         var limit = new Option<long>("--limit", "-n")
         {
-            Description = "Most regions; 0 is all (default: 0).",
+            Description = "The maximum number of regions; 0 = all (default: 0).",
             HelpName = "n",
             CustomParser = result =>
                 CommandArguments.Parse(result, text => CommandArguments.Number(text, 0L, uint.MaxValue)),
@@ -74,7 +74,8 @@ internal static class RegionCommands
 
             if (page.NextKey.Span.SequenceCompareTo(next.Span) <= 0)
             {
-                throw CtlException.Failure("a store answered a page of regions that does not go on; see its log");
+                throw CtlException.Failure(
+                    "a store returned a page of regions that does not advance; see the store's log");
             }
 
             next = page.NextKey;

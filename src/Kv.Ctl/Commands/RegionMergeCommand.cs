@@ -16,7 +16,7 @@ internal static class RegionMergeCommand
     {
         var command = new Command(
             "merge",
-            "Joins a region to a neighbour, after moving its peers to the neighbour's stores. Waits up to 12m.");
+            "Merges a region into a neighbour, after moving its replicas to the neighbour's stores. Waits up to 12m.");
         Func<ParseResult, MergeRegionsRequest> request = RegionChangeOptions.Merge(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {

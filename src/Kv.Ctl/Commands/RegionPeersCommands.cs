@@ -14,22 +14,22 @@ internal static class RegionPeersCommands
     public static IEnumerable<Command> Build(CommandRunner runner) =>
     [
         Build(
-            runner, "add-peer", "Adds a voter: a learner until it has caught up.",
+            runner, "add-peer", "Adds a voting replica, which is a learner until it has caught up.",
             RegionChangeOptions.OnePeer(PeerChangeKind.AddVoter)),
         Build(
-            runner, "add-learner", "Adds a peer that holds the data and does not vote.",
+            runner, "add-learner", "Adds a learner: a replica that does not vote.",
             RegionChangeOptions.OnePeer(PeerChangeKind.AddLearner)),
         Build(
             runner, "promote", "Makes a learner a voter, once it has caught up.",
             RegionChangeOptions.OnePeer(PeerChangeKind.Promote)),
         Build(
-            runner, "remove-peer", "Removes a peer; a leader is moved away first.",
+            runner, "remove-peer", "Removes a replica. A leader transfers its leadership first.",
             RegionChangeOptions.OnePeer(PeerChangeKind.Remove)),
         Build(
-            runner, "move-peer", "Adds a voter on one store, then removes the peer of another.",
+            runner, "move-peer", "Moves a region's replica from one store to another.",
             RegionChangeOptions.MovePeer),
         Build(
-            runner, "change-peers", "Adds voters, then removes peers, one after the other.",
+            runner, "change-peers", "Adds voting replicas, then removes others, one at a time.",
             RegionChangeOptions.ManyPeers),
     ];
 

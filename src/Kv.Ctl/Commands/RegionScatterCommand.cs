@@ -13,18 +13,18 @@ internal static class RegionScatterCommand
     {
         var command = new Command(
             "scatter",
-            "Spreads leaders and peers of the regions of a range evenly over the stores; without a range, of all. "
-                + "Returns when the moves are begun.");
+            "Spreads the leaders and replicas of a key range, or of all regions, evenly over the stores. Returns when "
+                + "the moves have started.");
         var range = new RangeOptions();
         range.AddTo(command);
-        Option<bool> dryRun = CommandArguments.DryRun("Only says how many regions would be spread.");
+        Option<bool> dryRun = CommandArguments.DryRun("Counts the regions that would be spread, and changes nothing.");
         command.Options.Add(dryRun);
         runner.Attach(command, async (context, cancellationToken) =>
         {
             ScanRange wanted = range.Range(context.Parsed);
             if (wanted.IsEmpty)
             {
-                throw CtlException.Usage("no key lies in this range: its start and end are the same");
+                throw CtlException.Usage("the range is empty: its start and end are the same");
             }
 
             var request = new ScatterRegionsRequest

@@ -15,11 +15,12 @@ internal static class RegionSplitCommand
 
     public static Command Build(CommandRunner runner)
     {
-        var command = new Command("split", "Cuts a region into several; done when all are led (waits up to 1m).");
+        var command = new Command("split",
+            "Splits a region into several. Waits up to 1m until all of them have a leader.");
         Func<ParseResult, SplitRegionRequest> request = RegionChangeOptions.Split(command);
         var scatter = new Option<bool>("--scatter")
         {
-            Description = "Then spreads them evenly over the stores, as 'region scatter' does.",
+            Description = "Spreads the new regions over the stores, as 'region scatter' does.",
         };
         command.Options.Add(scatter);
         runner.Attach(command, async (context, cancellationToken) =>
@@ -59,7 +60,7 @@ internal static class RegionSplitCommand
         {
             throw CtlException.Failure(
                 $"region {wish.RegionId} holds {QuantityText.Of((long)keys, "key", "keys")}, too few to make {count} "
-                    + "regions of it; --key cuts it anywhere");
+                    + "regions of it; --key splits it at any key");
         }
     }
 
@@ -83,7 +84,7 @@ internal static class RegionSplitCommand
         {
             throw new CtlException(
                 cause is KvUndeterminedException ? ExitCode.Undetermined : ExitCode.Failure,
-                $"the region was split into {regions.Count}, but these may lie where they were: {cause.Message}; "
+                $"the region was split into {regions.Count}, but they may not have been spread: {cause.Message}; "
                     + "'kvctl region scatter' spreads a range",
                 cause);
         }

@@ -9,7 +9,7 @@ internal static class RegionTransferCommand
 {
     public static Command Build(CommandRunner runner)
     {
-        var command = new Command("transfer-leader", "Makes another store's peer the region's leader.");
+        var command = new Command("transfer-leader", "Transfers a region's leadership to another store.");
         Func<ParseResult, TransferLeaderRequest> request = RegionChangeOptions.Transfer(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {

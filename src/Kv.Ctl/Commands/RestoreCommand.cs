@@ -15,14 +15,14 @@ internal static class RestoreCommand
 
     public static Command Build(CommandRunner runner)
     {
-        Argument<string> folder = BackupCommands.Folder("The folder of a backup.");
+        Argument<string> folder = BackupCommands.Folder("The backup directory.");
         Option<int> concurrency = CommandArguments.Concurrency(
-            preset: 4, max: 64, "Regions written at a time, each with as many writes under way");
+            preset: 4, max: 64, "Regions restored at a time, and writes in flight for each");
         Option<bool> dryRun = CommandArguments.DryRun(
-            "Only reads the backup against its checksums, and checks that the cluster is empty.");
+            "Verifies the backup and checks that the cluster is empty, and writes nothing.");
         var command = new Command(
             "restore",
-            "Brings a backup into an empty cluster. When it was interrupted, the same command goes on.")
+            "Restores a backup into an empty cluster. Repeat the command to resume an interrupted restore.")
         {
             folder, concurrency, dryRun,
         };

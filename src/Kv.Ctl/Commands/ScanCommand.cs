@@ -20,13 +20,14 @@ internal static class ScanCommand
         var range = new RangeOptions();
         var limit = new Option<long?>("--limit", "-n")
         {
-            Description = $"Most rows; 0 is no limit (default: {TableRowsDefault} in a table, else no limit).",
+            Description =
+                $"The maximum number of rows; 0 = no limit (default: {TableRowsDefault} in a table, else no limit).",
             HelpName = "n",
             CustomParser = result =>
                 CommandArguments.Parse(result, text => CommandArguments.Number(text, 0L, long.MaxValue)),
         };
-        var reverse = new Option<bool>("--reverse", "-r") { Description = "From the greatest key down." };
-        var keysOnly = new Option<bool>("--keys-only", "-k") { Description = "Without values." };
+        var reverse = new Option<bool>("--reverse", "-r") { Description = "Scans in descending key order." };
+        var keysOnly = new Option<bool>("--keys-only", "-k") { Description = "Prints only the keys." };
         var command = new Command("scan", "Prints keys and values in the order of keys.");
         range.AddTo(command);
         command.Options.Add(limit);
@@ -74,9 +75,9 @@ internal static class ScanCommand
             {
                 context.Print(new Report().List(list));
                 await context.Environment.Error.WriteLineAsync(
-                    "there are more rows; go on with "
-                        + $"{(range.Reverse ? "a lower --end" : "--start " + ByteText.Format(row.Key.Span))}, or "
-                        + "raise --limit");
+                    "there are more rows; continue with "
+                        + $"{(range.Reverse ? "a lower --end" : "--start " + ByteText.Format(row.Key.Span))}, or raise "
+                        + "--limit");
                 return;
             }
 

@@ -9,21 +9,22 @@ namespace Kv.Ctl.Commands;
 internal static class SchedulerCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("scheduler", "Shows and pauses what placement does by itself.")
+        new("scheduler", "Lists and pauses schedulers: the parts of placement that repair, balance, split and merge.")
         {
             BuildList(runner),
             BuildPause(
-                runner, "pause", "Has a scheduler begin nothing, until it is resumed; what is begun goes on.",
+                runner, "pause", "Pauses a scheduler. Its running operators continue.",
                 isResume: false),
-            BuildPause(runner, "resume", "Has a paused scheduler go on.", isResume: true),
+            BuildPause(runner, "resume", "Resumes a paused scheduler.", isResume: true),
             BuildConfig(runner),
         };
 
-    public static Argument<string> Name() => new("scheduler") { Description = "Its name: see 'scheduler list'." };
+    public static Argument<string> Name() => new("scheduler") { Description =
+        "The scheduler's name; see 'scheduler list'." };
 
     private static Command BuildList(CommandRunner runner)
     {
-        var command = new Command("list", "Lists the schedulers with what they are for and do now.");
+        var command = new Command("list", "Lists the schedulers with their purpose and current activity.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
             await using KvAdmin admin = context.OpenAdministration();
@@ -36,7 +37,7 @@ internal static class SchedulerCommands
     private static Command BuildPause(CommandRunner runner, string verb, string description, bool isResume)
     {
         Argument<string> name = Name();
-        Option<bool> dryRun = CommandArguments.DryRun("Only shows the scheduler as it is.");
+        Option<bool> dryRun = CommandArguments.DryRun("Shows the scheduler, and changes nothing.");
         var command = new Command(verb, description) { name, dryRun };
         runner.Attach(command, async (context, cancellationToken) =>
         {

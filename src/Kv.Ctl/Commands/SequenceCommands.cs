@@ -8,7 +8,7 @@ namespace Kv.Ctl.Commands;
 internal static class SequenceCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("sequence", "Numbers that are handed out once each, from 0 on, by key.")
+        new("sequence", "Allocates unique numbers from sequences, which are named by keys and start at 0.")
         {
             Next(runner),
             Get(runner),
@@ -18,8 +18,9 @@ internal static class SequenceCommands
     private static Command Next(CommandRunner runner)
     {
         Argument<byte[]> key = CommandArguments.Key();
-        Option<long> count = Number("--count", 1, "How many numbers");
-        var command = new Command("next", "Takes the next numbers: from start to before end.") { key, count };
+        Option<long> count = Number("--count", 1, "The count of numbers");
+        var command = new Command("next",
+            "Allocates the next numbers of a sequence, from start (inclusive) to end (exclusive).") { key, count };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             byte[] keyBytes = context.Parsed.GetRequiredValue(key);
@@ -37,7 +38,7 @@ internal static class SequenceCommands
     private static Command Get(CommandRunner runner)
     {
         Argument<byte[]> key = CommandArguments.Key();
-        var command = new Command("get", "Prints the number that is handed out next, and takes none.") { key };
+        var command = new Command("get", "Prints the next number of a sequence without allocating it.") { key };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             byte[] keyBytes = context.Parsed.GetRequiredValue(key);
@@ -52,8 +53,8 @@ internal static class SequenceCommands
     private static Command Reset(CommandRunner runner)
     {
         Argument<byte[]> key = CommandArguments.Key();
-        Option<long> to = Number("--to", 0, "The number to go on at");
-        var command = new Command("reset", "Lets it go on at another number, handed out before or not.") { key, to };
+        Option<long> to = Number("--to", 0, "The next number");
+        var command = new Command("reset", "Sets the next number of a sequence. Numbers may repeat.") { key, to };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             byte[] keyBytes = context.Parsed.GetRequiredValue(key);

@@ -18,7 +18,7 @@ internal static class StoreChangeCommands
     private static Command BuildLabel(CommandRunner runner)
     {
         Argument<KeyValuePair<string, string>[]> labels = LabelArguments.Argument();
-        var command = new Command("label", "Sets and takes away labels of a store, which 'placement rules' go by.");
+        var command = new Command("label", "Sets and removes a store's labels, which 'placement rules' use.");
         AttachChange(runner, command, (parsed, request) =>
         {
             foreach ((string name, string value) in parsed.GetRequiredValue(labels))
@@ -34,32 +34,33 @@ internal static class StoreChangeCommands
     {
         var moves = new Option<uint>("--peer-moves")
         {
-            Description = $"Peers that are moved to or from it at a time; '{Preset}': placement.peerMovesMax.",
+            Description = $"The maximum number of concurrent replica moves; '{Preset}': placement.peerMovesMax.",
             HelpName = $"n|{Preset}",
             Required = true,
             CustomParser = result => CommandArguments.Parse(result, ParseMoves),
         };
-        var command = new Command("limit", "Limits how many peers are moved to and from a store at a time.") { moves };
+        var command = new Command("limit", "Limits the concurrent replica moves to and from a store.") { moves };
         AttachChange(runner, command, (parsed, request) => request.PeerMovesMax = parsed.GetRequiredValue(moves));
         return command;
     }
 
     private static Command BuildEvictLeaders(CommandRunner runner)
     {
-        var undo = new Option<bool>("--undo") { Description = "It may lead again." };
-        var command = new Command("evict-leaders", "Has a store lead nothing; its peers stay.") { undo };
+        var undo = new Option<bool>("--undo") { Description = "Lets the store lead regions again." };
+        var command = new Command("evict-leaders",
+            "Moves all leaders off a store. The store keeps its replicas.") { undo };
         AttachChange(runner, command, (parsed, request) => request.LeadersEvicted = !parsed.GetValue(undo));
         return command;
     }
 
     private static Command BuildDrain(CommandRunner runner)
     {
-        var undo = new Option<bool>("--undo") { Description = "It may hold peers again." };
+        var undo = new Option<bool>("--undo") { Description = "Cancels the drain." };
         Option<bool> wait = Polling.Option("Waits until the store holds no replicas");
         Option<bool> dryRun = DryRun();
         var command = new Command(
             "drain",
-            "Has a store give up all its peers, so that it can be taken away. 'store list' shows how far it is.")
+            "Moves all replicas off a store, so that it can be removed. 'store list' shows the progress.")
         {
             undo, dryRun, wait,
         };
@@ -82,7 +83,7 @@ internal static class StoreChangeCommands
                 {
                     null => $"the drain of store {request.StoreId} was undone",
                     { Blocked.Length: > 0 } drain => $"the drain is blocked, and stays requested: {drain.Blocked}",
-                    _ => "the drain is not done within --timeout, and goes on",
+                    _ => "the drain did not finish within --timeout, and continues",
                 });
         });
         return command;
@@ -117,7 +118,7 @@ internal static class StoreChangeCommands
         Option<bool> dryRun = DryRun();
         var command = new Command(
             "remove",
-            "Takes a store out of the cluster for good: nobody hears it again. It must hold no peers: drain it first.")
+            "Removes a store from the cluster permanently. Drain the store first.")
         {
             dryRun,
         };
@@ -159,7 +160,7 @@ internal static class StoreChangeCommands
     }
 
     private static Option<bool> DryRun() =>
-        CommandArguments.DryRun("Only checks whether it could be done, and shows the store as it is.");
+        CommandArguments.DryRun("Checks that the change is possible, and shows the unchanged store.");
 
     // To the cluster 0 means the preset, which nobody would guess.
     private static uint ParseMoves(string text)

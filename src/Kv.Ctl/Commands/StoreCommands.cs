@@ -9,7 +9,7 @@ internal static class StoreCommands
 {
     public static Command Build(CommandRunner runner)
     {
-        var store = new Command("store", "Shows stores, changes what they may hold and lead, and takes them away.")
+        var store = new Command("store", "Lists, labels, drains and removes stores.")
         {
             BuildList(runner), BuildShow(runner), HealthCommands.BuildCanStop(runner),
         };
@@ -38,7 +38,7 @@ internal static class StoreCommands
 
     private static Command BuildShow(CommandRunner runner)
     {
-        var command = new Command("show", "Shows all that is known of one store, and why it is as it is.");
+        var command = new Command("show", "Shows a store's details, and explains its state.");
         IdInput store = IdInput.Store(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {

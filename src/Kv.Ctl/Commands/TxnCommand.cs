@@ -15,11 +15,11 @@ internal static class TxnCommand
     {
         var file = new Argument<string>("file")
         {
-            Description = "A line for each step: absent KEY, value KEY VALUE, put KEY VALUE, delete KEY, add KEY N, "
-                + "append KEY VALUE. - reads standard input.",
+            Description = "The file, with one step per line: absent KEY, value KEY VALUE, put KEY VALUE, delete KEY, "
+                + "add KEY N, append KEY VALUE; - is standard input.",
         };
         var command = new Command(
-            "txn", "Does all lines of a file together or not at all, whatever regions hold the keys.") { file };
+            "txn", "Runs the lines of a file as one transaction, over any regions.") { file };
         runner.Attach(command, async (context, cancellationToken) =>
         {
             List<TransactionLine> lines = Read(context, context.Parsed.GetRequiredValue(file));

@@ -13,7 +13,7 @@ internal static class UnsafeCommands
     private static readonly TimeSpan RoundPause = TimeSpan.FromSeconds(1);
 
     public static Command Build(CommandRunner runner) =>
-        new("unsafe", "Works again with what is left after stores were lost for good. May lose data.")
+        new("unsafe", "Recovers a cluster after stores were permanently lost. May lose data.")
         {
             BuildRecover(runner),
         };
@@ -21,19 +21,21 @@ internal static class UnsafeCommands
     private static Command BuildRecover(CommandRunner runner)
     {
         Option<ulong[]> failed = CommandArguments.IdsOption(
-            "--failed-stores", "Stores that are lost and never come back; none when peers on living ones are damaged.");
-        var yes = new Option<bool>("--yes", "-y") { Description = "Does it, without asking further." };
+            "--failed-stores",
+            "The permanently lost stores. Omit the option if only replicas on running stores are corrupt.");
+        var yes = new Option<bool>("--yes", "-y") { Description = "Confirms the recovery." };
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Only shows what would be done, and what may be lost.",
+            Description = "Shows the plan and the data that may be lost, and changes nothing.",
         };
         var off = new Option<bool>("--surely-off")
         {
-            Description = "The failed stores that are out of reach are off for good, and not behind a broken network.",
+            Description =
+                "Confirms that the unreachable failed stores are permanently off, and not behind a broken network.",
         };
         var command = new Command(
             "recover",
-            "Makes every region that lost most of its voters work again, from the best copy that is left.")
+            "Recovers every region that has lost its quorum, from its best remaining replica.")
         {
             failed, yes, dryRun, off,
         };
@@ -41,7 +43,7 @@ internal static class UnsafeCommands
         {
             if (result.GetValue(yes) == result.GetValue(dryRun))
             {
-                result.AddError("recover can lose data: look with --dry-run first, then give --yes");
+                result.AddError("recover can lose data: check with --dry-run first, then add --yes");
             }
         });
         runner.Attach(command, (context, cancellationToken) => RecoverAsync(
@@ -82,15 +84,15 @@ internal static class UnsafeCommands
         if (isDone && plan.Steps.Count > 0)
         {
             throw CtlException.Failure(
-                $"regions that are not recovered yet: {plan.Steps.Count}, as region {plan.Steps[0].RegionId}; run "
-                + "the same again");
+                $"regions that are not recovered yet: {plan.Steps.Count}, such as region {plan.Steps[0].RegionId}; run "
+                    + "the command again");
         }
 
         if (done.Count == 0)
         {
             await context.Environment.Error.WriteLineAsync(
-                "every region that is left can go on by itself: there is nothing to recover, and no store is "
-                + "declared lost; placement makes the peers of dead stores anew");
+                "every remaining region has a quorum: there is nothing to recover, and no store is declared lost; "
+                    + "placement re-creates the peers of dead stores");
         }
 
         return ExitCode.Success;

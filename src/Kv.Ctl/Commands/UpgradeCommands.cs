@@ -18,7 +18,8 @@ internal static class UpgradeCommands
             context.Print(ReportOf(await admin.ClusterStatusAsync(cancellationToken)));
             return ExitCode.Success;
         });
-        return new Command("upgrade", "Holds or finalizes a rolling upgrade. Until then stores can be rolled back.")
+        return new Command("upgrade",
+            "Holds or finalizes a rolling upgrade. Stores can be rolled back until it is finalized.")
         {
             status,
             Build(runner, "hold", "Keeps an upgrade from being finalized. Run it before the first restart.", HoldAsync),
@@ -32,7 +33,7 @@ internal static class UpgradeCommands
         string description,
         Func<CommandContext, KvAdmin, bool, CancellationToken, Task<ClusterStatusResponse>> change)
     {
-        Option<bool> dryRun = CommandArguments.DryRun("Only checks whether it could be done, and shows the status.");
+        Option<bool> dryRun = CommandArguments.DryRun("Checks that the change is possible, and shows the status.");
         var command = new Command(name, description) { dryRun };
         runner.Attach(command, async (context, cancellationToken) =>
         {

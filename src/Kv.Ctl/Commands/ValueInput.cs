@@ -17,7 +17,7 @@ internal sealed class ValueInput
 
     private readonly Option<string?> _file = new("--file", "-f")
     {
-        Description = "Takes the value's bytes from this file.",
+        Description = "Reads the value's bytes from this file.",
         HelpName = "path",
     };
 
@@ -79,8 +79,8 @@ internal sealed class ValueInput
             if (bytes.Length > Limits.ValueBytesCeiling)
             {
                 throw CtlException.Usage(
-                    $"the value in {name} is longer than {Limits.ValueBytesCeiling} bytes, the most any cluster "
-                        + "takes; cut it into several keys");
+                    $"the value in {name} is longer than {Limits.ValueBytesCeiling} bytes, the limit of any cluster; "
+                        + "split it over several keys");
             }
         }
 

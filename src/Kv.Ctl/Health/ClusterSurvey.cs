@@ -95,7 +95,7 @@ internal sealed class ClusterSurvey
         await using KvAdmin admin = open(store);
         try
         {
-            return (await admin.UnsafeSurveyAsync(cancellationToken), "another store answers at its address");
+            return (await admin.UnsafeSurveyAsync(cancellationToken), "another store responds at its address");
         }
         catch (KvException e)
         {

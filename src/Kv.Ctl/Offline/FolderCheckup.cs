@@ -137,8 +137,8 @@ internal sealed partial class FolderCheckup
         foreach (OfflinePeer peer in _store.Peers)
         {
             string? reason = peer.Life == "quarantined"
-                ? "its peer was quarantined: " + (peer.Quarantine ?? "nobody noted why")
-                : peer.DataDamage is { } damage ? "its data was found damaged: " + damage
+                ? "its peer was quarantined: " + (peer.Quarantine ?? "no reason was recorded")
+                : peer.DataDamage is { } damage ? "its data was found corrupt: " + damage
                 : peer.Doubt;
             if (reason is not null)
             {
@@ -233,8 +233,8 @@ internal sealed partial class FolderCheckup
         {
             _findings.Add(new Finding(
                 "engine/" + found.File,
-                $"the write-ahead log breaks off at offset {found.Offset} though more follows: a start replays what "
-                + "was before, and takes the rest from the raft log where that still has it",
+                $"the write-ahead log breaks off at offset {found.Offset} though more follows: a start replays it up "
+                    + "to there, and takes the rest from the raft log if possible",
                 [],
                 IsEverywhere: true));
         }

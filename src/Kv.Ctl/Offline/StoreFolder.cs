@@ -36,7 +36,7 @@ internal sealed class StoreFolder : IDisposable
         FileFailures.RequireAccess(System.IO.Path.Combine(full, "FORMAT"));
         if (!Directory.Exists(full))
         {
-            throw CtlException.Failure($"{path} is no folder; name the data folder of a store");
+            throw CtlException.Failure($"{path} is not a directory; name the data directory of a store");
         }
 
         string mark = System.IO.Path.Combine(full, MarkName);
@@ -45,9 +45,9 @@ internal sealed class StoreFolder : IDisposable
             text.AsSpan(MarkText.Length), NumberStyles.None, CultureInfo.InvariantCulture, out uint format))
         {
             throw CtlException.Failure(text.Length == 0
-                ? $"{path} holds no {MarkName}: it is not the data folder of a store; of a playground name the folder "
-                    + "of one store, such as store1"
-                : $"{mark} is damaged: it says '{text}'");
+                ? $"{path} holds no {MarkName}: it is not the data directory of a store; in a playground, name the "
+                    + "directory of one store, such as store1"
+                : $"{mark} is corrupt: it says '{text}'");
         }
 
         try
@@ -57,7 +57,7 @@ internal sealed class StoreFolder : IDisposable
         catch (StorageException e)
         {
             throw CtlException.Failure(
-                $"{path} cannot be looked at: {e.Error}; stop that store first, or look at a copy of the folder", e);
+                $"{path} cannot be inspected: {e.Error}; stop that store first, or inspect a copy of the directory", e);
         }
     }
 
@@ -74,7 +74,7 @@ internal sealed class StoreFolder : IDisposable
 
     /// <summary>The failure when a newer version wrote what cannot be passed over.</summary>
     public static CtlException Unreadable(string path, Exception cause) => CtlException.Failure(
-        $"{path} cannot be read by this version: {cause.Message}; use the kvctl of the store's", cause);
+        $"{path} cannot be read by this version: {cause.Message}; use the kvctl of the store's version", cause);
 
     public void Dispose() => _lock.Dispose();
 }

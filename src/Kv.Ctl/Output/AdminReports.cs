@@ -225,7 +225,7 @@ internal static partial class AdminReports
 
     // The system region's range is not made of the caller's keys.
     private static Cell Bound(RegionStatus status, ReadOnlyMemory<byte> key) =>
-        status.System ? Cell.None : Cell.Key(key);
+        status.System ? Cell.None : key.IsEmpty ? Cell.Key(key) with { Table = "(open)" } : Cell.Key(key);
 
     // Keys are counted only where a region is shown: none in a region with data means that nobody has estimated them.
     private static Cell KeyEstimate(RegionStatus status) =>

@@ -32,7 +32,7 @@ internal static class DebugReports
         }
         catch (EngineException e)
         {
-            throw CtlException.Failure($"{e.Message}; 'kvctl debug verify {folder.Path}' tells more", e);
+            throw CtlException.Failure($"{e.Message}; see 'kvctl debug verify {folder.Path}'", e);
         }
         catch (MalformedDataException e)
         {

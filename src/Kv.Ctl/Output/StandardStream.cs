@@ -65,10 +65,10 @@ internal sealed partial class StandardStream : Stream
             else if (error != Interrupted)
             {
                 _hasFailed = true;
-                string reason = error == BrokenPipe ? "its reader has gone" : new Win32Exception(error).Message;
+                string reason = error == BrokenPipe ? "the pipe was closed" : new Win32Exception(error).Message;
                 if (_descriptor == Output)
                 {
-                    throw new IOException($"standard output takes no more: {reason}");
+                    throw new IOException($"standard output cannot be written: {reason}");
                 }
             }
         }

@@ -37,7 +37,7 @@ internal static class KvServerProgram
         }
 
         throw new LocalClusterException(
-            $"there is no kvserver at {beside}, nor at {variable} where {Variable} points; set {Variable} to the "
-                + "path of the program");
+            $"there is no kvserver at {beside}, nor at {variable} where {Variable} points; set {Variable} to the path "
+                + "of the binary");
     }
 }

@@ -67,14 +67,14 @@ internal sealed class LocalCluster : IDisposable
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
         {
-            throw new LocalClusterException($"the folder {folder} cannot be used: {cause.Message}", cause);
+            throw new LocalClusterException($"the directory {folder} cannot be used: {cause.Message}", cause);
         }
 
         if (kept is not null && storeCount is { } wanted && wanted != kept.Stores.Count)
         {
             throw new LocalClusterException(
                 $"the cluster in {folder} has {Count(kept.Stores.Count)}, not {wanted}; leave the number out, or use "
-                    + "another folder");
+                    + "another directory");
         }
 
         LocalClusterLayout layout = kept ?? new LocalClusterLayout(NewAddresses(storeCount ?? 3), SplitKeys: null);
@@ -120,7 +120,7 @@ internal sealed class LocalCluster : IDisposable
         request.InitialSplitKeys.AddRange(_layout.SplitKeys!.Select(key => ByteString.CopyFrom(key)));
         await using KvAdmin admin = OpenAdmin();
         return await AskUntilAsync<InitResponse>(
-            "founded", timeout, async () =>
+            "bootstrapped", timeout, async () =>
                 (await admin.InitAsync(request, cancellationToken), null), cancellationToken);
     }
 
@@ -187,7 +187,7 @@ internal sealed class LocalCluster : IDisposable
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(timeout);
-        string last = "no store answered";
+        string last = "no store responded";
         while (true)
         {
             RequireRunning();
@@ -230,8 +230,7 @@ internal sealed class LocalCluster : IDisposable
             if (store.ExitCode is { } exitCode)
             {
                 throw new LocalClusterException(
-                    $"{store.Name} ended with exit code {exitCode}: {store.LastLogLine()} (whole log: "
-                        + $"{store.LogPath})");
+                    $"{store.Name} exited with code {exitCode}: {store.LastLogLine()} (whole log: {store.LogPath})");
             }
         }
     }
@@ -242,6 +241,8 @@ internal sealed class LocalCluster : IDisposable
         int[] ports = FreePorts.Choose(storeCount * 3);
         return Enumerable.Range(0, storeCount)
             .Select(i => new LocalStoreAddresses(At(ports[3 * i]), At(ports[(3 * i) + 1]), At(ports[(3 * i) + 2])))
+            // The bootstrap assigns ids in this order, so storeN gets the id N.
+            .OrderBy(static store => store.Peer, StringComparer.Ordinal)
             .ToArray();
     }
 

@@ -27,7 +27,7 @@ internal static class LocalClusterFile
             int version = root.GetProperty("localCluster").GetInt32();
             if (version != FormatVersion)
             {
-                throw new FormatException($"its format is {version}, this program knows {FormatVersion}");
+                throw new FormatException($"its format is {version}, this kvctl supports {FormatVersion}");
             }
 
             LocalStoreAddresses[] stores = root.GetProperty("stores").EnumerateArray()
@@ -44,7 +44,8 @@ internal static class LocalClusterFile
                 or InvalidDataException)
         {
             throw new LocalClusterException(
-                $"{path} does not say where this cluster's stores listen ({cause.Message}); use another folder", cause);
+                $"{path} does not say where this cluster's stores listen ({cause.Message}); use another "
+                    + "directory", cause);
         }
     }
 

@@ -26,7 +26,7 @@ internal static class ExportFile
         catch (IOException) when (!overwrite && File.Exists(path))
         {
             throw CtlException.Failure(
-                $"{path} exists already; --resume goes on behind its last key, --overwrite replaces it");
+                $"{path} exists already; --resume continues after its last key, --overwrite replaces it");
         }
     }
 
@@ -68,8 +68,8 @@ internal static class ExportFile
         }
 
         throw CtlException.Failure(
-            $"the last line of {path} is no row of an export ({error}); export to another file, or replace this "
-                + "one with --overwrite");
+            $"the last line of {path} is not an exported row ({error}); export to another file, or replace this one "
+                + "with --overwrite");
     }
 
     /// <summary>Offset of the last line end before <paramref name="end"/>; -1 when there is none.</summary>

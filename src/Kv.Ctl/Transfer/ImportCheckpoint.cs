@@ -34,7 +34,7 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
             int version = root.GetProperty("kvctlImport").GetInt32();
             if (version != FormatVersion)
             {
-                throw new FormatException($"its format is {version}, this kvctl knows {FormatVersion}");
+                throw new FormatException($"its format is {version}, this kvctl supports {FormatVersion}");
             }
 
             var checkpoint = new ImportCheckpoint(
@@ -50,7 +50,7 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
             };
             if (checkpoint.Line < 0 || checkpoint.Offset < checkpoint.Line || checkpoint.Sha256.Length != 64)
             {
-                throw new FormatException("its numbers make no sense");
+                throw new FormatException("its numbers are invalid");
             }
 
             return checkpoint;

@@ -379,8 +379,8 @@ internal sealed class ImportRunner : IDisposable
     }
 
     private string HowToGoOn => _options.CheckpointPath is { } path
-        ? $"run the same command again to go on from checkpoint {path}"
-        : "with --resume FILE a run can go on where it stopped";
+        ? $"run the same command again to resume from checkpoint {path}"
+        : "with --resume FILE an import can resume where it stopped";
 
     private readonly record struct ImportLine(long Number, long Line, KeyValueRow Row);
 }

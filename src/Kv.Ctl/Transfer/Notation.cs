@@ -21,7 +21,7 @@ internal static class NotationText
     {
         "text" => Notation.Text,
         "kvctl" => Notation.Kvctl,
-        _ => throw new FormatException($"'{text}' is no notation: text or kvctl"),
+        _ => throw new FormatException($"'{text}' is not a notation: use text or kvctl"),
     };
 
     public static string Format(Notation notation) => notation switch

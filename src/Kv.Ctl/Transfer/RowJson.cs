@@ -156,7 +156,7 @@ internal static partial class RowJson
             {
                 if (reader.TokenType != JsonTokenType.Number || !reader.TryGetInt64(out long next) || next < 0)
                 {
-                    return $"\"{SequenceName}\" is no whole number from 0 on";
+                    return $"\"{SequenceName}\" is not a non-negative integer";
                 }
 
                 if (sequence is not null)
@@ -206,7 +206,7 @@ internal static partial class RowJson
         if (text.Length > TimeCharsMax || !PlainDate().IsMatch(text) || !DateTimeOffset.TryParse(
             text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset end))
         {
-            return $"\"expires\" is '{text}', which is no time such as 2027-01-31T12:00:00Z";
+            return $"\"expires\" is '{text}', which is not a time such as 2027-01-31T12:00:00Z";
         }
 
         bool hasZone =

@@ -198,7 +198,7 @@ internal sealed class RowReader : IDisposable
             }
 
             return record is null or { IsWhole: false } && _records.Cutter.MissingAtEnd is { } missing
-                ? throw CtlException.Failure($"{_name} is cut short: {missing}")
+                ? throw CtlException.Failure($"{_name} is truncated: {missing}")
                 : record;
         }
         catch (InvalidDataException cause)
@@ -245,7 +245,7 @@ internal sealed class RowReader : IDisposable
             if (_columns.UnknownName is { } unknown)
             {
                 throw CtlException.Failure(
-                    $"{_name} has a column '{unknown}', and only key and value are known: take it out; nothing was "
+                    $"{_name} has a column '{unknown}', and only key and value are known: remove it; nothing was "
                         + "imported");
             }
 
@@ -264,7 +264,7 @@ internal sealed class RowReader : IDisposable
         if (ahead.Span.IndexOf("\n{"u8) < 0)
         {
             throw CtlException.Failure(
-                $"{_name} is none of what import reads: lines of JSON such as "
+                $"{_name} has no format that import reads: lines of JSON such as "
                     + """{"key":"k","value":"v"}, an array of them, or CSV whose first line names the columns key """
                     + $"and value; it begins with '{Shorten(head)}'");
         }

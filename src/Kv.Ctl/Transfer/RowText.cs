@@ -63,7 +63,7 @@ internal readonly record struct StringWithEncoding(string Text, string? Encoding
             Text.StartsWith(ByteText.HexPrefix, StringComparison.Ordinal) ? Text : ByteText.HexPrefix + Text),
         ByteText.Base64Encoding => ByteText.Parse(ByteText.Base64Prefix + Text),
         _ => throw new FormatException(
-            $"'{Encoding}' is no encoding: {ByteText.TextEncoding}, {ByteText.HexEncoding} or "
+            $"'{Encoding}' is not an encoding: {ByteText.TextEncoding}, {ByteText.HexEncoding} or "
                 + ByteText.Base64Encoding),
     };
 }

@@ -46,7 +46,7 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
         long number = 0;
         if (adds && !long.TryParse(parts[2], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number))
         {
-            throw new FormatException($"'{parts[2]}' is no whole number of 64 bits");
+            throw new FormatException($"'{parts[2]}' is not a 64-bit integer");
         }
 
         return new TransactionLine(

@@ -91,7 +91,7 @@ internal sealed class FaultInjectingFile(IFile inner, FaultPlan plan) : IFile
     {
         if (_failure is { } failure)
         {
-            throw new StorageException(Path, failure.Site, $"file given up after {failure.Error}");
+            throw new StorageException(Path, failure.Site, $"file abandoned after {failure.Error}");
         }
     }
 }

@@ -150,7 +150,7 @@ internal sealed class PosixFile : IFile
     {
         if (_failure is { } failure)
         {
-            throw new StorageException(Path, failure.Site, $"file given up after {failure.Error}");
+            throw new StorageException(Path, failure.Site, $"file abandoned after {failure.Error}");
         }
     }
 }

@@ -112,7 +112,7 @@ public sealed class PosixFileSystem : IFileSystem
             int error = Marshal.GetLastPInvokeError();
             using PosixFile taken = new(lockPath, descriptor);
             string reason = error == Libc.ErrorWouldBlock
-                ? $"the folder is in use by process {ReadHolder(taken)}"
+                ? $"the directory is in use by process {ReadHolder(taken)}"
                 : Libc.Describe(error);
             throw new StorageException(path, SyncSites.FolderLock, reason);
         }

@@ -112,7 +112,7 @@ public sealed class ReadOnlyFileSystem : IFileSystem
             string id = Encoding.ASCII.GetString(holder[..file.ReadAt(0, holder)]).Trim();
             throw new StorageException(path, SyncSites.FolderLock, error != Libc.ErrorWouldBlock
                 ? Libc.Describe(error)
-                : $"the folder is in use by process {(id.Length > 0 ? id : "unknown")}");
+                : $"the directory is in use by process {(id.Length > 0 ? id : "unknown")}");
         }
     }
 

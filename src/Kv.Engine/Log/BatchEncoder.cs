@@ -57,7 +57,7 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
                 LogDamage damage = staged.Group?.Damage ?? default;
                 throw new LogDamagedException(
                     damage.File ?? "", damage.Offset,
-                    $"group {operation.Group} is damaged and can only be destroyed: {damage.Reason}");
+                    $"group {operation.Group} is corrupt and can only be destroyed: {damage.Reason}");
             }
 
             switch (operation.Kind)

@@ -5,7 +5,7 @@ namespace Kv.Engine.Log;
 /// this entry or this group must not be used. Never repaired by skipping or deleting.
 /// </summary>
 public sealed class LogDamagedException(string file, long offset, string reason)
-    : Exception($"the raft log is damaged: {file} at offset {offset}: {reason}")
+    : Exception($"the raft log is corrupt: {file} at offset {offset}: {reason}")
 {
     public string File { get; } = file;
 

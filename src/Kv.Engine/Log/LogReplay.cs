@@ -154,7 +154,7 @@ internal sealed class LogReplay(GroupTable table)
     {
         if (table.TryFind(context.Group, out LogGroup? group) && group.IsWhole)
         {
-            Damage(context, "a second birth without an end before it");
+            Damage(context, "the group is created twice");
             return;
         }
 
@@ -199,7 +199,7 @@ internal sealed class LogReplay(GroupTable table)
         bool known = group.TryGetTerm(first - 1, out ulong before);
         if (!TermsRise(known ? before : 0, places))
         {
-            Damage(context, $"the terms of entries go back at or behind {first}");
+            Damage(context, $"the terms of entries decrease at or after {first}");
             return;
         }
 

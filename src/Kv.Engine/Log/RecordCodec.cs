@@ -62,6 +62,6 @@ internal static class RecordCodec
     public static LogDamage ReadDamageMark(ref SpanReader reader, ulong group)
     {
         string file = System.Text.Encoding.UTF8.GetString(reader.ReadBytes());
-        return new LogDamage(group, file, (long)reader.ReadVarUInt64(), "marked damaged at an earlier open");
+        return new LogDamage(group, file, (long)reader.ReadVarUInt64(), "marked corrupt at an earlier open");
     }
 }

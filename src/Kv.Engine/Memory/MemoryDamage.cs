@@ -29,7 +29,7 @@ internal sealed class MemoryDamage
         lock (_lock)
         {
             string file = string.Create(CultureInfo.InvariantCulture, $"{++_made:D6}.table");
-            var table = new TableDamage(family, file, firstKey, lastKey, "Corruption: injected damage");
+            var table = new TableDamage(family, file, firstKey, lastKey, "Corruption: injected corruption");
             Volatile.Write(ref _tables, [.. _tables, table]);
         }
     }

@@ -228,7 +228,7 @@ public sealed class MemoryEngine : IEngine
         CheckAlive();
         if (_failure is not null)
         {
-            throw new EngineException($"engine refuses writes after a failure: {_failure}");
+            throw new EngineException($"engine rejects writes after a failure: {_failure}");
         }
     }
 

@@ -39,7 +39,7 @@ internal static class MemoryTableFile
         }
         catch (MalformedDataException e)
         {
-            throw new EngineException($"engine table ingest failed: {path} is damaged or no table: {e.Message}", e);
+            throw new EngineException($"engine table ingest failed: {path} is corrupt or not a table: {e.Message}", e);
         }
         catch (StorageException e)
         {

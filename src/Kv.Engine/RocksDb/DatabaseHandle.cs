@@ -219,11 +219,11 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
     {
         if (error.Contains("lock hold by current process", StringComparison.Ordinal))
         {
-            return $"engine folder {folder} is already open in this process";
+            return $"engine directory {folder} is already open in this process";
         }
 
         return error.Contains("While lock file", StringComparison.Ordinal)
-            ? $"engine folder {folder} is in use by another process ({error})"
+            ? $"engine directory {folder} is in use by another process ({error})"
             : $"engine open failed: {error} ({folder})";
     }
 

@@ -25,7 +25,8 @@ internal static unsafe class FamilyNames
             if (family < 0 || GenerationOf(name) < 0)
             {
                 throw new EngineException(
-                    $"engine folder {folder} holds '{name}', which this release does not know: a newer one wrote it");
+                    $"engine directory {folder} holds '{name}', which this release does not know: a newer one wrote "
+                        + "it");
             }
 
             if (found[family])

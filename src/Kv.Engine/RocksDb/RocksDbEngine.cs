@@ -284,12 +284,12 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         using DatabaseHandle.Use use = Database.Enter();
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"folder: {_folder}\nlibrary: {RocksDbLibrary.LoadedName}\n");
+        text.Append(CultureInfo.InvariantCulture, $"directory: {_folder}\nlibrary: {RocksDbLibrary.LoadedName}\n");
         text.Append(CultureInfo.InvariantCulture, $"failure: {Volatile.Read(ref _failure) ?? "none"}\n");
         text.Append(CultureInfo.InvariantCulture, $"block cache bytes: {Options.CacheUsage}\n");
         foreach (TableDamage damage in DamagedTables)
         {
-            text.Append(CultureInfo.InvariantCulture, $"damaged table: {damage.Family} {damage.File}: ");
+            text.Append(CultureInfo.InvariantCulture, $"corrupt table: {damage.Family} {damage.File}: ");
             text.Append(damage.Reason).Append('\n');
         }
 
@@ -344,14 +344,14 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new EngineException($"cannot look into engine folder {folder}: {e.Message}", e);
+            throw new EngineException($"cannot read engine directory {folder}: {e.Message}", e);
         }
 
         if (free < needed)
         {
             throw new EngineException(
-                $"engine folder {folder} has no space left: {free} bytes are free, and opening it may take {needed}; "
-                + "make room");
+                $"engine directory {folder} has no space left: {free} bytes are free, and opening it may take "
+                    + $"{needed}; free disk space");
         }
     }
 
@@ -370,12 +370,12 @@ public sealed unsafe class RocksDbEngine : IEngine
         if (remains is not null)
         {
             throw new EngineException(
-                $"engine folder {folder} is damaged: it holds {Path.GetFileName(remains)} but no CURRENT file");
+                $"engine directory {folder} is corrupt: it holds {Path.GetFileName(remains)} but no CURRENT file");
         }
 
         if (!createIfMissing)
         {
-            throw new EngineException($"engine folder {folder} holds no engine, and creating one was not asked for");
+            throw new EngineException($"engine directory {folder} holds no engine, and creating one was not asked for");
         }
 
         try
@@ -384,7 +384,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new EngineException($"cannot create engine folder {folder}: {e.Message}", e);
+            throw new EngineException($"cannot create engine directory {folder}: {e.Message}", e);
         }
     }
 
@@ -427,7 +427,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         if (Volatile.Read(ref _failure) is { } failure)
         {
-            throw new EngineException($"engine refuses writes after a failure: {failure} ({_folder})");
+            throw new EngineException($"engine rejects writes after a failure: {failure} ({_folder})");
         }
 
         return Database.Enter();

@@ -100,10 +100,10 @@ public static partial class RocksDbLibrary
         }
 
         throw new EngineException(overridden
-            ? $"cannot load librocksdb from {OverrideVariable}={@override}: {reason}; correct it, or unset it to use "
-                + "the library that is installed with the program"
-            : $"cannot load librocksdb: {reason ?? $"it is not in {AppContext.BaseDirectory}"}; install the program "
-                + $"again, with all its files and for this platform, or set {OverrideVariable} to a library's path");
+            ? $"cannot load librocksdb from {OverrideVariable}={@override}: {reason}; correct the variable, or unset "
+                + "it to use the bundled library"
+            : $"cannot load librocksdb: {reason ?? $"it is not in {AppContext.BaseDirectory}"}; reinstall KvStore, "
+                + $"with all its files and for this platform, or set {OverrideVariable} to a library's path");
     }
 
     private static bool TryLoad(string path, out nint library, out string? refusal)

@@ -35,7 +35,7 @@ internal sealed class AskedOperators(Leadership lead)
         PeerDescriptor? target = region.Descriptor.PeerOn(to);
         string? refusal =
             target is null ? $"region {id} has no peer on store {to}"
-            : target.Value.Role != PeerRole.Voter ? $"the peer of region {id} on store {to} is no voter"
+            : target.Value.Role != PeerRole.Voter ? $"the peer of region {id} on store {to} is not a voter"
             : lead.Operators.Refuse(region, asked: true) ?? lead.Stores.Refuse(to) ?? RefuseLeader(region, to);
         if (refusal is null && !dryRun && lead.Operators.MakeWay(id, Again))
         {

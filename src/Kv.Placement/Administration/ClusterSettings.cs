@@ -35,7 +35,7 @@ internal sealed class ClusterSettings(Leadership lead)
         if (lead.Schedulers.Find(request.Name) is not { } scheduler)
         {
             string names = string.Join(", ", lead.Schedulers.All.Select(static one => one.Name));
-            done(Answer<PauseSchedulerResponse>.No($"there is no scheduler '{request.Name}', but {names}"));
+            done(Answer<PauseSchedulerResponse>.No($"there is no scheduler '{request.Name}'; there are {names}"));
             return;
         }
 
@@ -179,7 +179,7 @@ internal sealed class ClusterSettings(Leadership lead)
                 lead.Records.Write(PlacementRecords.SettingsKey, _record);
             }
 
-            done(Answer<T>.No("it is not known whether that was recorded, try again"));
+            done(Answer<T>.No("the change may not have been recorded; try again"));
         });
     }
 

@@ -10,7 +10,7 @@ namespace Kv.Placement.Administration;
 internal sealed class Drains(Leadership lead)
 {
     public const string UnknownRegions =
-        "some keys lie in no region that a living store has told of: what this store holds is not known";
+        "no running store has reported a region for some keys, so this store's replicas are not all known";
 
     /// <summary>Moving an empty peer takes as long as sending so many bytes.</summary>
     private const long BytesPerPeer = 8L << 20;
@@ -30,7 +30,7 @@ internal sealed class Drains(Leadership lead)
             {
                 PeersLeft = store.Load?.PeerCount ?? 0,
                 BytesLeft = store.Load?.DataBytes ?? 0,
-                Blocked = "placement has just taken over, and not all stores have told their regions yet",
+                Blocked = "placement has just taken over, and not all stores have reported their regions yet",
             };
         }
 
@@ -118,7 +118,7 @@ internal sealed class Drains(Leadership lead)
         if (held.All(region => lead.Schedulers.RepairPeers.IsBlocked(region.Descriptor.Id)))
         {
             return (
-                "no other store that can hold peers has room for one of its regions: add a store",
+                "no other eligible store has enough free space for one of its regions: add a store",
                 new Why(Reason.NoStoreForPeer) { Count = least });
         }
 

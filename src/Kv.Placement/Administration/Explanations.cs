@@ -84,7 +84,7 @@ internal sealed class Explanations(Leadership lead)
         string role = region.Descriptor.IsSystem
             ? "the system region, never split or merged"
             : $"{region.Bytes} bytes";
-        string led = !lead.Liveness.IsLed(region) ? "led by nobody" : $"led by store {region.LeaderStore}";
+        string led = !lead.Liveness.IsLed(region) ? "without a leader" : $"led by store {region.LeaderStore}";
         return ($"region {id}: {role}, {led}", reasons);
     }
 

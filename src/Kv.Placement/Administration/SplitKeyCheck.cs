@@ -17,9 +17,9 @@ internal static class SplitKeyCheck
             int order = i == 0 ? 1 : key.SequenceCompareTo(keys[i - 1]);
             string? wrong =
                 order == 0 ? "is given twice"
-                : order < 0 ? "comes after a greater one; they must rise"
+                : order < 0 ? "follows a greater key; split keys must be in ascending order"
                 : key.SequenceEqual(region.Start) ? $"is where region {region.Id} begins already"
-                : !region.Contains(key) ? $"lies outside of region {region.Id}"
+                : !region.Contains(key) ? $"is outside region {region.Id}"
                 : key.Length - 1 > Limits.KeyBytesCeiling
                     ? $"has {key.Length - 1} bytes; allowed are 1 to {Limits.KeyBytesCeiling}"
                 : null;

@@ -63,7 +63,7 @@ internal sealed class StoreWishes(Leadership lead)
         return held > 0 && store.Record.Draining
             ? $"store {store.Id} is being drained and still holds {held} peers: kvctl explain store {store.Id}"
             : held > 0 ? $"store {store.Id} holds {held} peers: kvctl store drain --store {store.Id} first"
-            : !lead.Liveness.CheckComplete() ? "not all stores have told their regions yet, try again"
+            : !lead.Liveness.CheckComplete() ? "not all stores have reported their regions yet, try again"
             : lead.Regions.HasGap() ? Drains.UnknownRegions
             : lead.Operators.All.Any(open => open.Touches(store.Id))
                 ? $"store {store.Id} is getting a peer at this moment: drain it first, or try again"
@@ -100,8 +100,8 @@ internal sealed class StoreWishes(Leadership lead)
         {
             if (name.Length is 0 or > LabelLengthMax || value.Length > LabelLengthMax || name.Contains('='))
             {
-                return (null, $"'{name}={value}' is no label: name and value have up to {LabelLengthMax} letters, the "
-                    + "name at least one, and no '='");
+                return (null, $"'{name}={value}' is not a label: name and value have up to {LabelLengthMax} letters, "
+                    + "the name at least one, and no '='");
             }
 
             record.Labels[name] = value;
@@ -152,7 +152,7 @@ internal sealed class StoreWishes(Leadership lead)
         {
             Record(store, record, committed => done(committed
                 ? new Answer<T>(answer(lead.Status.Of(store)))
-                : Answer<T>.No($"it is not known whether the wish for store {store.Id} was recorded, try again")));
+                : Answer<T>.No($"the change of store {store.Id} may not have been recorded; try again")));
         }
     });
 
@@ -176,22 +176,22 @@ internal sealed class StoreWishes(Leadership lead)
 
         if (record.Replaced && !store.Record.Replaced)
         {
-            lead.Log($"store {store.Id} counts as lost, because a new store with an empty folder is at its address "
+            lead.Log($"store {store.Id} counts as lost, because a new store with an empty directory is at its address "
                 + store.Info.PeerAddress);
         }
 
         if (record.Lost && !store.Record.Lost)
         {
-            lead.Log($"store {store.Id} is lost for good, because unsafe recovery went on without it");
+            lead.Log($"store {store.Id} is permanently lost, because unsafe recovery continued without it");
         }
 
         store.Record = record;
         if (record.Removed)
         {
-            string why = record.Lost ? "nothing is left of it"
-                : record.Replaced ? "nothing is left of it, and another one has its address"
+            string why = record.Lost ? "it holds no peers"
+                : record.Replaced ? "it holds no peers, and another store has its address"
                 : "an administrator asked for it";
-            lead.Log($"store {store.Id} left the cluster for good, because {why}");
+            lead.Log($"store {store.Id} left the cluster permanently, because {why}");
             lead.Stores.Remove(store);
         }
 
@@ -201,14 +201,14 @@ internal sealed class StoreWishes(Leadership lead)
 
     private void OnDrainChanged(StoreEntry store, bool isDraining)
     {
-        string wish = isDraining ? "shall give up all its peers" : "may hold peers again";
+        string wish = isDraining ? "is being drained" : "may hold peers again";
         lead.Log($"store {store.Id} {wish}, because an administrator asked for it");
         lead.Drains.Forget(store.Id);
         foreach (Operator open in isDraining ? [] : lead.Operators.All.ToArray())
         {
             if (!open.IsAsked && open.Touches(store.Id))
             {
-                lead.Operators.End(open, "the drain was taken back");
+                lead.Operators.End(open, "the drain was cancelled");
             }
         }
     }

@@ -128,7 +128,7 @@ public static class PeerChanges
         return left == 0 ? $"the peer on store {store} is the last voter of region {region}"
             : able * 2 <= left
                 ? $"without its voter on store {store} region {region} would have {left} voters, {able} of them on "
-                    + "stores that are up: too few to go on"
+                    + "stores that are up: too few for a quorum"
             : null;
     }
 }

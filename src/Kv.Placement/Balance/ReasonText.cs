@@ -8,39 +8,36 @@ public static class ReasonText
     /// <summary>One line without a full stop, to be read behind "because".</summary>
     public static string Describe(Why why) => why.Reason switch
     {
-        Reason.PeersInPlace => "its peers are where they shall be",
+        Reason.PeersInPlace => "its peers are where they should be",
         Reason.StoreDraining => $"store {why.Store} is being drained",
         Reason.StoreDown => $"store {why.Store} is down",
         Reason.PeerStopped => $"its peer on store {why.Store} has stopped: {why.Name}",
         Reason.StoreReplaced =>
-            $"store {why.Store} counts as lost: a new store with an empty folder is at its address",
-        Reason.StoreLost => $"store {why.Store} is lost for good: 'unsafe recover' went on without it",
+            $"store {why.Store} counts as lost: a new store with an empty directory is at its address",
+        Reason.StoreLost => $"store {why.Store} is permanently lost: 'unsafe recover' continued without it",
         Reason.LabelMissing => $"store {why.Store} lacks the label {why.Name}, which peers need",
         Reason.TooFewVoters => $"it has {why.Count} of {why.Of} voters",
         Reason.TooManyVoters => $"it has {why.Count} voters, {why.Of} are wanted",
         Reason.PlaceShared => $"its peers on stores {why.Store} and {why.Other} share a place: {why.Name}",
         Reason.PeersUneven => $"store {why.Store} holds {why.Count} peers, store {why.Other} {why.Of}",
         Reason.BytesUneven => $"store {why.Store} holds {why.Count} bytes, store {why.Other} {why.Of}",
-        Reason.MoveGivenUp => $"the peer on store {why.Store} was to replace another, and that was given up",
-        Reason.Scattered => "its range is being spread evenly by itself",
+        Reason.MoveGivenUp => $"the peer on store {why.Store} was to replace another, and that move was aborted",
+        Reason.Scattered => "its key range is being scattered",
         Reason.StoreStopping => $"store {why.Store} is stopping",
-        Reason.StoreStalled => $"the disk of store {why.Store} hangs: it hears and tells, and can do nothing else",
-        Reason.StoreFull =>
-            $"the disk of store {why.Store} is full: {why.Count} bytes are free, and it takes only what frees space",
-        Reason.LeadersEvicted => $"store {why.Store} shall lead nothing",
+        Reason.StoreStalled => $"the disk of store {why.Store} hangs: the store still reports, but cannot write",
+        Reason.StoreFull => $"the disk of store {why.Store} is full: {why.Count} bytes are free",
+        Reason.LeadersEvicted => $"the leaders of store {why.Store} are evicted",
         Reason.StoreSlow => $"the disk of store {why.Store} is much slower than others",
         Reason.StoreBadNetwork => $"the links of store {why.Store} lose packets or flap",
         Reason.StoreCutFromPlacement => $"store {why.Store} runs and other stores hear it, but placement does not",
         Reason.LinkCut => $"the link between store {why.Store} and store {why.Other} is down",
         Reason.LeaderPreferred => $"leaders are preferred on stores like {why.Store}",
         Reason.LeadersUneven => $"store {why.Store} leads {why.Count} regions, store {why.Other} leads {why.Of}",
-        Reason.LoadUneven =>
-            $"store {why.Store} has {why.Count} requests per second, store {why.Other} {why.Of}",
+        Reason.LoadUneven => $"store {why.Store} has {why.Count} requests per second, store {why.Other} {why.Of}",
         Reason.LoadStuck => $"store {why.Store} has {why.Count} requests per second, store {why.Other} {why.Of}, "
             + $"and no peer of region {why.Region} to lead it",
-        Reason.LeaderInTheWay => "the leader's own peer shall be removed",
-        Reason.NoOtherLeader =>
-            $"no other voter of region {why.Region} can lead it now: they lag, are silent, or shall lead nothing",
+        Reason.LeaderInTheWay => "the leader's own peer is being removed",
+        Reason.NoOtherLeader => $"no other voter of region {why.Region} is caught up and allowed to lead",
         Reason.TooLarge => $"it has {why.Count} bytes, more than {why.Of}",
         Reason.TooManyKeys => $"it has {why.Count} keys, more than {why.Of}",
         Reason.TooBusy => $"it has {why.Count} requests per second, more than {why.Of}",
@@ -48,36 +45,34 @@ public static class ReasonText
             $"region {why.Region} has {why.Count} requests per second, too many for any one store: {why.Of} are even",
         Reason.TooSmall => $"it has {why.Count} bytes, less than {why.Of}",
         Reason.Asked => "asked for by an administrator",
-        Reason.AskedMerge => $"it shall be merged into region {why.Region}",
+        Reason.AskedMerge => $"it is being merged into region {why.Region}",
         Reason.Resumed => $"it was begun before placement moved here: {why.Name}",
         Reason.NoStoreForPeer => why.Name is { } label
             ? $"no other store can take a peer of it now: store {why.Store} could if it had the label {label}"
-            : $"no other store can take a peer of it now: its {why.Count} peers need a store each, with room for it",
+            : $"no other store can take a peer of it now: its {why.Count} peers need a store each, with free space",
         Reason.NoPlaceApart => "no store in another place can take one of them",
         Reason.MovesFull => "the stores that would take or give a peer of it are moving as many as they may",
         Reason.NotSplitNow => $"region {why.Region} is not split for now: {why.Name}",
         Reason.NotMergedNow => $"it is not merged for now: {why.Name}",
         Reason.LearnerBehind => why.Count > 0
             ? $"its learner on store {why.Store} has not caught up: it is {why.Count} entries behind"
-            : $"its learner on store {why.Store} has not caught up: that store has told nothing of it",
+            : $"its learner on store {why.Store} has not caught up: that store has not reported it",
         Reason.NoLeader => "it has no leader now: its peers are electing one",
         Reason.MajorityLost =>
-            $"{why.Count} of its {why.Of} voters are damaged or on silent stores: it can commit nothing",
-        Reason.StoreSilent => $"store {why.Store} is silent",
+            $"{why.Count} of its {why.Of} voters are corrupt or on unreachable stores: the region has no quorum",
+        Reason.StoreSilent => $"store {why.Store} is unreachable",
         Reason.BeingChanged => $"it is {why.Name}",
-        Reason.Resting => $"something failed with it lately, so it is left alone: {why.Name}",
+        Reason.Resting => $"an operator on it failed recently, so placement waits: {why.Name}",
         Reason.StoreWell => $"it is up and well; peers: {why.Count}, led: {why.Of}",
         Reason.StoreUnheard => "placement has not heard it since it took over",
-        Reason.StoreCrowded => $"its disk has little room, so it gets no more peers: {why.Count} bytes are free",
-        Reason.DrainDone => "it holds nothing more: it can be taken away",
+        Reason.StoreCrowded => $"its disk is low on space, so it gets no more peers: {why.Count} bytes are free",
+        Reason.DrainDone => "it holds no peers, and can be removed",
         Reason.DrainGoes => $"peers left of the drain: {why.Count}, with {why.Of} bytes",
         Reason.DrainBlocked => $"peers left of the drain: {why.Count}; they cannot go: {why.Name}",
         Reason.SchedulerPaused => $"{why.Name} was paused by an administrator",
         Reason.SchedulerOff => $"the setting {why.Name} turns that off",
-        Reason.PictureIncomplete =>
-            $"placement has just taken over, and {why.Count} stores have not told all their regions yet",
-        Reason.RegionsBlocked =>
-            $"there is no place for what {why.Count} regions need, as region {why.Region}",
+        Reason.PictureIncomplete => $"placement has just taken over, and {why.Count} stores have not reported yet",
+        Reason.RegionsBlocked => $"no store can take the peers of {why.Count} regions, such as region {why.Region}",
         Reason.SchedulerRests => "there is nothing for it to do",
         Reason.SchedulerWorks => $"it is at work; operators open: {why.Count}",
     };
@@ -86,14 +81,14 @@ public static class ReasonText
     public static string Next(Why why) => why.Reason switch
     {
         Reason.StoreDown or Reason.StoreSilent =>
-            $"start store {why.Store} again; its peers are made anew elsewhere after placement.storeDownMs",
-        Reason.PeerStopped => $"look at the disk of store {why.Store}; the peer is made anew by itself",
+            $"start store {why.Store} again; its peers are re-created elsewhere after placement.storeDownMs",
+        Reason.PeerStopped => $"check the disk of store {why.Store}; placement re-creates the peer",
         Reason.StoreStalled =>
-            $"look at the disk of store {why.Store}; its peers are made anew elsewhere after placement.storeDownMs",
-        Reason.StoreReplaced => $"only if its folder still exists: start store {why.Store} with it again",
+            $"check the disk of store {why.Store}; its peers are re-created elsewhere after placement.storeDownMs",
+        Reason.StoreReplaced => $"only if its directory still exists: start store {why.Store} with it again",
         Reason.LabelMissing => $"kvctl store label --store {why.Store} {why.Name}",
         Reason.LeadersEvicted => $"kvctl store evict-leaders --store {why.Store} --undo",
-        Reason.StoreSlow => $"look at the disk of store {why.Store}; leaders come back when it is as fast as others",
+        Reason.StoreSlow => $"check the disk of store {why.Store}; leaders return when it is as fast as others",
         Reason.StoreBadNetwork => $"check the network of store {why.Store}; leaders return when its links are stable",
         Reason.StoreCutFromPlacement or Reason.LinkCut => "repair the network, then: kvctl cluster check",
         Reason.StoreDraining => $"kvctl explain store {why.Store}",
@@ -107,7 +102,7 @@ public static class ReasonText
                 ? $"kvctl config set placement.peerMovesMax {why.Of}"
                 : $"kvctl store limit --store {why.Store} --peer-moves {why.Of}"),
         Reason.LearnerBehind =>
-            $"if nobody wants it: kvctl region remove-peer --region {why.Region} --store {why.Store}",
+            $"if the learner is not needed: kvctl region remove-peer --region {why.Region} --store {why.Store}",
         Reason.MajorityLost => why.Name is { Length: > 0 } silent
             ? "start these stores again; if they are permanently lost (add --surely-off if their machines are off): "
                 + $"kvctl unsafe recover --failed-stores {silent} --dry-run"
@@ -116,10 +111,10 @@ public static class ReasonText
         Reason.Resting => "kvctl operator list --ended",
         Reason.NotSplitNow => $"kvctl hot keys {why.Region}",
         Reason.RegionsBlocked => $"kvctl explain region {why.Region}",
-        Reason.StoreUnheard => "see whether it runs and can reach the others",
+        Reason.StoreUnheard => "check that the store runs and can reach the others",
         Reason.StoreFull =>
-            $"delete data, make room on the disk of store {why.Store}, or add a store; it goes on by itself",
-        Reason.StoreCrowded => "give it more disk, or add a store: start one more kvserver with --join",
+            $"delete keys, free disk space on store {why.Store}, or add a store; writes then resume",
+        Reason.StoreCrowded => "add disk space, or add a store: start one more kvserver with --join",
         Reason.DrainDone => $"stop it, then kvctl store remove --store {why.Store}",
         Reason.SchedulerPaused => $"kvctl scheduler resume {why.Name}",
         Reason.SchedulerOff => $"kvctl config set {why.Name} {BuiltIn(why.Name!)}",

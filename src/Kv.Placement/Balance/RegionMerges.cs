@@ -13,7 +13,7 @@ public static class RegionMerges
         : source.IsJoint ? $"the peers of region {source.Id} are being changed"
         : target.IsJoint ? $"the peers of region {target.Id} are being changed"
         : !source.End.AsSpan().SequenceEqual(target.Start) && !target.End.AsSpan().SequenceEqual(source.Start)
-            ? $"regions {source.Id} and {target.Id} are no neighbours"
+            ? $"regions {source.Id} and {target.Id} are not neighbours"
         : null;
 
     /// <summary>

@@ -126,7 +126,8 @@ internal sealed class Liveness(Leadership lead)
 
         _isComplete = true;
         lead.Driver.Log.LogInformation(
-            "the picture is complete, {Regions} regions on {Stores} stores", lead.Regions.Count, lead.Stores.All.Count);
+            "all stores have reported: {Regions} regions on {Stores} "
+                + "stores", lead.Regions.Count, lead.Stores.All.Count);
         return true;
     }
 

@@ -99,7 +99,7 @@ internal sealed class StoreTable(Leadership lead)
     /// <summary>Why a store can take neither peer nor leader now; null = it can.</summary>
     public string? Refuse(StoreId id) =>
         !TryFind(id, out StoreEntry? store) ? $"there is no store {id}"
-        : !store.Reported || !lead.Liveness.IsUp(store) ? $"store {id} is silent"
+        : !store.Reported || !lead.Liveness.IsUp(store) ? $"store {id} is unreachable"
         : store.Stopping ? $"store {id} is stopping"
         : IsLeaving(store) ? $"store {id} is being removed"
         : null;

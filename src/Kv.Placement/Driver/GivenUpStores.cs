@@ -18,7 +18,7 @@ internal sealed class GivenUpStores(Leadership lead)
         {
             done(new JoinAnswer(
                 null, null,
-                $"{whose}, which was heard a moment ago; a new store takes its place as soon as it is silent"));
+                $"{whose}, which was heard a moment ago; a new store replaces it as soon as it is unreachable"));
             return;
         }
 

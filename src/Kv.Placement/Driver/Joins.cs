@@ -18,7 +18,7 @@ internal sealed class Joins(Leadership lead)
         string address = PeerAddress.Normalise(request.Store?.PeerAddress ?? "") ?? "";
         if (address.Length == 0 || request.Attempt == 0)
         {
-            done(new JoinAnswer(null, "a joining store must tell its peer address and its attempt", null));
+            done(new JoinAnswer(null, "a joining store must send its peer address and its attempt", null));
             return;
         }
 

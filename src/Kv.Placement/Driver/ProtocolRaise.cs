@@ -31,7 +31,8 @@ internal sealed class ProtocolRaise(Leadership lead)
         // Programs that do not say what they know may know this one.
         uint knows = request.NewestProtocol == 0 ? ProtocolVersion.Lives : request.NewestProtocol;
         return knows >= InForce ? null
-            : $"protocol {InForce} is in force in the cluster, and this program knows up to {knows}: start a newer one";
+            : $"protocol {InForce} is active in the cluster, and this binary supports up to {knows}: start a newer "
+                + "version";
     }
 
     /// <summary>Goes one step further: tells what was recorded, or records what all stores know by now.</summary>
@@ -45,7 +46,7 @@ internal sealed class ProtocolRaise(Leadership lead)
         if (_wanted > _recorded)
         {
             _recorded = _wanted;
-            lead.Log($"protocol {_recorded} is in force from now on: every store knows it");
+            lead.Log($"protocol {_recorded} is now active: every store supports it");
         }
 
         // To this store, from which the others hear it.

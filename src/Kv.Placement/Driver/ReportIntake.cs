@@ -158,7 +158,7 @@ internal sealed class ReportIntake(Leadership lead)
             catch (MalformedDataException e)
             {
                 lead.Driver.Log.LogWarning(
-                    "store {Store} reported a region that makes no sense: {Why}", store.Id, e.Message);
+                    "store {Store} reported an invalid region: {Why}", store.Id, e.Message);
             }
         }
 

@@ -35,7 +35,7 @@ internal sealed class RouteTable(Leadership lead)
         if (!request.EndKey.IsEmpty && request.StartKey.Span.SequenceCompareTo(request.EndKey.Span) > 0)
         {
             return Fail(
-                "start_key lies after end_key",
+                "start_key is after end_key",
                 static error => error.InvalidRequest = new InvalidRequest { Field = "start_key" });
         }
 
@@ -179,7 +179,7 @@ internal sealed class RouteTable(Leadership lead)
         if (response.Routes.Count == 0)
         {
             return NotReady(lead.Liveness.CheckComplete()
-                ? "no live store has told of a region that holds this key"
+                ? "no live store has reported a region that holds this key"
                 : "the region of this key is not yet known");
         }
 

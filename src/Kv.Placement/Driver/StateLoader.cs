@@ -62,7 +62,7 @@ internal sealed class StateLoader(Leadership lead)
     {
         if (lead.Driver.Seed is not { } seed)
         {
-            lead.Driver.Log.LogError("the system region is empty and this store did not found the cluster");
+            lead.Driver.Log.LogError("the system region is empty, and this store did not bootstrap the cluster");
             RetryDue = lead.Now.PlusMs(lead.Options.StoreLeaseMs);
             return;
         }

@@ -76,7 +76,7 @@ internal sealed class FounderCalls(int count, int self)
         {
             if (i != self && !_answered[i])
             {
-                return (i, _failure[i] ?? "no answer");
+                return (i, _failure[i] ?? "no response");
             }
         }
 

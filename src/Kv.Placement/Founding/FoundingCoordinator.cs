@@ -68,7 +68,7 @@ internal sealed class FoundingCoordinator(
             && _waiters.TrueForAll(static waiter => waiter.DryRun))
         {
             // Nobody has to wait for a dry run of something else.
-            End(FoundingReply<InitResponse>.Failed($"{Me} was asked to found another cluster meanwhile"));
+            End(FoundingReply<InitResponse>.Failed($"{Me} was asked to bootstrap another cluster meanwhile"));
         }
 
         string? refusal = wish is null ? error : CheckInit(wish);
@@ -89,13 +89,13 @@ internal sealed class FoundingCoordinator(
             peers.Init(wish.Founders[0], request, reply => done(reply.Failure is null
                 ? reply
                 : FoundingReply<InitResponse>.Failed(
-                    $"{wish.Founders[0]} coordinates this founding and cannot be reached: {reply.Failure}")));
+                    $"{wish.Founders[0]} coordinates this bootstrap and cannot be reached: {reply.Failure}")));
             return;
         }
 
         if (request.DryRun && journal.Step != FoundingStep.None)
         {
-            done(FoundingReply<InitResponse>.Failed($"{Me} is founding this cluster at this moment"));
+            done(FoundingReply<InitResponse>.Failed($"{Me} is bootstrapping this cluster right now"));
             return;
         }
 
@@ -121,7 +121,7 @@ internal sealed class FoundingCoordinator(
     {
         if (_calls is not null && journal.Step == FoundingStep.Prepared)
         {
-            End(FoundingReply<InitResponse>.Failed($"{Me} takes part in another founding"));
+            End(FoundingReply<InitResponse>.Failed($"{Me} takes part in another bootstrap"));
         }
     }
 
@@ -135,7 +135,8 @@ internal sealed class FoundingCoordinator(
         if (journal.Step == FoundingStep.None && now >= _giveUp)
         {
             (int founder, string why) = _calls.FirstMissing();
-            End(FoundingReply<InitResponse>.Failed($"founder {_wish!.Founders[founder]} cannot be reached: {why}"));
+            End(FoundingReply<InitResponse>.Failed(
+                $"initial store {_wish!.Founders[founder]} cannot be reached: {why}"));
             return true;
         }
 
@@ -159,20 +160,19 @@ internal sealed class FoundingCoordinator(
 
         if (options.Joining)
         {
-            return $"{Me} was started with --join and founds no cluster";
+            return $"{Me} was started with --join and cannot bootstrap a cluster";
         }
 
         if (journal.Step != FoundingStep.None && journal.Record.Plan.PlanHash != wish.Hash)
         {
-            return $"{Me} belongs to cluster {new ClusterId(journal.ClusterId)} already, which was founded with "
-                + $"other founders "
-                + $"or split keys "
+            return $"{Me} belongs to cluster {new ClusterId(journal.ClusterId)} already, which was bootstrapped with "
+                + "other initial stores or split keys "
                 + $"({string.Join(", ", journal.Record.Plan.Founders.Select(static f => f.PeerAddress))})";
         }
 
         if (_wish is not null && _wish.Hash != wish.Hash)
         {
-            return $"{Me} is founding a cluster with other founders or split keys "
+            return $"{Me} is bootstrapping a cluster with other initial stores or split keys "
                 + $"({string.Join(", ", _wish.Founders)})";
         }
 
@@ -182,9 +182,9 @@ internal sealed class FoundingCoordinator(
         }
 
         return PeerAddress.Normalise(options.Self.ClientAddress) is { } client && wish.Founders.Contains(client)
-            ? $"{client} is the client address of the {Me}: name the founders by their peer addresses"
-            : $"{Me} is not among the founders ({string.Join(", ", wish.Founders)}): send init to one of them, and "
-                + "name them by their peer addresses";
+            ? $"{client} is the client address of the {Me}: name the initial stores by their peer addresses"
+            : $"{Me} is not among the initial stores ({string.Join(", ", wish.Founders)}): send init to one of them, "
+                + "and name them by their peer addresses";
     }
 
     private void Ask(int founderCount)
@@ -247,7 +247,7 @@ internal sealed class FoundingCoordinator(
             }
             else
             {
-                _calls.Failed(founder, reply.Failure ?? "no answer", again);
+                _calls.Failed(founder, reply.Failure ?? "no response", again);
             }
         });
     }
@@ -370,18 +370,18 @@ internal sealed class FoundingCoordinator(
             string address = _wish!.Founders[i];
             if (founder.ClusterId != 0)
             {
-                return $"founder {address} belongs to cluster {new ClusterId(founder.ClusterId)} as store "
+                return $"initial store {address} belongs to cluster {new ClusterId(founder.ClusterId)} as store "
                     + $"{founder.StoreId}";
             }
 
             if (founder.Joining)
             {
-                return $"founder {address} was started with --join and founds no cluster";
+                return $"initial store {address} was started with --join and cannot bootstrap a cluster";
             }
 
             if (founder.Store is null || PeerAddress.Normalise(founder.Store.PeerAddress) is null)
             {
-                return $"founder {address} does not tell its own address";
+                return $"initial store {address} does not report its own address";
             }
 
             for (int j = 0; j < i; j++)
@@ -389,7 +389,7 @@ internal sealed class FoundingCoordinator(
                 if (_inspected[j].Instance == founder.Instance
                     || _inspected[j].Store.PeerAddress == founder.Store.PeerAddress)
                 {
-                    return $"founders {_wish.Founders[j]} and {address} are the same store";
+                    return $"initial stores {_wish.Founders[j]} and {address} are the same store";
                 }
             }
         }
@@ -404,7 +404,7 @@ internal sealed class FoundingCoordinator(
         record.Founders.Clear();
         record.Founders.AddRange(record.Plan.Founders);
         journal.SaveWithBirths(record);
-        log.LogInformation("cluster {Cluster} is founded", new ClusterId(journal.ClusterId));
+        log.LogInformation("cluster {Cluster} is bootstrapped", new ClusterId(journal.ClusterId));
         FoundingReply<InitResponse> answer = Answer(already: false);
         Ask(record.Plan.Founders.Count);
         Tell(answer);
@@ -413,7 +413,7 @@ internal sealed class FoundingCoordinator(
     private void Abort(string why)
     {
         FoundingRecord record = journal.Draft();
-        log.LogWarning("cluster {Cluster} is given up: {Why}", new ClusterId(journal.ClusterId), why);
+        log.LogWarning("the bootstrap of cluster {Cluster} is aborted: {Why}", new ClusterId(journal.ClusterId), why);
         record.AbortedClusterIds.Add(journal.ClusterId);
         while (record.AbortedClusterIds.Count > AbortedCountMax)
         {

@@ -37,7 +37,7 @@ internal sealed class FoundingParticipant(
     {
         if (CheckPlan(plan) is string wrong)
         {
-            return FoundingReply<PrepareResponse>.Refused($"{Me}: the plan makes no sense: {wrong}");
+            return FoundingReply<PrepareResponse>.Refused($"{Me}: the bootstrap plan is invalid: {wrong}");
         }
 
         if (options.Joining || options.JoinedClusterId != 0)
@@ -45,7 +45,7 @@ internal sealed class FoundingParticipant(
             return FoundingReply<PrepareResponse>.Refused(
                 options.JoinedClusterId != 0
                     ? $"{Me} belongs to cluster {new ClusterId(options.JoinedClusterId)}"
-                    : $"{Me} was started with --join and founds no cluster");
+                    : $"{Me} was started with --join and cannot bootstrap a cluster");
         }
 
         if (journal.Step != FoundingStep.None && journal.ClusterId != plan.ClusterId)
@@ -81,8 +81,8 @@ internal sealed class FoundingParticipant(
         if (journal.Step is FoundingStep.None or FoundingStep.Planned || journal.ClusterId != request.ClusterId)
         {
             return FoundingReply<CommitResponse>.Refused(
-                $"{Me} was not prepared for cluster {new ClusterId(request.ClusterId)}: its folder was lost or "
-                + $"is another one");
+                $"{Me} was not prepared for cluster {new ClusterId(request.ClusterId)}: its directory was lost or is "
+                    + "another one");
         }
 
         Commit(request.Founders);
@@ -101,7 +101,7 @@ internal sealed class FoundingParticipant(
         return journal.Record.AbortedClusterIds.Contains(request.ClusterId)
             ? new OutcomeResponse { Aborted = true }
             : FoundingReply<OutcomeResponse>.Refused(
-                $"{Me} knows no founding of cluster {new ClusterId(request.ClusterId)}");
+                $"{Me} knows no bootstrap of cluster {new ClusterId(request.ClusterId)}");
     }
 
     /// <summary>
@@ -147,14 +147,14 @@ internal sealed class FoundingParticipant(
             record.Step = FoundingStep.None;
             record.Plan = null;
             journal.SaveWithoutBirths(record);
-            log.LogWarning("{Coordinator} gave up founding cluster {Cluster}", address,
+            log.LogWarning("{Coordinator} aborted the bootstrap of cluster {Cluster}", address,
                 new ClusterId(clusterId));
         }
         else if (reply.Refusal is not null && coordinator)
         {
             log.LogWarning(
-                "prepared for cluster {Cluster}, but {Why}; if it was wiped, empty this store's folder "
-                + "and init again",
+                "prepared for cluster {Cluster}, but {Why}; if it was wiped, empty this store's directory and init "
+                    + "again",
                 new ClusterId(clusterId),
                 reply.Refusal);
         }
@@ -182,7 +182,7 @@ internal sealed class FoundingParticipant(
         if (plan.ClusterId == 0 || plan.Founders.Count == 0 || plan.Recipient >= plan.Founders.Count
             || plan.LeaseMs == 0)
         {
-            return "cluster id, founders, recipient or lease is missing";
+            return "cluster id, initial stores, recipient or lease is missing";
         }
 
         if (plan.Recipient == 0)

@@ -64,7 +64,7 @@ public sealed class FoundingPump : Pump
             {
                 if (_coordinator.IsAsked)
                 {
-                    done(FoundingReply<InitResponse>.Failed("this store takes part in a founding already"));
+                    done(FoundingReply<InitResponse>.Failed("this store takes part in a bootstrap already"));
                     return;
                 }
 
@@ -108,7 +108,7 @@ public sealed class FoundingPump : Pump
     {
         if (!_mailbox.TryPost(item))
         {
-            done(FoundingReply<T>.Failed("too many founding calls are waiting"));
+            done(FoundingReply<T>.Failed("too many bootstrap calls are waiting"));
         }
     }
 }

@@ -45,7 +45,8 @@ public sealed class FoundingWish
         var founders = new SortedSet<string>(StringComparer.Ordinal);
         if (request.Founders.Count is 0 or > FoundersMax || request.Founders.Count % 2 == 0)
         {
-            error = $"init names {request.Founders.Count} founders: name one, or an odd number up to {FoundersMax}";
+            error =
+                $"init names {request.Founders.Count} initial stores: name one, or an odd number up to {FoundersMax}";
             return null;
         }
 
@@ -53,13 +54,13 @@ public sealed class FoundingWish
         {
             if (PeerAddress.Normalise(given) is not string address)
             {
-                error = $"founder address {given} is not host:port";
+                error = $"initial store address {given} is not host:port";
                 return null;
             }
 
             if (!founders.Add(address))
             {
-                error = $"founder address {address} is named twice";
+                error = $"initial store address {address} is named twice";
                 return null;
             }
         }

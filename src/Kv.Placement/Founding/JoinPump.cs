@@ -123,7 +123,7 @@ public sealed class JoinPump : Pump
 
         _redirects = 0;
         _due = Instant.Now(_clock).PlusMs(_retryMs);
-        _log.LogInformation("{Address} cannot take this store in yet: {Why}", address,
-            reply.Failure ?? "no answer");
+        _log.LogInformation("{Address} cannot accept this store yet: {Why}", address,
+            reply.Failure ?? "no response");
     }
 }

@@ -63,7 +63,7 @@ internal sealed class MergeOperator(Leadership lead, RegionDescriptor before, Re
         if (Ordered.Source != default && source.Descriptor.Epoch.Version > Ordered.Source.Version
             && ++_abortedCount >= Lead.Options.MergeAttemptsMax)
         {
-            End($"the stores gave it up {_abortedCount} times: not all of its peers were ready in time");
+            End($"the stores aborted the merge {_abortedCount} times: not all of its peers were ready in time");
             return;
         }
 

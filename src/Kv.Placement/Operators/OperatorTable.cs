@@ -79,8 +79,8 @@ internal sealed class OperatorTable(Leadership lead)
             : !lead.Liveness.HasLeader(region) ? $"region {id} has no known leader"
             : Find(id) is { } open && !(asked && open.MakesWay) ? $"region {id} is {open.Doing} already"
             : _merges.TryGetValue(id, out Operator? merge)
-                ? $"region {id} is taking region {merge.Region} over already"
-            : lead.Merges.IsAwaiting(id) ? $"region {id} is to take a neighbour over, which is on its way"
+                ? $"region {id} is being merged with region {merge.Region} already"
+            : lead.Merges.IsAwaiting(id) ? $"a neighbour is about to be merged into region {id}"
             : null;
     }
 
@@ -90,7 +90,7 @@ internal sealed class OperatorTable(Leadership lead)
     /// </summary>
     public bool MakeWay(RegionId region, Action again, bool atOnce = false)
     {
-        const string WishFirst = "an administrator's wish goes first";
+        const string WishFirst = "an administrative request takes priority";
         if (Find(region) is not { MakesWay: true } open)
         {
             return false;

@@ -44,7 +44,7 @@ internal abstract class RepeatedOperator<TOrder>(Leadership lead, RegionId regio
     protected bool TakeRefusal(StoreId store, string reason)
     {
         _refusalCount++;
-        LastRefusal = $"store {store} refused: {reason}";
+        LastRefusal = $"store {store} rejected: {reason}";
         _orderAgain = Lead.Now.PlusMs(
             Math.Min((long)Lead.Options.StepRefusedRetryMs * _refusalCount, Lead.Options.StepRetryMs));
         return _refusalCount < Lead.Options.StepRefusalsMax;

@@ -112,7 +112,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
             return;
         }
 
-        LastRefusal = $"store {store} refused: {refusal.Reason}";
+        LastRefusal = $"store {store} rejected: {refusal.Reason}";
         _askAgainAt = Lead.Now.PlusMs(Lead.Options.StepRefusedRetryMs);
         if (!refusal.Passes)
         {

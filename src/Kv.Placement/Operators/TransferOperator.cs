@@ -56,7 +56,7 @@ internal sealed class TransferOperator(Leadership lead, LeaderTransfer transfer)
     public override void OnRefused(StoreId store, OrderRefusal refusal)
     {
         IsOvertaken = refusal.Passes;
-        End($"store {store} refused: {refusal.Reason}");
+        End($"store {store} rejected: {refusal.Reason}");
     }
 
     /// <summary>The region is left alone for a while, so that the next round does not order the same again.</summary>

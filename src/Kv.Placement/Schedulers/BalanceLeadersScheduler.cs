@@ -11,7 +11,7 @@ internal sealed class BalanceLeadersScheduler(Leadership lead) : Scheduler(lead)
     public override string Name => "balance-leaders";
 
     public override string Does =>
-        "spreads leaders evenly over the stores, and takes them from those that shall lead nothing";
+        "spreads leaders evenly over the stores, and moves them off stores that may not lead";
 
     public override IReadOnlyList<string> Settings => ["placement.leaderTransfersMax"];
 

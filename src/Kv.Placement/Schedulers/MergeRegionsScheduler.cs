@@ -102,7 +102,7 @@ internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
         neighbour = Lead.Merges.SmallerNeighbour(region);
         if (neighbour is null)
         {
-            return "it has no neighbour that could take it over";
+            return "it has no neighbour to merge into";
         }
 
         ulong bytes = region.Bytes + neighbour.Bytes;

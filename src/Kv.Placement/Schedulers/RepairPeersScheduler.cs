@@ -24,7 +24,7 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
     public override string Name => "repair-peers";
 
     public override string Does =>
-        "makes missing peers, removes surplus ones, and moves those that are where none should be";
+        "re-creates missing peers, removes surplus ones, and moves misplaced ones";
 
     public override IReadOnlyList<string> Settings =>
         ["placement.votersPerRegion", "placement.storeDownMs", "placement.peerMovesMax"];
@@ -165,7 +165,8 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
                 && balance.WouldTake(new StoreId(change.StoreId), one.Region, one.Finding)));
             if (helped >= 0)
             {
-                Lead.Operators.End(open, $"region {waiting[helped].Region.Id} has lost a peer, and needs the room");
+                Lead.Operators.End(open,
+                    $"region {waiting[helped].Region.Id} has lost a peer, and its repair takes priority");
                 waiting.RemoveAt(helped);
             }
         }

@@ -121,9 +121,9 @@ internal sealed class Scattering(Leadership lead)
     }
 
     private string? Refuse(int regionCount, bool dryRun) =>
-        regionCount > RegionsMax ? $"more than {RegionsMax} regions lie in the range: spread a part of it"
+        regionCount > RegionsMax ? $"the range has more than {RegionsMax} regions: scatter a part of it"
         : regionCount == 0 ? "no region of the range is known to placement"
-        : !lead.Liveness.CheckComplete() ? "not all stores have told their regions yet, try again"
+        : !lead.Liveness.CheckComplete() ? "not all stores have reported their regions yet, try again"
         : _regions.Count > 0 && !dryRun
             ? $"{_regions.Count} regions are being spread already, wait for them: kvctl operator list"
         : null;

@@ -20,7 +20,7 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
 
     public override string Name => "split-regions";
 
-    public override string Does => "splits regions that are too large or asked for too much";
+    public override string Does => "splits regions that are too large or too busy";
 
     public override IReadOnlyList<string> Settings =>
         ["placement.regionBytesMax", "placement.regionKeysMax", "placement.regionRequestsMax"];

@@ -22,7 +22,7 @@ public sealed class GrpcChannel : IDisposable
         if (!address.IsAbsoluteUri || address.Scheme is not ("http" or "https") || address.PathAndQuery != "/")
         {
             throw new ArgumentException(
-                $"'{address}' is no address of the form http://name:port or https://name:port", nameof(address));
+                $"'{address}' is not an address of the form http://name:port or https://name:port", nameof(address));
         }
 
         Address = address;

@@ -43,7 +43,7 @@ internal static class TransportFailure
             // The handler's timeout for a connection comes as a cancellation, though the caller has cancelled nothing.
             if (e is TimeoutException && failure.StatusCode == StatusCode.Cancelled)
             {
-                string silent = $"{address.Authority}: cannot connect: no answer in time";
+                string silent = $"{address.Authority}: cannot connect: no response in time";
                 var unsent = new HttpRequestException(HttpRequestError.ConnectionError, silent, cause);
                 return Make(StatusCode.Unavailable, silent, unsent);
             }

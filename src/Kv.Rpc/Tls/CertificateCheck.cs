@@ -81,7 +81,7 @@ public static class CertificateCheck
             string cause = authorities.Any(authority => authority.Subject == issuer)
                 ? "the CA of that name has another key"
                 : "the CA file lacks it, or the certificate file lacks its intermediate certificates";
-            return $"was issued by '{issuer}', which is none of the authorities known here: {cause}";
+            return $"was issued by '{issuer}', which is not a trusted CA: {cause}";
         }
 
         // From the anchor down: a certificate inherits the faults of its issuers.

@@ -89,7 +89,7 @@ public sealed class CertificateFiles
             _content = renewed;
             _said = null;
             _log?.LogInformation(
-                "certificates were read again: own one valid until {Until:u}",
+                "certificates were reloaded: the own certificate is valid until {Until:u}",
                 _content.Certificate?.NotAfter.ToUniversalTime());
         }
         catch (InvalidDataException e)
@@ -98,7 +98,7 @@ public sealed class CertificateFiles
             if (_said != e.Message)
             {
                 _said = e.Message;
-                _log?.LogWarning("certificates stay as they were read before: {Why}", e.Message);
+                _log?.LogWarning("certificates were not reloaded: {Why}", e.Message);
             }
         }
     }

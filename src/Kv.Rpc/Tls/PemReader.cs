@@ -34,7 +34,7 @@ internal static class PemReader
 
             if (file.Length > BytesMax)
             {
-                throw new InvalidDataException($"{path} is longer than {BytesMax} bytes: that is no certificate");
+                throw new InvalidDataException($"{path} is longer than {BytesMax} bytes, too long for a certificate");
             }
 
             byte[] bytes = new byte[file.Length];
@@ -92,8 +92,9 @@ internal static class PemReader
         string key = Text(keyPath, keyBytes);
         if (key.Contains("ENCRYPTED", StringComparison.Ordinal))
         {
-            throw new InvalidDataException($"{keyPath} holds a key with a password, which nobody could give at a "
-                + $"start: write it without, with 'openssl pkey -in {keyPath} -out key.pem'");
+            throw new InvalidDataException(
+                $"{keyPath} holds a key with a password, which is not supported: remove the password with 'openssl "
+                    + $"pkey -in {keyPath} -out key.pem'");
         }
 
         RequireKey(keyPath, key);

@@ -35,7 +35,7 @@ internal sealed partial class KvService
             response.RegionError = new RegionError { Message = e.Message, MaybeApplied = e.MaybeApplied };
             if (e.MaybeApplied)
             {
-                response.RegionError.Undetermined = new Undetermined { Reason = "no answer" };
+                response.RegionError.Undetermined = new Undetermined { Reason = "no response" };
             }
             else
             {

@@ -75,7 +75,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         {
             throw Refusal.Of(
                 StatusCode.ResourceExhausted,
-                $"the client does not read: more than {_waitingBytesMax} bytes of answers wait for it");
+                $"the client does not read: more than {_waitingBytesMax} bytes of responses wait for it");
         }
         finally
         {

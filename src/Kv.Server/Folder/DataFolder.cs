@@ -138,7 +138,7 @@ internal sealed class DataFolder : IDisposable
     {
         if (_rescued is not null)
         {
-            logger.LogError("a table of the engine was damaged and is mended: {Lost}", _rescued);
+            logger.LogError("a table of the engine was corrupt and is repaired: {Lost}", _rescued);
         }
 
         if (_options.Engine != EngineKind.Memory)
@@ -211,15 +211,15 @@ internal sealed class DataFolder : IDisposable
     private static StartException? Explain(Exception e, string path) => e switch
     {
         StorageException storage => new StartException(
-            ExitCode.DataFolder, $"the data folder cannot be used: {storage.Message}"),
+            ExitCode.DataFolder, $"the data directory cannot be used: {storage.Message}"),
         EngineException engine => new StartException(
             ExitCode.DataFolder,
-            $"the data folder {path} cannot be used: {engine.Message}; put the missing or damaged file back or, where "
-                + "other stores hold its regions, start with --join and an empty folder as a new store"),
+            $"the data directory {path} cannot be used: {engine.Message}; put the missing or corrupt file back or, "
+                + "where other stores hold its regions, start with --join and an empty directory as a new store"),
         LogDamagedException or LogFormatException => new StartException(
             ExitCode.DataFolder, $"the raft log in {path} cannot be used: {e.Message}"),
         UnauthorizedAccessException or IOException => new StartException(
-            ExitCode.DataFolder, $"the data folder {path} cannot be used: {e.Message}"),
+            ExitCode.DataFolder, $"the data directory {path} cannot be used: {e.Message}"),
         _ => null,
     };
 }

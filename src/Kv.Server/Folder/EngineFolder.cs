@@ -55,7 +55,7 @@ internal static class EngineFolder
 
         try
         {
-            MetaRescue.NoteLoss(engine, "the write-ahead log of this store's engine was damaged");
+            MetaRescue.NoteLoss(engine, "the write-ahead log of this store's engine was corrupt");
             Unmark(files, path);
             return engine;
         }

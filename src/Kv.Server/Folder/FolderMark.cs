@@ -50,15 +50,15 @@ internal static class FolderMark
             {
                 throw new StartException(
                     ExitCode.DataFolder,
-                    $"{path} has format {format}, this program knows up to {FolderMeta.FormatVersion}: use a newer "
-                    + "program");
+                    $"{path} has format {format}, this binary supports up to {FolderMeta.FormatVersion}: use a newer "
+                        + "version");
             }
 
             return format > 0 ? FolderKind.Marked
                 : holdsStore ? FolderKind.Unmarked
                 : throw new StartException(
-                    ExitCode.DataFolder, $"{mark} is damaged, and the store it spoke of is not there: put the folder's "
-                    + "backup in place, or name an empty folder with --data");
+                    ExitCode.DataFolder, $"{mark} is corrupt, and the store's data is missing: restore the directory, "
+                        + "or name an empty directory with --data");
         }
 
         if (holdsStore)
@@ -74,8 +74,8 @@ internal static class FolderMark
             ? FolderKind.Empty
             : throw new StartException(
                 ExitCode.DataFolder,
-                $"{path} holds {foreign} but no {MarkName}: it is not a KvStore data folder; name an empty one with "
-                + "--data");
+                $"{path} holds {foreign} but no {MarkName}: it is not a KvStore data directory; name an empty one with "
+                    + "--data");
     }
 
     /// <summary>Durable on return.</summary>

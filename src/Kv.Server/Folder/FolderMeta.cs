@@ -41,8 +41,8 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
             ? identity
             : throw new StartException(
                 ExitCode.DataFolder,
-                $"the data folder has format {identity.FormatVersion}, this program knows up to {FormatVersion}: "
-                + $"use a newer program");
+                $"the data directory has format {identity.FormatVersion}, this binary supports up to {FormatVersion}: "
+                    + "use a newer version");
     }
 
     /// <summary>The protocol version in force; the folder holds what it introduced.</summary>
@@ -54,8 +54,8 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
             ? protocol
             : throw new StartException(
                 ExitCode.DataFolder,
-                $"protocol {protocol.Current} is in force in the folder's cluster, and this program knows up to "
-                + $"{protocol.Newest}: use a newer program");
+                $"protocol {protocol.Current} is active in the directory's cluster, and this binary supports up to "
+                    + $"{protocol.Newest}: use a newer version");
     }
 
     public void SaveIdentity(IdentityRecord identity)

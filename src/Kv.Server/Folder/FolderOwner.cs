@@ -30,8 +30,8 @@ internal static class FolderOwner
             throw new StartException(
                 ExitCode.DataFolder,
                 $"{path} is {written}'s by its file {FileName}, and files in {DataFolder.EngineName}/ are {owner}'s: "
-                + "put the whole folder back as it was or, where other stores hold its regions, start with --join and "
-                + "an empty folder as a new store");
+                    + "put the whole directory back as it was or, where other stores hold its regions, start with "
+                    + "--join and an empty directory as a new store");
         }
 
         FolderMark.WriteText(files, path, FileName, owner + "\n");

@@ -116,8 +116,8 @@ internal sealed class ServerProcess : IDisposable
             // Checksums hold where it was read, so what was written there is of another time or of another store.
             throw new StartException(
                 ExitCode.DataFolder,
-                $"the data folder {options.Data} holds a record that cannot be read: {e.Message}; put a copy of the "
-                    + "folder back or, where other stores hold its regions, start with --join and an empty one");
+                $"the data directory {options.Data} holds a record that cannot be read: {e.Message}; put a copy of the "
+                    + "directory back or, where other stores hold its regions, start with --join and an empty one");
         }
         finally
         {
@@ -287,7 +287,7 @@ internal sealed class ServerProcess : IDisposable
         }
         else if (founding.Step != FoundingStep.None)
         {
-            Wait($"the founding of cluster {new ClusterId(founding.Plan.ClusterId)} is not decided yet");
+            Wait($"the bootstrap of cluster {new ClusterId(founding.Plan.ClusterId)} is not decided yet");
         }
         else if (_options.Join.Count > 0)
         {
@@ -300,7 +300,7 @@ internal sealed class ServerProcess : IDisposable
         }
         else
         {
-            Wait("founding a cluster of this store alone");
+            Wait("bootstrapping a single-store cluster");
             _ = FoundAloneAsync();
         }
 
@@ -340,7 +340,7 @@ internal sealed class ServerProcess : IDisposable
             else if (reply.Value is null)
             {
                 // Somebody founds a cluster with this store. If nothing comes of it, it is alone after all.
-                _log.LogInformation("founds no cluster of its own for now: {Why}", reply.Failure);
+                _log.LogInformation("not bootstrapping a single-store cluster yet: {Why}", reply.Failure);
                 Volatile.Write(ref _foundedAlone, 0);
                 _ = FoundAloneAsync(again: true);
             }
@@ -370,7 +370,7 @@ internal sealed class ServerProcess : IDisposable
         if (reply.Value is not { } joined)
         {
             _failed.TrySetResult(
-                new StartException(ExitCode.Refused, $"the cluster does not take this store in: {reply.Refusal}"));
+                new StartException(ExitCode.Refused, $"the cluster rejects this store: {reply.Refusal}"));
             return;
         }
 
@@ -417,8 +417,8 @@ internal sealed class ServerProcess : IDisposable
 
     private string StartLine(ServingStore? store) =>
         $"kvserver {ProductVersion.Current} (.NET {Environment.Version}, protocol {Protocol.ProtocolVersion.Newest}, "
-        + $"format {FolderMeta.FormatVersion}) client {_options.ClientAddress} peer {_options.PeerAddress} "
-        + $"http {_options.HttpAddress} folder {_folder.Display} "
+            + $"format {FolderMeta.FormatVersion}) client {_options.ClientAddress} peer {_options.PeerAddress} http "
+            + $"{_options.HttpAddress} directory {_folder.Display} "
         + (store is null ? "no cluster" : $"cluster {store.Identity.Cluster} store {store.Identity.Self.Id} "
             + $"incarnation {store.Identity.Self.Incarnation}");
 
@@ -490,8 +490,9 @@ internal sealed class ServerProcess : IDisposable
                 _failed.TrySetResult(new StartException(
                     ExitCode.Refused,
                     $"cluster {new ClusterId(hello.ClusterId)} expects its store {hello.ToStoreId} at "
-                    + $"{_options.PeerAddress}, but {_folder.Display} {(isInDoubt ? "was" : "is")} empty: bring the "
-                    + "folder back, or start with --join and an empty one to take its place as a new store"));
+                        + $"{_options.PeerAddress}, but {_folder.Display} {(isInDoubt ? "was" : "is")} empty: bring "
+                        + "the directory back, or start with --join and an empty one to take its place as a new "
+                        + "store"));
             }
         });
     }

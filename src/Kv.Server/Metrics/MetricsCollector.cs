@@ -1,6 +1,6 @@
 // Owns the meters of one store, and the running values of their instruments and those of the whole process: of meters
 // whose name starts with "Kv." or is one of .NET's own named here.
-// Recording takes one lock per instrument; nothing on a store's hot path records per request.
+// Recording takes one lock for all instruments; nothing on a store's hot path records per request.
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 

@@ -29,69 +29,59 @@ internal sealed class ServerMetrics
         _meter = meters.Create("Kv.Server");
         _serving = serving;
         _meter.CreateObservableGauge(
-            "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while /readyz answers 200");
+            "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while /readyz returns 200.");
         _meter.CreateObservableGauge(
             "kv.tls.certificate.expiry",
             () => certificateUntil() is { } until ? [new Measurement<long>(until.ToUnixTimeSeconds())] : Nothing,
             "s",
-            "when this store's certificate ends, in seconds since 1970");
-        Gauge("kv.protocol.version", static s => s.ProtocolVersion, "the protocol version in force");
-        Gauge("kv.regions", static s => s.RegionCount, "peers of regions on this store");
-        Gauge("kv.regions.led", static s => s.LeaderCount, "regions led by this store");
+            "Expiry time of this store's certificate, in seconds since 1970.");
+        Gauge("kv.protocol.version", static s => s.ProtocolVersion, "The active protocol version.");
+        Gauge("kv.regions", static s => s.RegionCount, "Replicas on this store.");
+        Gauge("kv.regions.led", static s => s.LeaderCount, "Regions that this store leads.");
         Gauge(
             "kv.regions.leaderless",
             static s => s.LeaderlessCount,
-            "peers that know no leader of their region");
-        Gauge("kv.regions.awake", static s => s.AwakeCount, "peers that are not asleep");
-        Gauge("kv.regions.stopped", static s => s.Stopped.Count, "peers stopped or quarantined");
-        Counter("kv.regions.split", static s => s.SplitCount, "peers of regions that splits made here");
-        Counter("kv.regions.merged", static s => s.MergeCount, "peers here whose region a neighbour took over");
-        Gauge("kv.snapshots.sending", static s => s.Snapshots.Sending, "snapshots made or sent now");
-        Gauge("kv.snapshots.waiting", static s => s.Snapshots.Waiting, "snapshots that wait to be sent");
-        Gauge("kv.snapshots.receiving", static s => s.Snapshots.Receiving, "snapshots that come in now");
-        Counter("kv.snapshots.sent", static s => s.Snapshots.SentCount, "snapshots sent to the end");
-        Counter("kv.snapshots.installed", static s => s.Snapshots.InstalledCount, "snapshots received and installed");
-        Counter("kv.snapshots.failed", static s => s.Snapshots.FailedCount, "snapshots given up, on either side");
-        Counter("kv.snapshots.sent.bytes", static s => s.Snapshots.SentBytes, "bytes of snapshots sent");
-        Counter("kv.snapshots.received.bytes", static s => s.Snapshots.ReceivedBytes, "bytes of snapshots taken in");
-        Gauge("kv.regions.damaged", static s => s.Damage.Damaged, "regions whose data here is damaged");
-        Counter("kv.regions.healed", static s => s.Damage.Healed, "regions whose damaged data was made anew");
-        Counter("kv.regions.compared", static s => s.Damage.Compared, "comparisons of the peers of regions led here");
-        Counter("kv.regions.differing", static s => s.Damage.Differing, "peers that differed from most others");
-        Gauge("kv.proposals.waiting", static s => s.ProposalBytes, "proposals not yet applied", "By");
-        Gauge("kv.log.size", static s => s.LogBytes, "the raft log on disk", "By");
-        Gauge("kv.log.size.max", static s => s.LogBytesMax, "above this, writes are refused", "By");
-        Counter("kv.log.syncs", static s => s.LogSyncCount, "syncs of the raft log");
-        Counter("kv.commands", static s => s.CommandCount, "commands applied");
-        Counter("kv.values.expired", static s => s.ExpiredCount, "values removed because their time to live was over");
+            "Replicas on this store that know no leader.");
+        Gauge("kv.regions.awake", static s => s.AwakeCount, "Replicas on this store that are not asleep.");
+        Gauge("kv.regions.stopped", static s => s.Stopped.Count,
+            "Replicas on this store that are stopped or quarantined.");
+        Counter("kv.regions.split", static s => s.SplitCount, "Replicas that splits created on this store.");
+        Counter("kv.regions.merged", static s => s.MergeCount,
+            "Replicas on this store that were merged into a neighbour.");
+        AddSnapshots();
+        Gauge("kv.regions.damaged", static s => s.Damage.Damaged, "Replicas on this store whose data is corrupt.");
+        Counter("kv.regions.healed", static s => s.Damage.Healed,
+            "Corrupt replicas that were rebuilt from a snapshot.");
+        Counter("kv.regions.compared", static s => s.Damage.Compared,
+            "Consistency checks of regions that this store leads.");
+        Counter("kv.regions.differing", static s => s.Damage.Differing,
+            "Replicas that differed from the majority in a consistency check.");
+        Gauge("kv.proposals.waiting", static s => s.ProposalBytes,
+            "Size of the accepted writes that are not applied yet.", "By");
+        Gauge("kv.log.size", static s => s.LogBytes, "Size of the raft log on disk.", "By");
+        Gauge("kv.log.size.max", static s => s.LogBytesMax, "Raft log size above which writes are rejected.", "By");
+        Counter("kv.log.syncs", static s => s.LogSyncCount, "Syncs of the raft log.");
+        Counter("kv.commands", static s => s.CommandCount, "Commands applied.");
+        Counter("kv.values.expired", static s => s.ExpiredCount, "Expired keys removed.");
         AddTransactions();
         AddReads();
         AddNetwork();
         _meter.CreateObservableCounter(
-            "kv.mutations", GuardedMutations, null, "mutations of writes that are more than puts and deletes, by kind");
+            "kv.mutations", GuardedMutations, null, "Mutations other than plain puts and deletes, by kind.");
         Counter("kv.writes.refused", static s => s.WritesRefusedCount,
-            "writes that took no effect: a condition did not hold, or a sequence had come to its end");
+            "Writes without effect, because a condition failed or a sequence was exhausted.");
         Counter("kv.messages.dropped", static s => s.DroppedMessageCount,
-            "messages of other stores dropped at a bound");
+            "Messages from other stores dropped because a queue was full.");
         Counter("kv.heartbeats.withheld", static s => s.HeartbeatsWithheldCount,
-            "heartbeats not sent for want of progress");
+            "Heartbeats withheld because a loop or the disk made no progress.");
+        AddPlacement();
         _meter.CreateObservableGauge(
-            "kv.placement.operators.open",
-            () => Schedulers(static one => one.Open), null, "what placement is doing now, by scheduler");
-        _meter.CreateObservableCounter(
-            "kv.placement.operators.begun",
-            () => Schedulers(static one => one.Begun), null, "what placement began since it took over, by scheduler");
-        Placement("kv.placement.operators.failed", static n => n.FailedCount, "what came to nothing of it");
-        Placement("kv.placement.stores.silent", static n => n.SilentStoreCount, "stores that placement does not hear");
-        Placement("kv.placement.regions.blocked", static n => n.BlockedRegionCount,
-            "regions whose peers have no place to go");
-        _meter.CreateObservableGauge(
-            "kv.disk.free", () => _serving()?.FreeBytes ?? 0, "By", "free space where the data folder lies");
+            "kv.disk.free", () => _serving()?.FreeBytes ?? 0, "By", "Free space on the volume of the data directory.");
         Disk("kv.disk.full", static disk => disk.State == DiskState.Full ? 1 : 0,
-            "1 while the disk is full: only what frees space is written");
+            "1 while the disk is full and only writes that free space are accepted.");
         Disk("kv.disk.crowded", static disk => disk.State == DiskState.Roomy ? 0 : 1,
-            "1 while the disk has too little room for new peers");
-        Disk("kv.disk.needed", static disk => disk.FullBytes, "with less free space than this the store is full", "By");
+            "1 while the disk is too low on space for new replicas.");
+        Disk("kv.disk.needed", static disk => disk.FullBytes, "Free space below which the store is full.", "By");
     }
 
     public async Task RefreshAsync()
@@ -104,35 +94,66 @@ internal sealed class ServerMetrics
 
     public void AddMemory(long budgetBytes, CallMemory calls)
     {
-        _meter.CreateObservableGauge("kv.memory.budget", () => budgetBytes, "By", "the memory that the store may use");
+        _meter.CreateObservableGauge("kv.memory.budget", () => budgetBytes, "By", "The store's memory budget.");
         _meter.CreateObservableCounter(
-            "kv.memory.rejected", () => calls.RejectedCount, null, "large messages rejected for lack of memory");
+            "kv.memory.rejected", () => calls.RejectedCount, null, "Large messages rejected for lack of memory.");
+    }
+
+    private void AddSnapshots()
+    {
+        Gauge("kv.snapshots.sending", static s => s.Snapshots.Sending, "Snapshots being created or sent.");
+        Gauge("kv.snapshots.waiting", static s => s.Snapshots.Waiting, "Snapshots waiting to be sent.");
+        Gauge("kv.snapshots.receiving", static s => s.Snapshots.Receiving, "Snapshots being received.");
+        Counter("kv.snapshots.sent", static s => s.Snapshots.SentCount, "Snapshots sent completely.");
+        Counter("kv.snapshots.installed", static s => s.Snapshots.InstalledCount, "Snapshots received and installed.");
+        Counter("kv.snapshots.failed", static s => s.Snapshots.FailedCount,
+            "Snapshots aborted by the sender or the receiver.");
+        Counter("kv.snapshots.sent.bytes", static s => s.Snapshots.SentBytes, "Snapshot bytes sent.");
+        Counter("kv.snapshots.received.bytes", static s => s.Snapshots.ReceivedBytes, "Snapshot bytes received.");
+    }
+
+    private void AddPlacement()
+    {
+        _meter.CreateObservableGauge(
+            "kv.placement.operators.open",
+            () => Schedulers(static one => one.Open), null, "Operators in progress, by scheduler.");
+        _meter.CreateObservableCounter(
+            "kv.placement.operators.begun",
+            () => Schedulers(static one => one.Begun), null,
+            "Operators started since placement started on this store, by scheduler.");
+        Placement("kv.placement.operators.failed", static n => n.FailedCount,
+            "Operators that failed since placement started on this store.");
+        Placement("kv.placement.stores.silent", static n => n.SilentStoreCount, "Stores that placement cannot reach.");
+        Placement("kv.placement.regions.blocked", static n => n.BlockedRegionCount,
+            "Regions with a replica that should move, but that no store can take.");
     }
 
     private void AddNetwork()
     {
-        Gauge("kv.stores.silent", static s => s.SilentStoreCount, "other stores that this store does not hear");
-        Gauge("kv.links.unstable", static s => s.UnstableLinkCount, "links to other stores that lose packets or flap");
-        Counter("kv.requests.forwarded", static s => s.ForwardedCount, "requests forwarded to their region's leader");
+        Gauge("kv.stores.silent", static s => s.SilentStoreCount, "Other stores whose heartbeats this store misses.");
+        Gauge("kv.links.unstable", static s => s.UnstableLinkCount, "Links to other stores that lose packets or flap.");
+        Counter("kv.requests.forwarded", static s => s.ForwardedCount, "Requests forwarded to their region's leader.");
     }
 
     private void AddTransactions()
     {
-        Gauge("kv.transactions.keys", static s => s.MarkedKeyCount, "keys that transactions hold in regions led here");
-        Gauge("kv.transactions.waiting", static s => s.KeyWaiterCount, "requests that wait here for a held key");
+        Gauge("kv.transactions.keys", static s => s.MarkedKeyCount,
+            "Keys that transactions hold in regions that this store leads.");
+        Gauge("kv.transactions.waiting", static s => s.KeyWaiterCount,
+            "Requests that wait on this store for a key that a transaction holds.");
     }
 
     private void AddReads()
     {
-        Gauge("kv.views", static s => s.ViewCount, "open views that this store keeps regions for");
-        Gauge("kv.views.age", static s => s.ViewAgeSeconds, "age of the oldest of them", "s");
+        Gauge("kv.views", static s => s.ViewCount, "Open views with regions on this store.");
+        Gauge("kv.views.age", static s => s.ViewAgeSeconds, "Age of the oldest open view.", "s");
         Counter("kv.views.pause.ms", static s => s.ViewPauseMs,
-            "milliseconds that regions led here took no writes because a view opened, all regions together");
-        Counter("kv.reads.lease", static s => s.LeaseReadCount, "reads answered under lease");
-        Counter("kv.reads.index", static s => s.IndexReadCount, "reads answered by ReadIndex");
-        Counter("kv.reads.disk", static s => s.DiskReadCount, "gets that were not in memory");
-        Counter("kv.reads.exists", static s => s.ExistsReadCount, "gets that asked only whether a key exists");
-        Counter("kv.reads.multi", static s => s.MultiGetCount, "multi-gets, each of many keys");
+            "Milliseconds for which opening views paused writes, summed over the regions that this store leads.");
+        Counter("kv.reads.lease", static s => s.LeaseReadCount, "Reads served under a leader lease.");
+        Counter("kv.reads.index", static s => s.IndexReadCount, "Reads served after a ReadIndex round.");
+        Counter("kv.reads.disk", static s => s.DiskReadCount, "Gets that had to read the disk.");
+        Counter("kv.reads.exists", static s => s.ExistsReadCount, "Gets that only checked whether a key exists.");
+        Counter("kv.reads.multi", static s => s.MultiGetCount, "Multi-get requests.");
     }
 
     private void Gauge(string name, Func<StoreStatus, long> value, string help, string? unit = null) =>

@@ -18,7 +18,7 @@ internal static class ConfigFile
         }
         catch (InvalidDataException e)
         {
-            throw new StartException(ExitCode.Configuration, $"{path} {e.Message}: that is no configuration");
+            throw new StartException(ExitCode.Configuration, $"{path} {e.Message}, so it is not a configuration file");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -45,7 +45,8 @@ internal static class ConfigFile
         catch (JsonException e)
         {
             throw new StartException(
-                ExitCode.Configuration, $"{path} is no JSON, line {e.LineNumber + 1}: {e.Message.Split(". ")[0]}");
+                ExitCode.Configuration,
+                $"{path} is not valid JSON, line {e.LineNumber + 1}: {e.Message.Split(". ")[0]}");
         }
 
         return settings;

@@ -80,7 +80,7 @@ internal static partial class OptionsReader
     {
         var text = new System.Text.StringBuilder();
         text.AppendLine(
-            "kvserver [--config FILE] [--data FOLDER] [--listen-client ADDRESS:PORT] [--listen-peer ADDRESS:PORT]");
+            "kvserver [--config FILE] [--data DIR] [--listen-client ADDRESS:PORT] [--listen-peer ADDRESS:PORT]");
         text.AppendLine(
             "         [--listen-http ADDRESS:PORT] [--wait-init | --join ADDRESS:PORT,…] [--engine rocksdb|memory]");
         text.AppendLine("         [--tls-cert FILE] [--tls-key FILE] [--tls-ca FILE]");
@@ -189,8 +189,8 @@ internal static partial class OptionsReader
                 || advertised[i].StartsWith("[::]:", StringComparison.Ordinal))
             {
                 throw new StartException(
-                    ExitCode.Configuration, $"{keys[i]} is {points[i]}: say in "
-                        + $"{keys[i].Replace("listen", "advertise")} what others shall call");
+                    ExitCode.Configuration, $"{keys[i]} is {points[i]}: set {keys[i].Replace("listen", "advertise")} "
+                        + "to the address that others should use");
             }
         }
 

@@ -1,4 +1,4 @@
-// Owns the list of all settings: what is not here is refused by name. docs/operations.md and config/ list the same
+// Owns the list of all settings: what is not here is refused by name. docs/settings.md and config/ list the same
 // keys, and a test compares them.
 using System.Globalization;
 using System.Text;
@@ -28,60 +28,61 @@ internal static class SettingTable
             (o, v) => o with { AllowPlaintext = SettingText.Flag(v) }),
         One("tls.certificate", "PEM file with this store's certificate: TLS on all ports",
             (o, v) => o with { TlsCertificate = NotEmpty(v, "a file") }),
-        One("tls.key", "PEM file with its key; else it stands in the certificate's file",
+        One("tls.key", "PEM file with the private key, if it is not in the certificate file",
             (o, v) => o with { TlsKey = NotEmpty(v, "a file") }),
-        One("tls.ca", "PEM file with the authorities of stores and clients",
+        One("tls.ca", "PEM file with the CAs of stores and clients",
             (o, v) => o with { TlsAuthorities = NotEmpty(v, "a file") }),
-        One("tls.clients", "open: clients need no certificate; certificate: they show one of these authorities",
+        One("tls.clients", "open: clients need no certificate; certificate: clients need one from tls.ca",
             (o, v) => o with { TlsOfClients = SettingText.OneOf(v, "open", "certificate") == "certificate" }),
         Many("tls.peerHosts", "hosts of joining or moved stores whose certificates have no extended key usage",
             (o, v) => o with { TlsPeerHosts = [.. v.Select(Host)] }),
-        One("advertise.client", "what clients are told to call", (o, v) =>
+        One("advertise.client", "address advertised to clients", (o, v) =>
             o with { AdvertiseClient = SettingText.Address(v) }),
-        One("advertise.peer", "what other stores are told to call", (o, v) =>
+        One("advertise.peer", "address advertised to other stores", (o, v) =>
             o with { AdvertisePeer = SettingText.Address(v) }),
-        One("advertise.http", "where status is told to be", (o, v) =>
+        One("advertise.http", "address advertised for status and metrics", (o, v) =>
             o with { AdvertiseHttp = SettingText.Address(v) }),
-        One("data", "the store's folder", (o, v) => o with { Data = NotEmpty(v, "a folder") }),
+        One("data", "the data directory", (o, v) => o with { Data = NotEmpty(v, "a folder") }),
         One("engine", "rocksdb or memory", (o, v) => o with
         {
             Engine = SettingText.OneOf(v, "rocksdb", "memory") == "memory" ? EngineKind.Memory : EngineKind.RocksDb,
         }),
         Many("cluster.join", "peer addresses of stores to join", (o, v) =>
             o with { Join = [.. v.Select(SettingText.Address)] }),
-        One("cluster.founding", "auto: an empty folder founds a cluster of its own; wait: it waits for init",
+        One("cluster.founding", "auto: an empty store bootstraps a single-store cluster; wait: it waits for init",
             (o, v) => o with { WaitForInit = SettingText.OneOf(v, "auto", "wait") == "wait" }),
-        Many("cluster.initialSplitKeys", "first region boundaries: keys, or one @file with a key per line",
+        Many("cluster.initialSplitKeys", "initial region boundaries: keys, or one @file with a key per line",
             (o, v) => o with { InitialSplitKeys = SplitKeys(v) }),
         Many("labels", "name=value labels of this store", (o, v) => o with { Labels = Labels(v) }),
         One("logging.level", "trace, debug, info, warn or error", (o, v) => o with { LogLevel = Level(v) }),
         One("logging.format", "text or json", (o, v) =>
             o with { LogAsJson = SettingText.OneOf(v, "text", "json") == "json" }),
-        One("stop.drainMs", "most time a stop waits for leaders to be taken over",
+        One("stop.drainMs", "longest wait for leader transfers during a shutdown",
             (o, v) => o with { DrainTimeoutMs = (int)SettingText.Ms(v, 0, 600_000) }),
-        One("pipeline.inFlightMax", "requests of one stream under way",
+        One("pipeline.inFlightMax", "requests in flight per stream",
             (o, v) => o with { PipelineInFlightMax = (int)SettingText.Count(v, 1, 1_000_000) }),
-        One("pipeline.waitingBytesMax", "answers waiting for a client that does not read",
+        One("pipeline.waitingBytesMax", "unread responses per client; beyond this the client is disconnected",
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
         One("rocksdb.cacheBytes", "block cache; 0 = an eighth of memory.bytesMax", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
-        One("cpu.scheduling", "batch: most throughput on cores of its own; normal: quicker beside busy programs",
+        One("cpu.scheduling", "batch: highest throughput on dedicated cores; normal: lower latency on shared cores",
             (o, v) => o with { UsesBatchClass = SettingText.OneOf(v, "batch", "normal") == "batch" }),
         One("memory.bytesMax", "memory budget of the process; 0 = the limit of its cgroup, or the machine's memory",
             (o, v) => o with { MemoryBytesMax = v == "0" ? 0 : SettingText.Bytes(v, MemoryBudget.BytesMin, 1L << 50) }),
         One("memory.hugePages", "move memory that is in use onto huge pages, where the kernel offers them",
             (o, v) => o with { UsesHugePages = SettingText.Flag(v) }),
-        One("recovery.acceptOldCopy", "start a folder that was refused as an older copy: nothing in it votes",
+        One("recovery.acceptOldCopy",
+            "start a data directory that was rejected as an older copy; its replicas do not vote",
             (o, v) => o with { Store = o.Store with { AcceptsOldCopy = SettingText.Flag(v) } }),
-        One("compare.intervalMs", "the peers of each region are compared once in this time; 0 = never",
+        One("compare.intervalMs", "interval of each region's consistency check; 0 = never",
             (o, v) => o with { Store = o.Store with { CompareIntervalMs = SettingText.Ms(v, 0, int.MaxValue) } }),
-        One("compare.bytesPerSecond", "read of the data for that", (o, v) =>
+        One("compare.bytesPerSecond", "read rate of consistency checks", (o, v) =>
             o with { Store = o.Store with { CompareBytesPerSecond = SettingText.Bytes(v, 64 << 10, Gibi) } }),
         One("log.segmentBytes", "length of a raft log segment",
             (o, v) => o with { LogSegmentBytes = (int)SettingText.Bytes(v, 64 << 10, Gibi) }),
-        One("disk.fullBytes", "with less free space than this a store is full, though log and engine need less",
+        One("disk.fullBytes", "free space below which a store is full, even if log and engine need less",
             (o, v) => o with { Store = o.Store with { DiskFullBytes = SettingText.Bytes(v, 0, 1_024 * Gibi) } }),
-        One("disk.crowdedBytes", "with less free space than this a store gets no new peers; 0 = a 20th of the volume",
+        One("disk.crowdedBytes", "free space below which a store gets no new replicas; 0 = a 20th of the volume",
             (o, v) => o with { Store = o.Store with { DiskCrowdedBytes = SettingText.Bytes(v, 0, 1_024 * Gibi) } }),
         .. PlacementSetting.All.Select(static setting => One(setting.Name, setting.Help, (o, v) => o with
         {
@@ -115,14 +116,14 @@ internal static class SettingTable
 
     private static IEnumerable<Setting> StoreSettings() =>
     [
-        Time("raft.tickMs", "one tick", 10, 10_000, static (s, v) => s with { TickMs = (int)v }),
+        Time("raft.tickMs", "length of a raft tick", 10, 10_000, static (s, v) => s with { TickMs = (int)v }),
         Number("raft.electionTicks", "ticks without a leader before an election", 3, 1_000,
             static (s, v) => s with { ElectionTicks = (int)v }),
         Number("raft.heartbeatTicks", "ticks between a leader's heartbeats", 1, 100,
             static (s, v) => s with { HeartbeatTicks = (int)v }),
-        Time("raft.leaseMs", "D of the leader lease; fixed for the cluster when it is founded", 50, 60_000,
+        Time("raft.leaseMs", "duration of the leader lease; fixed at bootstrap", 50, 60_000,
             static (s, v) => s with { LeaseMs = v }),
-        Time("raft.leaseDriftMs", "allowance for clock drift; fixed like the lease", 5, 10_000,
+        Time("raft.leaseDriftMs", "clock drift allowed within a lease; fixed at bootstrap", 5, 10_000,
             static (s, v) => s with { LeaseDriftMs = v }),
         Time("raft.sleepAfterMs", "quiet time after which a region sleeps", 100, 3_600_000,
             static (s, v) => s with { SleepAfterMs = (int)v }),
@@ -130,7 +131,7 @@ internal static class SettingTable
             static (s, v) => s with { ProposalBytesMax = v }),
         Size("raft.proposalBytesPerRegionMax", "proposals of one region not yet applied", Mebi, 16 * Gibi,
             static (s, v) => s with { ProposalBytesPerRegionMax = v }),
-        Size("raft.entryBytesTarget", "entries are cut at this size", 1_024, Mebi, static (s, v) =>
+        Size("raft.entryBytesTarget", "target size of a raft log entry", 1_024, Mebi, static (s, v) =>
             s with { EntryBytesTarget = (int)v }),
         Number("raft.requestsWaitingMax", "requests waiting for the raft loop", 1, 10_000_000,
             static (s, v) => s with { RequestsWaitingMax = (int)v }),
@@ -138,21 +139,21 @@ internal static class SettingTable
             static (s, v) => s with { ReadsWaitingMax = (int)v }),
         Number("store.readLoops", "read loops: one for scans, the rest for gets from the disk", 1, 256,
             static (s, v) => s with { ReadLoops = (int)v }),
-        Time("store.heartbeatMs", "between heartbeats of two stores", 20, 10_000, static (s, v) =>
+        Time("store.heartbeatMs", "interval of heartbeats between stores", 20, 10_000, static (s, v) =>
             s with { StoreHeartbeatMs = (int)v }),
-        Time("store.silenceMs", "silence after which a store counts as dead", 100, 600_000,
+        Time("store.silenceMs", "time without heartbeats after which a store counts as unreachable", 100, 600_000,
             static (s, v) => s with { StoreSilenceMs = (int)v }),
-        Time("store.requestTimeoutMs", "most time a request waits here", 10, 600_000, static (s, v) =>
+        Time("store.requestTimeoutMs", "timeout of a request without a deadline", 10, 600_000, static (s, v) =>
             s with { RequestTimeoutMs = (int)v }),
-        Size("log.keptBytes", "the raft log is kept up to this for stores that are away", Mebi, 1_024 * Gibi,
+        Size("log.keptBytes", "raft log size that is kept for unreachable stores", Mebi, 1_024 * Gibi,
             static (s, v) => s with { LogBytesKept = v }),
-        Size("log.bytesTarget", "the raft log is purged towards this", Mebi, 1_024 * Gibi, static (s, v) =>
+        Size("log.bytesTarget", "size that the raft log is purged towards", Mebi, 1_024 * Gibi, static (s, v) =>
             s with { LogBytesTarget = v }),
-        Size("log.bytesMax", "above this, writes are refused until the raft log could be cut", 4 * Mebi, 4_096 * Gibi,
+        Size("log.bytesMax", "raft log size above which writes are rejected", 4 * Mebi, 4_096 * Gibi,
             static (s, v) => s with { LogBytesMax = v }),
         Number("snapshot.sendsMax", "snapshots of regions sent at once", 1, 1_000,
             static (s, v) => s with { SnapshotSendsMax = (int)v }),
-        Number("snapshot.receivesMax", "snapshots of regions taken in at once", 1, 1_000,
+        Number("snapshot.receivesMax", "snapshots of regions received at once", 1, 1_000,
             static (s, v) => s with { SnapshotReceivesMax = (int)v }),
         Size("snapshot.bytesPerSecond", "rate of all snapshots sent together", Mebi, 1_024 * Gibi,
             static (s, v) => s with { SnapshotBytesPerSecond = v }),

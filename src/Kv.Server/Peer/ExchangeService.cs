@@ -151,7 +151,7 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
 
         if (isNew)
         {
-            log.LogWarning("a stream from another store is refused: {Why}", refusal);
+            log.LogWarning("a stream from another store is rejected: {Why}", refusal);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class FoundingService(FoundingPump founding, Func<ServingStore?>
         return reply.Value
             ?? throw (reply.Refusal is not null
                 ? Refusal.Of(StatusCode.FailedPrecondition, reply.Refusal)
-                : Refusal.Of(StatusCode.Unavailable, reply.Failure ?? "no answer"));
+                : Refusal.Of(StatusCode.Unavailable, reply.Failure ?? "no response"));
     }
 
     public override async Task<InspectResponse> Inspect(InspectRequest request, ServerCallContext context)
@@ -84,7 +84,7 @@ internal sealed class FoundingService(FoundingPump founding, Func<ServingStore?>
         {
             throw Refusal.Of(
                 StatusCode.Unavailable,
-                $"the new store does not answer at its address {address}: {reply.Failure ?? reply.Refusal}");
+                $"the new store does not respond at its address {address}: {reply.Failure ?? reply.Refusal}");
         }
 
         if (there.ClusterId != 0 || !there.Joining || !newcomer.Equals(there.Store))
@@ -93,7 +93,7 @@ internal sealed class FoundingService(FoundingPump founding, Func<ServingStore?>
                 : $"store {there.StoreId} of cluster {new ClusterId(there.ClusterId)}";
             throw Refusal.Of(
                 StatusCode.FailedPrecondition,
-                $"{who} answers at {address}: give the new store an address of its own (advertise.peer)");
+                $"{who} responds at {address}: give the new store an address of its own (advertise.peer)");
         }
     }
 }

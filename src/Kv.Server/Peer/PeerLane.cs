@@ -208,7 +208,7 @@ internal sealed class PeerLane : IAsyncDisposable
         {
             throw Refusal.Of(
                 StatusCode.FailedPrecondition,
-                $"{_to.PeerAddress} answers as store {welcome?.StoreId ?? 0}, not {_to.Id}");
+                $"{_to.PeerAddress} responds as store {welcome?.StoreId ?? 0}, not {_to.Id}");
         }
 
         // The other side refuses another version itself. But what it could not read is this side's to keep from it.

@@ -47,7 +47,7 @@ internal sealed class BoundedGzip(int messageBytesMax) : ICompressionProvider
             }
             catch (InvalidDataException e)
             {
-                throw new RpcException(new Status(StatusCode.Internal, "a compressed message is no valid gzip", e));
+                throw new RpcException(new Status(StatusCode.Internal, "a compressed message is not valid gzip", e));
             }
 
             _read += read;

@@ -88,7 +88,7 @@ internal sealed class CallBinder(
             }
             catch (InvalidProtocolBufferException e)
             {
-                throw new RpcException(new Status(StatusCode.Internal, "a message is no valid protocol buffer", e));
+                throw new RpcException(new Status(StatusCode.Internal, "a message is not a valid protocol buffer", e));
             }
         }
 

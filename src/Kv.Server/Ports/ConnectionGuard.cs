@@ -50,7 +50,7 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
         using CancellationTokenSource source =
             CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, closing);
         source.CancelAfter(firstBytesTimeout);
-        string reason = "silent for too long";
+        string reason = "idle for too long";
         try
         {
             PipeReader input = connection.Transport.Input;

@@ -17,13 +17,13 @@ internal sealed class ConnectionLimit
     private static readonly Meter Meter = new("Kv.Rpc");
 
     private static readonly UpDownCounter<long> Open =
-        Meter.CreateUpDownCounter<long>("kv.connections", null, "connections that are open, by port");
+        Meter.CreateUpDownCounter<long>("kv.connections", null, "Open connections, by port.");
 
     private static readonly Gauge<long> Most = Meter.CreateGauge<long>(
-        "kv.connections.max", null, "most connections at once, by port");
+        "kv.connections.max", null, "Connection limit, by port.");
 
     private static readonly Counter<long> Refused = Meter.CreateCounter<long>(
-        "kv.connections.refused", null, "connections closed at once because the port had its most, by port");
+        "kv.connections.refused", null, "Connections closed because the port was at its limit, by port.");
 
     private readonly TimeProvider _time;
     private readonly KeyValuePair<string, object?> _port;

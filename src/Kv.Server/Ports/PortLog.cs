@@ -11,10 +11,10 @@ internal static partial class PortLog
     public static partial void ConnectionRefused(ILogger logger, string? peer, string reason);
 
     [LoggerMessage(EventId = 7005, Level = LogLevel.Warning, Message =
-        "a connection from {Caller} was refused: its certificate {Reason}")]
+        "a connection from {Caller} was rejected: its certificate {Reason}")]
     public static partial void CertificateRefused(ILogger logger, string? caller, string reason);
 
     [LoggerMessage(EventId = 7004, Level = LogLevel.Warning, Message =
-        "the {Port} port has {Max} connections, the most it may have: more are closed at once, {Count} so far")]
+        "the {Port} port is at its limit of {Max} connections: more are closed at once, {Count} so far")]
     public static partial void PortIsFull(ILogger logger, string port, int max, long count);
 }

@@ -88,13 +88,13 @@ internal sealed class StoreTls
     {
         string[] usages = [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication];
         return CertificateCheck.WhyNot(own, authorities, usages, intermediates) is { } whyNot
-            ? $"the certificate in {options.TlsCertificate} {whyNot}: other stores would refuse it"
+            ? $"the certificate in {options.TlsCertificate} {whyNot}: other stores would reject it"
             : WhyNotNamed(own, "peer", options.PeerAddress) ?? WhyNotNamed(own, "client", options.ClientAddress);
     }
 
     private static string? WhyNotNamed(X509Certificate2 own, string port, string address) =>
         own.MatchesHostname(HostOf(address))
             ? null
-            : $"the certificate is for {CertificateNames.Of(own)}, and others are told to call {address}: "
-                + $"have one made that names {HostOf(address)}, or set advertise.{port} to a name that it has";
+            : $"the certificate is for {CertificateNames.Of(own)}, but the store advertises {address}: issue one that "
+                + $"names {HostOf(address)}, or set advertise.{port} to a name that it has";
 }

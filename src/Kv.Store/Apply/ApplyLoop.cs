@@ -395,7 +395,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 write.Fail(Errors.Busy("transactions hold too many keys of the region", 10));
                 break;
             case CommandStatus.StampAhead:
-                write.Fail(Errors.Busy("the transaction's stamp lies far ahead of the region's time", 1_000));
+                write.Fail(Errors.Busy("the transaction's stamp is far ahead of the region's time", 1_000));
                 break;
             default:
                 throw Invariant.Unreachable(result.Status);

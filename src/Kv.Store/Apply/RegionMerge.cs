@@ -17,12 +17,12 @@ internal static class RegionMerge
 
         if (target.IsJoint || source.IsJoint)
         {
-            return $"a change of membership of region {(target.IsJoint ? target : source).Id} is under way";
+            return $"a change of membership of region {(target.IsJoint ? target : source).Id} is in progress";
         }
 
         if (!target.Start.AsSpan().SequenceEqual(source.End) && !target.End.AsSpan().SequenceEqual(source.Start))
         {
-            return $"regions {source.Id} and {target.Id} are no neighbours";
+            return $"regions {source.Id} and {target.Id} are not neighbours";
         }
 
         return target.Peers.Count == source.Peers.Count

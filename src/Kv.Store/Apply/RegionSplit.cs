@@ -26,7 +26,7 @@ internal static class RegionSplit
 
         if (region.IsJoint)
         {
-            return $"a change of membership of region {region.Id} is under way";
+            return $"a change of membership of region {region.Id} is in progress";
         }
 
         if (split.Regions.Count is 0 or > NewRegionsMax)

@@ -20,7 +20,7 @@ internal sealed class RegionChanges(LoopParts loop)
         RegionId region = peer.Handle.Id;
         if (peer.IsRangeChanging)
         {
-            return $"a change of region {region} is under way";
+            return $"a change of region {region} is in progress";
         }
 
         if (peer.Pause.IsOn(loop.Now))

@@ -25,13 +25,13 @@ internal static partial class DiskLog
 
     [LoggerMessage(
         2030, LogLevel.Error,
-        "the disk is full: {Free} bytes are free and {Needed} are needed; reads and deletes go on, other writes are "
-        + "refused until there is room")]
+        "the disk is full: {Free} bytes are free and {Needed} are needed; reads and deletes continue, other writes are "
+            + "rejected until space is freed")]
     private static partial void Full(ILogger logger, long free, long needed);
 
-    [LoggerMessage(2031, LogLevel.Warning, "the disk is crowded, {Free} bytes are free: no peers are moved here")]
+    [LoggerMessage(2031, LogLevel.Warning, "the disk is low on space, {Free} bytes are free: no peers are moved here")]
     private static partial void Crowded(ILogger logger, long free);
 
-    [LoggerMessage(2032, LogLevel.Information, "the disk has room again: {Free} bytes are free")]
+    [LoggerMessage(2032, LogLevel.Information, "the disk has enough space again: {Free} bytes are free")]
     private static partial void Roomy(ILogger logger, long free);
 }

@@ -86,13 +86,13 @@ public sealed record DiskPicture
         {
             // A silent store may be back in a moment.
             return Errors.Busy(
-                $"the disks of {Errors.Name(full)} are full, and too many of the region's other stores are silent",
+                $"the disks of {Errors.Name(full)} are full, and too many of the region's other stores are unreachable",
                 200);
         }
 
         // However long it has been full: it may have won an election a moment ago, or its successor may be slow.
         return isOwn ? Errors.Busy("its disk is full, and another store takes the region over", 50)
-            : IsPaused ? Errors.Busy("its disk has little room until a compaction is done", 100)
+            : IsPaused ? Errors.Busy("its disk is low on space until a compaction finishes", 100)
             : null;
     }
 }

@@ -67,7 +67,7 @@ internal sealed class DataHealing(LoopParts loop)
             // What this store knows of all its peers lies there; a start mends it before anyone relies on it.
             MetaRescue.Suspect(loop.Context.Engine);
             throw new EngineDamagedException(
-                $"table {table.File} of meta is damaged ({table.Reason}): the next start mends it", table);
+                $"table {table.File} of meta is corrupt ({table.Reason}): the next start repairs it", table);
         }
 
         // A stopped peer keeps its bytes: they may be the last ones of its region.

@@ -26,15 +26,15 @@ internal static class FolderCheck
         EngineTick tick = EngineTick.Read(engine);
         if (tick.Number < log.EngineTick)
         {
-            return $"the engine is older than the raft log: it stands at tick {tick.Number}, the log knows of "
-                + $"{log.EngineTick}; a file of engine/ is missing or damaged, or an older copy";
+            return $"the engine is older than the raft log: it is at tick {tick.Number}, the log knows of "
+                + $"{log.EngineTick}; a file of engine/ is missing or corrupt, or an older copy";
         }
 
         if (found.IsOlderThan(tick.Manifest))
         {
-            return $"the engine has forgotten files that it held: its manifest {found.Number} has {found.Bytes} "
-                + $"bytes, and manifest {tick.Manifest.Number} had {tick.Manifest.Bytes}; it was cut "
-                + "short, or is an older copy";
+            return $"the engine has forgotten files that it held: its manifest {found.Number} has {found.Bytes} bytes, "
+                + $"and manifest {tick.Manifest.Number} had {tick.Manifest.Bytes}; it was truncated, or is an older "
+                + "copy";
         }
 
         if (tick.Number == 0)

@@ -80,9 +80,9 @@ internal sealed class Greetings(LoopParts loop)
     /// <summary>It has forgotten votes and entries that others rely on: it must neither vote nor serve again.</summary>
     private void EndAsCopy(StoreId by, StoreMark remembered, string why)
     {
-        string refusal = $"this folder is an older copy of store {loop.Context.Id}'s: store {by} says that {why}. "
-            + "Put the newest folder back, or start with --join and an empty one to take its place as a new store; if "
-            + "there is nothing better, recovery.acceptOldCopy=true starts it without a vote";
+        string refusal = $"this directory is an older copy of store {loop.Context.Id}'s: store {by} says that {why}. "
+            + "Put the newest directory back, or start with --join and an empty one to take its place as a new store; "
+            + "if there is nothing better, recovery.acceptOldCopy=true starts it without a vote";
         new Refusal(remembered.Incarnation, refusal).Write(loop.Context.Engine);
         throw new StoreLostException(refusal);
     }

@@ -59,8 +59,8 @@ public static class MetaRescue
         string[] damaged = [.. regions.Where(region => !KeepRegion(engine, batch, region)).Select(
             static region => region.Descriptor.Id.ToString())];
         string told = lostKinds.Count == 0
-            ? $"what this store knew of writes to regions was damaged: {string.Join(", ", damaged)}"
-            : $"a part of what this store knew of its peers was damaged ({string.Concat(lostKinds)})";
+            ? $"what this store knew of writes to regions was corrupt: {string.Join(", ", damaged)}"
+            : $"a part of what this store knew of its peers was corrupt ({string.Concat(lostKinds)})";
         if (lostKinds.Count > 0)
         {
             batch.Put(ColumnFamily.Meta, MetaKeys.Loss, Encoding.UTF8.GetBytes(told));
@@ -127,15 +127,15 @@ public static class MetaRescue
 
         if (!DataDamage.IsOnlyCopy(record.Descriptor))
         {
-            DataDamage.Add(batch, region, "what this store knew of the region's writes was damaged");
+            DataDamage.Add(batch, region, "what this store knew of the region's writes was corrupt");
             return false;
         }
 
         if (!isPlaceKnown)
         {
             throw new EngineDamagedException(
-                $"how far region {region} had come is damaged, and it has no other copy: put the folder's backup in "
-                + "place", null);
+                $"how far region {region} had come is corrupt, and it has no other copy: put the directory's backup in "
+                    + "place", null);
         }
 
         // Nobody could tell a repeated write any more: those from before are refused (Once law).

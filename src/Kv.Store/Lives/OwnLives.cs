@@ -81,12 +81,12 @@ internal sealed class OwnLives
         int place = _lives.IndexOfKey(remembered.Incarnation);
         if (place < 0 || _lives.Values[place].Mark != remembered.Life)
         {
-            return $"it remembers another start {remembered.Incarnation} of this store than this folder does";
+            return $"it remembers another start {remembered.Incarnation} of this store than this directory does";
         }
 
         return place + 1 < _lives.Count && remembered.Frame > _lives.Values[place + 1].Found
             ? $"it remembers frame {remembered.Frame} of the raft log in start {remembered.Incarnation}, and this "
-                + $"folder went on from frame {_lives.Values[place + 1].Found}"
+                + $"directory continued from frame {_lives.Values[place + 1].Found}"
             : null;
     }
 
@@ -99,7 +99,8 @@ internal sealed class OwnLives
             ReadOnlySpan<byte> row = rows.Value;
             if (row.Length != RowBytes || row[0] != Format)
             {
-                throw new MalformedDataException($"a life's row of {row.Length} bytes is not of a known format");
+                throw new MalformedDataException(
+                    $"an incarnation record of {row.Length} bytes is not of a known format");
             }
 
             lives.Add(

@@ -31,7 +31,7 @@ public static class RaftLogFolder
         }
         catch (LogDamagedException e) when (!IsOnlyVoter(engine, self))
         {
-            string reason = $"the raft log of this store was damaged: {e.Message}";
+            string reason = $"the raft log of this store was corrupt: {e.Message}";
             StoreLog.LogSetAside(logger, e.Message);
             Quarantine.All(engine, log: null, reason);
             SetAside(files, folder);

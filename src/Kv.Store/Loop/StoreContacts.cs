@@ -76,8 +76,8 @@ internal sealed class StoreContacts(LoopParts loop)
         {
             throw new StoreLostException(
                 $"store {from} says that store {loop.Context.Id} was removed from the cluster, or declared lost and "
-                + "its regions recovered without it: what it holds is of the past; join the cluster anew with an empty "
-                + "folder");
+                    + "its regions recovered without it: its data is obsolete; join the cluster again with an empty "
+                    + "directory");
         }
 
         CompareClock(from, heartbeat.WallTime);

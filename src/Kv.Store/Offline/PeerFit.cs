@@ -12,7 +12,7 @@ internal static class PeerFit
         ulong region = record.Descriptor.Id.Value;
         if (log.DamagedGroups.Any(damage => damage.Group == region))
         {
-            return "its part of the raft log is damaged";
+            return "its part of the raft log is corrupt";
         }
 
         ulong truncated = record.InitialIndex.Value;

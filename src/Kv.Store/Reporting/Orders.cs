@@ -93,7 +93,7 @@ internal sealed class Orders(LoopParts loop)
         {
             Settle(order, peer!.Handle.Load.FindSplitKey(peer.Handle.Descriptor) is { } half
                 ? loop.Splits.Propose(peer, [half], order.NewRegions)
-                : $"what is asked of region {order.RegionId} lies on too few keys to be divided");
+                : $"the requests of region {order.RegionId} go to too few keys for a split");
             return;
         }
 

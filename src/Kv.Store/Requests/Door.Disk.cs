@@ -18,7 +18,7 @@ internal sealed partial class Door
         }
 
         return disk.WhyNoRoom(region.Descriptor, _context.Id)
-            ?? (disk.IsClear ? Errors.Busy("the disk has no room for more at a time", 50) : null);
+            ?? (disk.IsClear ? Errors.Busy("the disk has too little free space for more concurrent writes", 50) : null);
     }
 
     private static bool FreesSpace(IReadOnlyList<Mutation> mutations)

@@ -48,7 +48,7 @@ internal sealed partial class Door
         RegionHandle region, LeaseStart? since, IReadOnlyList<DueValue> rows, Action<RegionError?> done)
     {
         RegionError? refused = _context.Protocol.Current < ProtocolVersion.Expiry
-            ? Errors.Busy("it has not heard yet that values may end", 50)
+            ? Errors.Busy("the store has not learned yet that the active protocol supports TTLs", 50)
             : Propose(
                 region, since?.Version ?? region.Descriptor.Epoch.Version,
                 EntryCodec.EncodeSweep(OwnIdentity(region), rows), new Request(), new SweepSink(done),

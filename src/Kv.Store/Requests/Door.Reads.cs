@@ -223,7 +223,7 @@ internal sealed partial class Door
 
         if (!scan.EndKey.IsEmpty && scan.StartKey.Span.SequenceCompareTo(scan.EndKey.Span) > 0)
         {
-            return Errors.Invalid("start_key", "the scan's start key lies after its end key");
+            return Errors.Invalid("start_key", "the scan's start key is after its end key");
         }
 
         ulong regionId = request.RegionId;

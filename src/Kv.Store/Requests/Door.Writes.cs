@@ -142,7 +142,7 @@ internal sealed partial class Door
 
         if (given.LowestUnacknowledged > given.Sequence)
         {
-            return Errors.Invalid("identity", "the write's own sequence lies below its lowest unacknowledged sequence");
+            return Errors.Invalid("identity", "the write's own sequence is below its lowest unacknowledged sequence");
         }
 
         identity = new CommandIdentity(

@@ -108,9 +108,8 @@ internal static class Errors
 
     public static RegionError LogFull(long bytes, long bytesMax) => new()
     {
-        Message = $"the raft log holds {bytes} bytes, at most {bytesMax} are allowed (log.bytesMax): writes"
-            + $" wait until it can be cut; "
-            + "see whether a store is down, since the log is kept for it",
+        Message = $"the raft log holds {bytes} bytes, at most {bytesMax} are allowed (log.bytesMax): writes wait until "
+            + "it can be truncated; check whether a store is down, since the log is kept for it",
         LogFull = new LogFull { LogBytes = (ulong)bytes, LogBytesMax = (ulong)bytesMax },
     };
 
@@ -126,7 +125,8 @@ internal static class Errors
     {
         string free = self.IsNone ? ""
             : $", {Mebibytes(freeBytes)} MiB are free on store {self} and {Mebibytes(neededBytes)} MiB are needed";
-        string reason = $"disk full on {Name(stores)}{free}: delete data, which is still taken, or give more disk";
+        string reason =
+            $"disk full on {Name(stores)}{free}: delete keys (deletes are still accepted) or add disk space";
         RegionError error = Busy(reason, DiskFullRetryMs);
         error.Message = reason;
         error.ServerIsBusy.DiskFull = new DiskFull { FreeBytes = self.IsNone ? 0 : (ulong)Math.Max(0, freeBytes) };
@@ -153,7 +153,7 @@ internal static class Errors
     /// </summary>
     public static RegionError DataDamaged(RegionHandle region)
     {
-        string message = $"data of region {region.Id} is damaged on store {region.Store}";
+        string message = $"data of region {region.Id} is corrupt on store {region.Store}";
         if (!DataDamage.IsOnlyCopy(region.Descriptor))
         {
             return NotReady(message);
@@ -174,8 +174,8 @@ internal static class Errors
 
     public static RegionError StampTooOld(ulong floor, ulong regionTime) => new()
     {
-        Message = "the write's stamp lies below the region's floor: it was not executed now, and whether it was"
-            + " before is forgotten",
+        Message = "the write's stamp is below the region's floor: this attempt was not executed, and the outcome of "
+            + "earlier attempts is no longer known",
         StampTooOld = new StampTooOld { Floor = floor, RegionTime = regionTime },
     };
 

@@ -119,17 +119,16 @@ internal static class MutationChecks
         {
             return Errors.Invalid(
                 "mutations",
-                $"a mutation of kind {mutation.Kind} needs protocol {needed}, and protocol "
-                + $"{protocol.Current} is in force until every store has a program that knows it: "
-                + "'kvctl cluster status' names those that do not");
+                $"a mutation of kind {mutation.Kind} needs protocol {needed}, and protocol {protocol.Current} is "
+                    + "active: finish the rolling upgrade; 'kvctl upgrade status' lists the stores");
         }
 
         return mutation.Kind switch
         {
             MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs is 0 or > TtlMsMax => Errors.Invalid(
-                "ttl_ms", $"a value cannot end after {mutation.TtlMs} ms; 1 ms to 100 years are allowed"),
+                "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
             MutationKind.Add or MutationKind.PutKeepingTtl when mutation.TtlMs > TtlMsMax => Errors.Invalid(
-                "ttl_ms", $"a value cannot end after {mutation.TtlMs} ms; at most 100 years are allowed"),
+                "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; at most 100 years are allowed"),
             MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
                 "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
             _ => null,
@@ -149,7 +148,7 @@ internal static class MutationChecks
             case Expectation.KindOneofCase.Revision:
                 return expected.Revision > 0
                     ? null
-                    : Errors.Invalid("expected", "no write has revision 0; to expect no key, say absent");
+                    : Errors.Invalid("expected", "no write has revision 0; to expect a missing key, use absent");
             case Expectation.KindOneofCase.Absent when !expected.Absent:
                 return Errors.Invalid("expected", "absent can only be true");
             case Expectation.KindOneofCase.Absent:
@@ -162,10 +161,10 @@ internal static class MutationChecks
                 return Errors.Invalid("expected", mutation.Kind switch
                 {
                     MutationKind.CompareAndPut =>
-                        "a compare-and-put says what it expects: absent, a value or a revision",
-                    MutationKind.Check => "a check says what it expects: absent, a value or a revision",
-                    MutationKind.Touch => "a touch says what it expects: a value or a revision",
-                    _ => "a compare-and-delete says what it expects: a value or a revision",
+                        "a compare-and-put needs an expectation: absent, a value or a revision",
+                    MutationKind.Check => "a check needs an expectation: absent, a value or a revision",
+                    MutationKind.Touch => "a touch needs an expectation: a value or a revision",
+                    _ => "a compare-and-delete needs an expectation: a value or a revision",
                 });
         }
     }
@@ -179,7 +178,7 @@ internal static class MutationChecks
         }
 
         return !mutation.EndKey.IsEmpty && mutation.Key.Span.SequenceCompareTo(mutation.EndKey.Span) >= 0
-            ? Errors.Invalid("end_key", "the range's end key does not lie after its start key")
+            ? Errors.Invalid("end_key", "the range's end key is not after its start key")
             : null;
     }
 

@@ -20,8 +20,8 @@ internal static class StepChecks
             return Errors.Invalid(
                 "step",
                 $"transactions over several regions need protocol {ProtocolVersion.Expiry}, and protocol "
-                + $"{protocol.Current} is in force until every store has a program that knows it: 'kvctl cluster "
-                + "status' names those that do not");
+                    + $"{protocol.Current} is active: finish the rolling upgrade; 'kvctl upgrade status' lists the "
+                    + "stores");
         }
 
         bool writes = step.Kind is StepKind.Hold or StepKind.Decide;
@@ -58,7 +58,8 @@ internal static class StepChecks
 
         if (step.PatienceMs > PatienceMsMax)
         {
-            return Errors.Invalid("patience_ms", $"nobody waits {step.PatienceMs} ms, {PatienceMsMax} are allowed");
+            return Errors.Invalid("patience_ms",
+                $"a patience of {step.PatienceMs} ms is too long, {PatienceMsMax} are allowed");
         }
 
         return writes ? Mutations(step, limits, protocol) : null;

@@ -97,8 +97,8 @@ internal sealed class ViewDoor(
         ? null
         : Errors.Invalid(
             "view",
-            $"{what} need protocol {ProtocolVersion.Views}, and protocol {context.Protocol.Current} is in force until "
-            + "every store has a program that knows it: 'kvctl cluster status' names those that do not");
+            $"{what} need protocol {ProtocolVersion.Views}, and protocol {context.Protocol.Current} is active: finish "
+                + "the rolling upgrade; 'kvctl upgrade status' lists the stores");
 
     private static RegionError? Check(ViewStep step) =>
         step.Kind is < ViewStepKind.Prepare or > ViewStepKind.Close

@@ -39,7 +39,7 @@ internal static class ManifestCheck
 
         if (manifest.Index == 0 || manifest.Index >= long.MaxValue || manifest.Term is 0 or >= long.MaxValue)
         {
-            throw new MalformedDataException($"it stands at index {manifest.Index}, term {manifest.Term}");
+            throw new MalformedDataException($"it is at index {manifest.Index}, term {manifest.Term}");
         }
 
         return new ReceivedSnapshot(
@@ -69,7 +69,7 @@ internal static class ManifestCheck
             : start.SequenceCompareTo(KeySpace.UserStart) >= 0 && end.SequenceCompareTo(KeySpace.UserEnd) <= 0;
         if (!fits)
         {
-            throw new MalformedDataException($"the range of region {id} lies outside its key space");
+            throw new MalformedDataException($"the range of region {id} is outside its key space");
         }
 
         for (int i = 0; i < region.Peers.Count; i++)

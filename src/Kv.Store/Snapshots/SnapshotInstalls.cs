@@ -111,7 +111,7 @@ internal sealed class SnapshotInstalls(LoopParts loop) : ISnapshotOwner
     {
         peer.Handle.IsGone = true;
         loop.Table.Remove(peer.Handle.Id);
-        loop.Life.Bury(peer, Errors.NotReady($"region {by} is made anew from a snapshot on this store"));
+        loop.Life.Bury(peer, Errors.NotReady($"region {by} is re-created from a snapshot on this store"));
         loop.Log.AfterWrite(() => loop.Apply.Post(new RetirePeer(peer.Applier, then)));
     }
 

@@ -17,7 +17,7 @@ internal static partial class SnapshotLog
     [LoggerMessage(2103, LogLevel.Warning, "region {Region}: no snapshot for store {To}: {Reason}")]
     public static partial void SendFailed(ILogger logger, ulong region, ulong to, string reason);
 
-    [LoggerMessage(2104, LogLevel.Warning, "region {Region}: the snapshot from store {From} is given up: {Reason}")]
+    [LoggerMessage(2104, LogLevel.Warning, "region {Region}: the snapshot from store {From} is aborted: {Reason}")]
     public static partial void ReceiveFailed(ILogger logger, ulong region, ulong from, string reason);
 
     [LoggerMessage(2105, LogLevel.Information, "region {Region}: installed the snapshot at {Index} from store {From}")]

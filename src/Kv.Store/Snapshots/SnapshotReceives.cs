@@ -140,7 +140,7 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
         ulong? known = record?.Descriptor.PeerOn(turn.Context.Id)?.Id.Value;
         bool isGone = known >= peer && (record?.Life != PeerLife.Live || turn.Table.Find(region) is null);
         return isGone || (known != peer && ForgottenPeers.MayHold(turn.Context.Engine, peer))
-            ? $"peer {peer} is not to live here again"
+            ? $"peer {peer} was removed from this store"
             : null;
     }
 
@@ -175,7 +175,7 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
         if (FindOverlap(snapshot) is { } region)
         {
             turn.Owner.OnSnapshotBlocked(region.Id);
-            return $"it overlaps {region.Descriptor}, which lives here";
+            return $"it overlaps {region.Descriptor}, which is on this store";
         }
 
         return WhyNoRoom(snapshot);
@@ -207,7 +207,7 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
         ReadOnlySpan<byte> data = chunk.Data.Span;
         if (offset > (ulong)incoming.Bytes || (ulong)data.Length > (ulong)incoming.Bytes - offset)
         {
-            Abandon(incoming, $"{data.Length} bytes at {offset} lie beyond its {incoming.Bytes} bytes");
+            Abandon(incoming, $"{data.Length} bytes at {offset} are beyond its {incoming.Bytes} bytes");
             return;
         }
 
@@ -435,7 +435,7 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
         long taken = _incoming.Values.Sum(static incoming => (2 * incoming.Bytes) - incoming.Received);
         long kept = snapshot.Region == RegionId.System ? 0 : turn.Options.DiskTightBytes;
         return (turn.Files.FreeBytes() - kept - taken) / 2 < snapshot.Content.Bytes
-            ? "there is no room for it on the disk"
+            ? "the disk has too little free space for it"
             : null;
     }
 }

@@ -70,11 +70,12 @@ internal static class SnapshotRecovery
             if (damage.Group == content.Descriptor.Id.Value)
             {
                 // Its votes may be lost with it.
-                return "its part of the raft log is damaged";
+                return "its part of the raft log is corrupt";
             }
         }
 
         // No start could ever finish it; without its files there is room again, and the region is made anew.
-        return files.FreeBytes() < content.Bytes ? "there is no room to finish it" : files.WhyDamaged(content);
+        return files.FreeBytes() < content.Bytes ? "the disk has too little free space to finish "
+            + "it" : files.WhyDamaged(content);
     }
 }

@@ -178,7 +178,7 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
             if (region.IsGone || region.Damage is not null)
             {
                 // Its own peer is being replaced, or its data made anew: the view may hold half of that (Snapshot law).
-                Fail(outgoing, region.IsGone ? "its peer here is gone" : "its data here is damaged");
+                Fail(outgoing, region.IsGone ? "its peer here is gone" : "its data here is corrupt");
                 return false;
             }
 

@@ -133,7 +133,7 @@ internal static class StateFile
             ulong index = reader.ReadVarUInt64();
             if (kind != RowKind || index <= last)
             {
-                throw new MalformedDataException($"the state has row {index} of kind {kind} behind row {last}");
+                throw new MalformedDataException($"the state has row {index} of kind {kind} after row {last}");
             }
 
             MetaKeys.WriteOutcomes(key, region, new LogIndex(index));

@@ -68,7 +68,7 @@ internal sealed class ViewLoop : Pump, IDisposable
     {
         DiskPicture disk = _room.Picture;
         return disk.State == Protocol.Raft.V1.DiskState.Full || disk.IsPaused
-            ? "its disk has too little room: what a view shows cannot be compacted away"
+            ? "its disk is low on space, and the data of an open view cannot be compacted away"
             : _count >= ViewsMax ? $"{_count} views are open, {ViewsMax} are allowed"
             : null;
     }

@@ -170,7 +170,7 @@ public sealed class KvAdminTests
     [Theory]
     [InlineData(StatusCode.NotFound, "no region 9")]
     [InlineData(StatusCode.FailedPrecondition, "store 9 is not known")]
-    [InlineData(StatusCode.Unimplemented, "does not know TransferLeader")]
+    [InlineData(StatusCode.Unimplemented, "does not implement TransferLeader")]
     public async Task Call_RefusedByAStore_SaysWhatItSaid(StatusCode code, string part)
     {
         await using AdminStore store = await AdminStore.FailingAsync(code, part);

@@ -26,7 +26,7 @@ public sealed class UnsafeRecoveryTests
 
         string refusal = await RefusedAsync(seed, [2]);
         Assert.Equal(
-            $"store 2 was named as lost, but it answers at {living.Address}: it holds what would be lost", refusal);
+            $"store 2 was named as lost, but it responds at {living.Address}, and its data would be lost", refusal);
         Assert.Equal(refusal, await RefusedAsync(seed, [2], surelyOff: true));
     }
 
@@ -52,7 +52,7 @@ public sealed class UnsafeRecoveryTests
         Task<string> refused = RefusedAsync(seed, [2], timeout: ShortPatience);
         Task<UnsafeRecoveryPlan> vouched = PlanAsync(seed, [2], surelyOff: true, ShortPatience);
         Assert.Contains(
-            "store 2 was named as lost, but it may still run, out of reach", await refused, StringComparison.Ordinal);
+            "store 2 was named as lost, but it may still be running", await refused, StringComparison.Ordinal);
         Assert.Empty((await vouched).Steps);
     }
 
@@ -62,7 +62,7 @@ public sealed class UnsafeRecoveryTests
         await using AdminStore seed = await AnsweringAsync(Survey(1, silent: [2], Store(2, Nobody)));
 
         Assert.StartsWith(
-            "store 2 could not be asked: bring it back, or name it as lost too", await RefusedAsync(seed, []),
+            "store 2 is unreachable: restart it, or name it as lost too", await RefusedAsync(seed, []),
             StringComparison.Ordinal);
         Assert.Empty((await PlanAsync(seed, [2])).Steps);
     }

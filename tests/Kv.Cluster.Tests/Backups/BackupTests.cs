@@ -103,7 +103,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         (await Kvctl.RunAsync(cluster.Seeds, "backup", folder)).FailedWith(1, "finished backup already");
         string foreign = Path.Combine(_folder, "foreign");
         Directory.CreateDirectory(Path.Combine(foreign, "photos"));
-        (await Kvctl.RunAsync(cluster.Seeds, "backup", foreign)).FailedWith(1, "photos", "empty folder");
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", foreign)).FailedWith(1, "photos", "empty directory");
 
         (await Kvctl.RunAsync(cluster.Seeds, "restore", folder)).FailedWith(1, "a sequence", "numbers", "empty");
         (await Kvctl.RunAsync(cluster.Seeds, "restore", folder, "--dry-run")).FailedWith(1, "empty cluster");

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Kv.Cluster.Tests.Backups;
 
-/// <summary>The script that docs/operations.md has cron and systemd run.</summary>
+/// <summary>The script that docs/backup.md has cron and systemd run.</summary>
 [Long]
 public sealed class ScheduledBackupTests
 {

@@ -52,7 +52,7 @@ public sealed class StartRefusalTests : IDisposable
         await using KvServerRun run = KvServerRun.Start(environment, Arguments());
 
         await run.RefusedAsync(
-            EnvironmentRefused, "librocksdb", "KV_ROCKSDB_LIBRARY", _folder["librocksdb.so.none"], "install");
+            EnvironmentRefused, "librocksdb", "KV_ROCKSDB_LIBRARY", _folder["librocksdb.so.none"], "bundled");
     }
 
     [Fact]
@@ -89,8 +89,8 @@ public sealed class StartRefusalTests : IDisposable
     }
 
     [Theory]
-    [InlineData("{ \"data\": ", "is no JSON", "line 1")]
-    [InlineData("\0\u0001\u0002", "is no text", "zero bytes")]
+    [InlineData("{ \"data\": ", "is not valid JSON", "line 1")]
+    [InlineData("\0\u0001\u0002", "is not text", "NUL bytes")]
     [InlineData("[1, 2]", "one object", "")]
     [InlineData("{ \"raft\": { \"tickMz\": 100 } }", "raft.tickMz", "not a setting")]
     [InlineData("{ \"tickMs\": 100 }", "tickMs", "did you mean raft.tickMs")]

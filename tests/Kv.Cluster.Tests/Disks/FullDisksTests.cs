@@ -63,7 +63,7 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
 
         // Somebody else takes everything that is left, to the last byte.
         FileStream[] foreign = [.. disks.Volumes.Select(static volume => volume.Fill("foreign"))];
-        await ReactsAsync("writes are refused", () => IsRefusedAsync(client));
+        await ReactsAsync("writes are rejected", () => IsRefusedAsync(client));
         long readsBefore = Interlocked.Read(ref _reads);
         await Wait.UntilAsync(() => Interlocked.Read(ref _reads) > readsBefore + 100 || reads.IsCompleted);
         await Task.Delay(3_000, TestContext.Current.CancellationToken);

@@ -168,7 +168,7 @@ public sealed class DebugCommandTests(StoppedStore store) : IClassFixture<Stoppe
             .GetProperty("part").GetString());
         (await Kvctl.RunAsync([], "debug", "store", copy)).FailedWith(1, "CURRENT", "debug verify");
         (await Kvctl.RunAsync([], "debug", "store", _folder.Path)).FailedWith(1, "holds no FORMAT");
-        (await Kvctl.RunAsync([], "debug", "verify", _folder["none"])).FailedWith(1, "is no folder");
+        (await Kvctl.RunAsync([], "debug", "verify", _folder["none"])).FailedWith(1, "is not a directory");
     }
 
     private static async Task<JsonElement> RunAsync(string command, string folder) => JsonDocument.Parse(
@@ -177,7 +177,7 @@ public sealed class DebugCommandTests(StoppedStore store) : IClassFixture<Stoppe
     private static async Task<JsonElement> DamageAsync(string folder)
     {
         KvctlResult result = await Kvctl.RunAsync([], "debug", "verify", folder, "-o", "json");
-        result.FailedWith(Damaged, "is damaged");
+        result.FailedWith(Damaged, "is corrupt");
         JsonElement root = JsonDocument.Parse(result.Output).RootElement;
         Assert.False(root.GetProperty("whole").GetBoolean());
         return root.GetProperty("damage");

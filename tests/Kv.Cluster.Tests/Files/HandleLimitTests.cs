@@ -75,7 +75,7 @@ public sealed class HandleLimitTests : IDisposable
 
         // Told once in ten seconds, not for each connection.
         int told = (await said).Split('\n').Count(static line =>
-            line.Contains("the client port has", StringComparison.Ordinal));
+            line.Contains("the client port is at its limit", StringComparison.Ordinal));
         Assert.InRange(told, 1, 1 + ((Environment.TickCount64 - crowdedAt) / 10_000));
     }
 

@@ -70,7 +70,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
         Assert.Empty(judged.Keys.Problems);
         Assert.Contains(
             judged.Store.LogLines(256 * 1024),
-            static line => line.Contains("damaged", StringComparison.Ordinal));
+            static line => line.Contains("corrupt", StringComparison.Ordinal));
         await FolderContent.AssertEqualAsync(judged.Stores, copies: 3);
     }
 
@@ -93,7 +93,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
         Assert.Empty(judged.Keys.Problems);
         Assert.Contains(
             judged.Store.LogLines(256 * 1024),
-            static line => line.Contains("log of this store's engine was damaged", StringComparison.Ordinal));
+            static line => line.Contains("log of this store's engine was corrupt", StringComparison.Ordinal));
         await FolderContent.AssertEqualAsync(judged.Stores, copies: 3);
     }
 
@@ -153,7 +153,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
             output.WriteLine($"{when}: exit code {scan.ExitCode}, {printed.Length} rows; {why.Trim()}");
             isWhole = scan.ExitCode == 0;
             Assert.Equal(isWhole ? rows : rows.Take(printed.Length), printed);
-            return isWhole || why.Contains("damage", StringComparison.Ordinal) ? null : why;
+            return isWhole || why.Contains("corrupt", StringComparison.Ordinal) ? null : why;
         });
         return isWhole;
     }

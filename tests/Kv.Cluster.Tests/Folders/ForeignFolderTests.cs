@@ -27,7 +27,8 @@ public sealed class ForeignFolderTests
 
         await Wait.UntilAsync(() => !judged.Store.IsRunning);
         Assert.Equal(Refused, judged.Store.ExitCode);
-        Assert.Contains("this folder is an older copy of store ", judged.Store.LastLogLine(), StringComparison.Ordinal);
+        Assert.Contains(
+            "this directory is an older copy of store ", judged.Store.LastLogLine(), StringComparison.Ordinal);
 
         // Two of three are there, and each of them is needed.
         await judged.Keys.FillAsync(judged.Client);

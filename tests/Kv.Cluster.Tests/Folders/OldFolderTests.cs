@@ -313,8 +313,8 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         await Wait.UntilAsync(() => !store.IsRunning, $"{store.Name} runs on an older copy of its folder");
         string said = store.LastLogLine();
         Assert.True(store.ExitCode == Refused, $"exit code {store.ExitCode}: {said}");
-        Assert.Contains("this folder is an older copy of store ", said, StringComparison.Ordinal);
-        Assert.Contains("Put the newest folder back, or start with --join", said, StringComparison.Ordinal);
+        Assert.Contains("this directory is an older copy of store ", said, StringComparison.Ordinal);
+        Assert.Contains("Put the newest directory back, or start with --join", said, StringComparison.Ordinal);
         return said[said.IndexOf("stopped: ", StringComparison.Ordinal)..];
     }
 }

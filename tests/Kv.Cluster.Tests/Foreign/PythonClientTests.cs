@@ -69,7 +69,7 @@ public sealed class PythonClientTests(ITestOutputHelper output)
         Assert.Equal(new Answer("OK", "applied"), answers["compare and put"]);
         Assert.Equal(new Answer("OK", "condition failed 3@0"), answers["compare and put stale"]);
         AssertRefused(answers["compare and delete absent"], "absent cannot be deleted");
-        AssertRefused(answers["compare without expectation"], "what it expects");
+        AssertRefused(answers["compare without expectation"], "needs an expectation");
         Assert.Equal(new Answer("OK", "applied 3@0"), answers["get and put"]);
         Assert.Equal(new Answer("OK", "applied absent@0"), answers["sequence"]);
         Assert.Equal(new Answer("OK", "applied absent@10"), answers["sequence again"]);

@@ -31,7 +31,7 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
             () => admin.InitAsync(otherFounders, Token).AsTask());
 
         Assert.Contains($"belongs to cluster {id} already", keys.Message, StringComparison.Ordinal);
-        Assert.Contains("other founders or split keys", founders.Message, StringComparison.Ordinal);
+        Assert.Contains("other initial stores or split keys", founders.Message, StringComparison.Ordinal);
         await LivesAsync();
     }
 
@@ -69,7 +69,8 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
         {
             await LivesAsync();
             await wiped.RefusedAsync(
-                ClusterRefused, store.Addresses.Peer, store.DataFolder, "is empty", "bring the folder back", "--join");
+                ClusterRefused, store.Addresses.Peer, store.DataFolder, "is empty",
+                "bring the directory back", "--join");
         }
 
         await BringBackAsync(store, kept);
@@ -92,12 +93,12 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
             await wiped.SaysAsync(": serving");
             Cluster.Start(0);
             Cluster.Start(1);
-            await wiped.RefusedAsync(ClusterRefused, store.Addresses.Peer, "was empty", "bring the folder back");
+            await wiped.RefusedAsync(ClusterRefused, store.Addresses.Peer, "was empty", "bring the directory back");
         }
 
         await using (KvServerRun again = KvServerRun.Start(arguments))
         {
-            await again.RefusedAsync(ClusterRefused, store.Addresses.Peer, "was empty", "bring the folder back");
+            await again.RefusedAsync(ClusterRefused, store.Addresses.Peer, "was empty", "bring the directory back");
             Assert.DoesNotContain(": serving", again.Said, StringComparison.Ordinal);
         }
 
@@ -204,7 +205,7 @@ public sealed class FoundedClusterTests(ThreeStores fixture) : IClassFixture<Thr
             KvServerRun.Start(KvServerRun.Arguments(store.DataFolder, KvServerRun.FreeAddresses(), "--wait-init"));
 
         await second.RefusedAsync(
-            DataFolderRefused, store.DataFolder, $"the folder is in use by process {store.ProcessId}");
+            DataFolderRefused, store.DataFolder, $"the directory is in use by process {store.ProcessId}");
         await LivesAsync();
     }
 

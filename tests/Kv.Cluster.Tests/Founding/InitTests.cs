@@ -19,7 +19,7 @@ public sealed partial class InitTests(ITestOutputHelper output)
 
     /// <summary>What founders log on their way, in order.</summary>
     private static readonly string[] Steps =
-        ["planned cluster", "prepared as", "is founded", "committed as", ": serving"];
+        ["planned cluster", "prepared as", "is bootstrapped", "committed as", ": serving"];
 
     /// <summary>Number of foundings; <c>eng/soak.sh founding</c> asks for more.</summary>
     private static int Rounds => TestVariables.Number("KV_TEST_FOUNDINGS", 6);
@@ -187,6 +187,6 @@ public sealed partial class InitTests(ITestOutputHelper output)
     private static bool Says(LocalStoreProcess store, string step) =>
         File.ReadAllText(store.LogPath).Contains(step, StringComparison.Ordinal);
 
-    [GeneratedRegex("cluster ([0-9a-f]{16}) is founded")]
+    [GeneratedRegex("cluster ([0-9a-f]{16}) is bootstrapped")]
     private static partial Regex Founded();
 }

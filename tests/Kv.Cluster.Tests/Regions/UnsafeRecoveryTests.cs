@@ -42,7 +42,8 @@ public sealed class UnsafeRecoveryTests
             KvctlResult refused = await Kvctl.RunAsync(
                 left, "unsafe", "recover", "--failed-stores", lost, "--yes", "--timeout", "2s");
             Assert.Equal(1, refused.ExitCode);
-            return refused.Error.Contains($"{ids[1]} was named as lost, but it may still run", StringComparison.Ordinal)
+            return refused.Error.Contains(
+                $"{ids[1]} was named as lost, but it may still be running", StringComparison.Ordinal)
                 ? null
                 : refused.Error;
         });
@@ -60,9 +61,9 @@ public sealed class UnsafeRecoveryTests
                 : plan.Output + plan.Error;
         });
         (await Kvctl.RunAsync(left, "unsafe", "recover", "--failed-stores", $"{ids[1]}", "--yes"))
-            .FailedWith(1, $"store {ids[2]} could not be asked");
+            .FailedWith(1, $"store {ids[2]} is unreachable");
         (await Kvctl.RunAsync(left, "unsafe", "recover", "--failed-stores", $"{ids[0]},{lost}", "--yes"))
-            .FailedWith(1, $"store {ids[0]} was named as lost, but it answers");
+            .FailedWith(1, $"store {ids[0]} was named as lost, but it responds");
         (await Kvctl.RunAsync(left, "unsafe", "recover", "--failed-stores", lost, "--yes")).Succeeded();
 
         await using (KvClient client = await KvClient.ConnectAsync(new KvClientOptions { Seeds = left }, Token))

@@ -53,7 +53,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
         await RefusedAsync(Tls with { CertificateFile = null, KeyFile = null }, "certificate");
         await RefusedAsync(null, "TLS");
         await MakeAsync("others", "ca");
-        await RefusedAsync(Tls with { CaFile = _folder["others/ca.crt"] }, "none of the authorities");
+        await RefusedAsync(Tls with { CaFile = _folder["others/ca.crt"] }, "not a trusted CA");
 
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = Trust() });
         string page = "https://" + Cluster.Stores[0].Addresses.Http;
@@ -78,7 +78,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
     {
         KvException e = await Assert.ThrowsAsync<KvException>(() => new UnsafeRecovery(Options(Tls)).PlanAsync(
             Cluster.Seeds, new HashSet<ulong> { 1 }, cancellationToken: Token));
-        Assert.Contains("it answers", e.Message, StringComparison.Ordinal);
+        Assert.Contains("it responds", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
             _folder["stranger"], addresses, "--join", Cluster.Stores[0].Addresses.Peer);
         await using (KvServerRun stranger = KvServerRun.Start([.. arguments, .. Settings("others/127.0.0.1")]))
         {
-            await stranger.SaysAsync("none of the authorities");
+            await stranger.SaysAsync("not a trusted CA");
         }
 
         await using KvServerRun client = KvServerRun.Start([.. arguments, .. Settings("certs/app")]);

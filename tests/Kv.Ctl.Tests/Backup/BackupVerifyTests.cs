@@ -68,7 +68,7 @@ public sealed class BackupVerifyTests : IDisposable
 
             Assert.True(
                 refusal is FormatException || (refusal is NotSupportedException
-                    && refusal.Message.Contains("damaged", StringComparison.Ordinal)),
+                    && refusal.Message.Contains("corrupt", StringComparison.Ordinal)),
                 $"bit {bit % 8} of byte {bit / 8}: {refusal?.ToString() ?? "it is read"}");
         }
     }
@@ -81,10 +81,10 @@ public sealed class BackupVerifyTests : IDisposable
         byte[] bytes = await File.ReadAllBytesAsync(first, TestContext.Current.CancellationToken);
 
         await File.WriteAllBytesAsync(first, bytes[..^1], TestContext.Current.CancellationToken);
-        (await VerifyAsync()).FailedWith(6, "region-000000.rows", "it is cut", $"{bytes.Length}");
+        (await VerifyAsync()).FailedWith(6, "region-000000.rows", "the file is truncated", $"{bytes.Length}");
 
         await File.WriteAllBytesAsync(first, new byte[bytes.Length], TestContext.Current.CancellationToken);
-        (await VerifyAsync()).FailedWith(6, "region-000000.rows", "no file of a backup");
+        (await VerifyAsync()).FailedWith(6, "region-000000.rows", "not a backup file");
 
         File.Delete(first);
         (await VerifyAsync()).FailedWith(6, "region-000000.rows", "missing");
@@ -112,19 +112,19 @@ public sealed class BackupVerifyTests : IDisposable
         await File.WriteAllTextAsync(
             Manifest, text.Replace("\"kvstore_backup\": 1", "\"kvstore_backup\": 2", StringComparison.Ordinal),
             TestContext.Current.CancellationToken);
-        (await VerifyAsync()).FailedWith(1, "has format 2", "knows 1", "newer kvctl");
+        (await VerifyAsync()).FailedWith(1, "has format 2", "supports 1", "newer kvctl");
 
         await File.WriteAllTextAsync(Manifest, text.Replace("ssd", "hdd", StringComparison.Ordinal), Encoding.UTF8,
             TestContext.Current.CancellationToken);
         (await VerifyAsync()).FailedWith(6, "manifest.json", "changed");
 
         File.Move(Manifest, Path.Combine(_folder, "unfinished.json"));
-        (await VerifyAsync()).FailedWith(1, "not finished", "kvctl backup");
+        (await VerifyAsync()).FailedWith(1, "unfinished backup", "kvctl backup");
 
         File.Delete(Path.Combine(_folder, "unfinished.json"));
-        (await VerifyAsync()).FailedWith(1, "manifest.json", "no backup");
+        (await VerifyAsync()).FailedWith(1, "manifest.json", "not a backup");
 
-        (await _ctl.RunAsync("backup", "verify", _folder + "-not")).FailedWith(1, "is no folder");
+        (await _ctl.RunAsync("backup", "verify", _folder + "-not")).FailedWith(1, "is not a directory");
     }
 
     /// <summary>The manifest has numbers, no names: nothing that it says leads out of the folder.</summary>

@@ -148,6 +148,8 @@ public sealed class AdminCommandTests : IDisposable
         Assert.Equal(["2", "3", "4", "5", "6", "7", "8"], all.Select(line => line.Split('\t')[0]));
         Assert.StartsWith("2\ttext:\t0x01\t1\t1,2,3\t1.2\t", all[0], StringComparison.Ordinal);
         Assert.StartsWith("8\t0x06\ttext:\t", all[6], StringComparison.Ordinal);
+        string table = (await _ctl.RunAsync("region", "list", "-o", "table")).Output;
+        Assert.Matches(@"(?s)\(open\) +│ 0x01 .* 0x06 +│ \(open\) ", table);
         string three = (await _ctl.RunAsync("region", "list", "-n", "3")).Output;
         Assert.Equal(3, three.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
@@ -157,7 +159,7 @@ public sealed class AdminCommandTests : IDisposable
     {
         _ctl.Administration.Answer(AdminMethods.RegionList, _ => new RegionListResponse { More = true });
 
-        (await _ctl.RunAsync("region", "list")).FailedWith(1, "does not go on");
+        (await _ctl.RunAsync("region", "list")).FailedWith(1, "does not advance");
     }
 
     [Fact]
@@ -197,7 +199,7 @@ public sealed class AdminCommandTests : IDisposable
         _ctl.Administration.Answer(AdminMethods.TransferLeader, static wish =>
             throw new KvException($"there is no store {wish.StoreId}; 'kvctl store list' lists them"));
         (await _ctl.RunAsync("region", "transfer-leader", "2", "99")).FailedWith(1, "no store 99");
-        (await _ctl.RunAsync("cluster", "status")).FailedWith(1, "no store could be asked", "--seeds");
+        (await _ctl.RunAsync("cluster", "status")).FailedWith(1, "no store is reachable", "--seeds");
     }
 
     private static StoreInfo Store(ulong id) => new()

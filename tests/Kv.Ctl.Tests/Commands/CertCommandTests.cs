@@ -44,12 +44,12 @@ public sealed class CertCommandTests : IDisposable
     [Fact]
     public async Task Certificate_ThatIsThere_IsReplacedOnlyWhenAskedFor()
     {
-        (await RunAsync("store", "a")).FailedWith(ExitCode.Failure, "no authority", "kvctl cert ca");
+        (await RunAsync("store", "a")).FailedWith(ExitCode.Failure, "no CA", "kvctl cert ca");
         await MakeAsync("ca");
         await MakeAsync("store", "a");
         string first = Load("a").SerialNumber;
 
-        (await RunAsync("store", "a")).FailedWith(ExitCode.Failure, "a.key is there already", "--overwrite");
+        (await RunAsync("store", "a")).FailedWith(ExitCode.Failure, "a.key exists already", "--overwrite");
         Assert.Equal(first, Load("a").SerialNumber);
         await MakeAsync("store", "a", "--overwrite", "--days", "36500");
         Assert.NotEqual(first, Load("a").SerialNumber);
@@ -71,8 +71,8 @@ public sealed class CertCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("'a b' is no host", "store", "a b")]
-    [InlineData("'a:7400' is no host", "store", "a:7400")]
+    [InlineData("'a b' is not a host", "store", "a b")]
+    [InlineData("'a:7400' is not a host", "store", "a:7400")]
     [InlineData("cannot name a client", "client", "../x")]
     [InlineData("cannot name a client", "client", "ca")]
     [InlineData("days", "ca", "--days", "0")]

@@ -12,7 +12,7 @@ public sealed class CommandLineTests
     [InlineData("frobnicate", "'frobnicate'")]
     [InlineData("get", "kvctl get --help")]
     [InlineData("region show", "kvctl region show --help")]
-    [InlineData("region show x", "region: 'x' is no id")]
+    [InlineData("region show x", "region: 'x' is not an id")]
     [InlineData("exists a b", "'b'")]
     [InlineData("get a --output xml", "'xml'")]
     [InlineData("get a --timeout soon", "--timeout: 'soon'")]
@@ -23,7 +23,7 @@ public sealed class CommandLineTests
     [InlineData("cluster init", "--founders")]
     [InlineData("cluster init --founders a:1,b:2", "2 stores")]
     [InlineData("cluster init --founders a:1,a:1,b:2", "each once")]
-    [InlineData("cluster init --founders here", "founder 'here'")]
+    [InlineData("cluster init --founders here", "initial store 'here'")]
     [InlineData("cluster init --founders a:1 --split-key 0xq", "--split-key: '0xq'")]
     [InlineData("playground --stores 2", "odd number")]
     [InlineData("export - --resume", "standard output")]
@@ -65,7 +65,7 @@ public sealed class CommandLineTests
         CtlResult help = await _ctl.RunAsync([.. command.Split(' '), "--help"]);
 
         Assert.Contains($" {command} ", help.Output, StringComparison.Ordinal);
-        Assert.Contains("10s;", help.Output, StringComparison.Ordinal);
+        Assert.Contains("10s,", help.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("[default:", help.Output, StringComparison.Ordinal);
     }
 

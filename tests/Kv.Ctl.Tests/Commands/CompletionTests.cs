@@ -116,7 +116,7 @@ public sealed class CompletionTests
     }
 
     [Theory]
-    [InlineData("store sh", "show\tShows all that is known of one store, and why it is as it is.")]
+    [InlineData("store sh", "show\tShows a store's details, and explains its state.")]
     [InlineData("get k -o js", "json")]
     [InlineData("import roo", "root file")]
     public async Task Script_InFish_CompletesTheLine(string line, string expected)

@@ -64,7 +64,7 @@ public sealed class ExplainCommandTests
 
     [Theory]
     [InlineData("explain", "explain")]
-    [InlineData("explain region x", "region: 'x' is no id")]
+    [InlineData("explain region x", "region: 'x' is not an id")]
     [InlineData("explain scheduler", "scheduler")]
     [InlineData("hot keys", "kvctl hot keys --help")]
     [InlineData("hot regions --limit 0", "--limit: '0'")]

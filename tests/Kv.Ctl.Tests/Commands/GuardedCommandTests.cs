@@ -101,8 +101,9 @@ public sealed class GuardedCommandTests
     public async Task Expectations_ThatMakeNoSense_AreUsageErrors()
     {
         (await _ctl.RunAsync("put", "a", "x", "--expect-value", "1", "--expect-revision", "2"))
-            .FailedWith(2, "one thing only");
-        (await _ctl.RunAsync("put", "a", "x", "--expect-value", "1", "--if-absent")).FailedWith(2, "one thing only");
+            .FailedWith(2, "exclude each other");
+        (await _ctl.RunAsync("put", "a", "x", "--expect-value", "1", "--if-absent")).FailedWith(2,
+            "exclude each other");
         (await _ctl.RunAsync("put", "a", "x", "--expect-revision", "0")).FailedWith(2, "--expect-revision", "'0'");
         (await _ctl.RunAsync("put", "a", "x", "--expect-revision", "-1")).FailedWith(2);
         (await _ctl.RunAsync("put", "a", "x", "--expect-value", "0xz")).FailedWith(2, "--expect-value", "0xz");
@@ -172,11 +173,11 @@ public sealed class GuardedCommandTests
     public async Task DeleteRange_ThatEndsOnTheWay_SaysToRunItAgain()
     {
         _ctl.Data.NextGuardedFailure = new KvDeleteRangeException(
-            "it ended at key m",
+            "failed at key m",
             new DeleteRangeResult { RegionCount = 1, Next = default, Finished = false },
             new KvTimeoutException("too late"));
 
-        (await _ctl.RunAsync("delete-range", "--all")).FailedWith(1, "it ended at key m", "run it again");
+        (await _ctl.RunAsync("delete-range", "--all")).FailedWith(1, "failed at key m", "run the command again");
     }
 
     [Fact]
@@ -190,7 +191,7 @@ public sealed class GuardedCommandTests
         (await _ctl.RunAsync("sequence", "next", "s", "--count", "0")).FailedWith(2, "--count", "'0'");
         (await _ctl.RunAsync("sequence", "next", "s", "--count", "-1")).FailedWith(2);
         (await _ctl.RunAsync("sequence", "reset", "s", "--to", "9223372036854775808")).FailedWith(2, "--to");
-        _ctl.Data.NextGuardedFailure = new KvSequenceExhaustedException("it stands at 9");
-        (await _ctl.RunAsync("sequence", "next", "s")).FailedWith(1, "it stands at 9");
+        _ctl.Data.NextGuardedFailure = new KvSequenceExhaustedException("is at 9");
+        (await _ctl.RunAsync("sequence", "next", "s")).FailedWith(1, "is at 9");
     }
 }

@@ -50,7 +50,7 @@ public sealed class OperatorCommandTests
         string ended = (await _ctl.RunAsync("operator", "show", "5", "-o", "table")).Output;
         Assert.Matches("state +not done\n", ended);
         Assert.Matches("failure +store 4 is silent\n", ended);
-        (await _ctl.RunAsync("operator", "show", "6")).FailedWith(1, "operator 6 is not open", "--ended");
+        (await _ctl.RunAsync("operator", "show", "6")).FailedWith(1, "operator 6 is neither in progress", "--ended");
     }
 
     [Fact]
@@ -108,9 +108,9 @@ public sealed class OperatorCommandTests
     public async Task Add_WithoutAnAnswer_IsNotKnown()
     {
         _ctl.Administration.Answer(
-            AdminMethods.AddOperator, _ => throw new KvUndeterminedException("look at the region"));
+            AdminMethods.AddOperator, _ => throw new KvUndeterminedException("check the region"));
 
-        (await _ctl.RunAsync("operator", "add", "split", "--region", "10")).FailedWith(4, "look at the region");
+        (await _ctl.RunAsync("operator", "add", "split", "--region", "10")).FailedWith(4, "check the region");
     }
 
     /// <summary>The region as it is, as the region commands show it, and nothing begun.</summary>
@@ -156,7 +156,7 @@ public sealed class OperatorCommandTests
 
     [Theory]
     [InlineData("show", "operator")]
-    [InlineData("cancel x", "operator: 'x' is no id")]
+    [InlineData("cancel x", "operator: 'x' is not an id")]
     [InlineData("add frobnicate", "'frobnicate'")]
     [InlineData("add split", "split needs --region")]
     [InlineData("add move-peer --region 10 --from 1", "--to")]

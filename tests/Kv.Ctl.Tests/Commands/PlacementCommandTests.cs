@@ -182,9 +182,9 @@ public sealed class PlacementCommandTests
     [Theory]
     [InlineData("", "set needs --spread-by, --require, --leaders-prefer or --clear")]
     [InlineData("--dry-run", "set needs --spread-by")]
-    [InlineData("--spread-by zone=a", "--spread-by: 'zone=a' is no name of a label")]
+    [InlineData("--spread-by zone=a", "--spread-by: 'zone=a' is not a label name")]
     [InlineData("--spread-by zone,zone", "'zone' is named twice")]
-    [InlineData("--require ssd", "'ssd' is no label")]
+    [InlineData("--require ssd", "'ssd' is not a label")]
     [InlineData("--clear everything", "'everything'")]
     public async Task RulesSet_WrongCommandLine_IsRefusedByName(string line, string part)
     {

@@ -57,7 +57,7 @@ public sealed class ProcedureTests
     [Theory]
     [InlineData("store drain", "name the store")]
     [InlineData("store drain 3 --store 4", "given twice")]
-    [InlineData("region show x", "'x' is no id")]
+    [InlineData("region show x", "'x' is not an id")]
     public async Task IdThatIsMissingOrTwiceThere_IsAUsageError(string line, string said) =>
         (await _ctl.RunAsync(line.Split(' '))).FailedWith(ExitCode.Usage, said);
 
@@ -67,7 +67,7 @@ public sealed class ProcedureTests
         StoreDrain drain = _status.Stores[0].Drain = new StoreDrain { PeersLeft = 2 };
         _ctl.Administration.Answer(AdminMethods.DrainStore, _ => new DrainStoreResponse { Store = _status.Stores[0] });
         (await _ctl.RunAsync("store", "drain", "3", "--wait", "--timeout", "1ms"))
-            .FailedWith(ExitCode.Failure, "not done within --timeout");
+            .FailedWith(ExitCode.Failure, "did not finish within --timeout");
         _ctl.Administration.Answer(AdminMethods.ClusterStatus, _ =>
         {
             drain.PeersLeft--;

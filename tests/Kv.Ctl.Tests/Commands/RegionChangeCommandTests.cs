@@ -124,7 +124,7 @@ public sealed class RegionChangeCommandTests
 
         CtlResult neither = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3");
         Assert.Equal(2, neither.ExitCode);
-        Assert.Contains("look with --dry-run first", neither.Error, StringComparison.Ordinal);
+        Assert.Contains("check with --dry-run first", neither.Error, StringComparison.Ordinal);
         CtlResult result = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--dry-run");
 
         Assert.Equal("done\tfalse\n10\ttext:\tm\t1\t2 of 3\t77\nm\ttext:\n", result.Output);
@@ -176,7 +176,7 @@ public sealed class RegionChangeCommandTests
     {
         LoseMostOfRegion10();
         (await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--yes"))
-            .FailedWith(1, "regions that are not recovered yet: 1, as region 10");
+            .FailedWith(1, "regions that are not recovered yet: 1, such as region 10");
         Assert.Equal(
             new UnsafeRecoverRequest
             {
@@ -269,17 +269,17 @@ public sealed class RegionChangeCommandTests
 
     [Theory]
     [InlineData("scatter --prefix a --start b", "--prefix is a range of its own")]
-    [InlineData("scatter --start a --end a", "no key lies in this range")]
+    [InlineData("scatter --start a --end a", "the range is empty")]
     [InlineData("move-peer --region 10 --from 4 --to 4", "both store 4")]
     [InlineData("split", "split needs --region")]
-    [InlineData("split --region x", "'x' is no id")]
+    [InlineData("split --region x", "'x' is not an id")]
     [InlineData("split --region 10 --count 1", "'1' is not a number from 2 to 65")]
     [InlineData("split --region 10 --count 2 --key a", "leave it out when --key is given")]
     [InlineData("split --key 0xabc", "--key:")]
     [InlineData("add-peer --store 4", "--region")]
     [InlineData("remove-peer --region 10", "--store")]
     [InlineData("change-peers --region 10", "needs --add or --remove")]
-    [InlineData("change-peers --region 10 --add 4,zero", "--add: 'zero' is no id")]
+    [InlineData("change-peers --region 10 --add 4,zero", "--add: 'zero' is not an id")]
     public async Task WrongCommandLine_IsRefusedByName(string line, string part) =>
         (await _ctl.RunAsync(["region", .. line.Split(' ')])).FailedWith(2, part);
 
@@ -290,10 +290,10 @@ public sealed class RegionChangeCommandTests
             AdminMethods.SplitRegion,
             _ => throw new KvException("region 10 is being split already (said 127.0.0.1:1)"));
         _ctl.Administration.Answer(
-            AdminMethods.ChangePeers, _ => throw new KvUndeterminedException("look at the region"));
+            AdminMethods.ChangePeers, _ => throw new KvUndeterminedException("check the region"));
         (await _ctl.RunAsync("region", "split", "--region", "10")).FailedWith(1, "being split already");
         (await _ctl.RunAsync("region", "promote", "--region", "10", "--store", "2"))
-            .FailedWith(4, "look at the region");
+            .FailedWith(4, "check the region");
     }
 
     /// <summary>Two of its three voters are gone, and nothing is left of the keys behind it.</summary>

@@ -13,7 +13,7 @@ public sealed class StandardStreamTests
         using Process process = Start(Program, "--help");
         process.StandardOutput.Close();
 
-        await AssertFailedAsync(process, "its reader has gone");
+        await AssertFailedAsync(process, "the pipe was closed");
     }
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class StandardStreamTests
         string error = await process.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         await process.WaitForExitAsync(TestContext.Current.CancellationToken);
 
-        Assert.StartsWith($"kvctl: standard output takes no more: {reason}", error, StringComparison.Ordinal);
+        Assert.StartsWith($"kvctl: standard output cannot be written: {reason}", error, StringComparison.Ordinal);
         Assert.Single(error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(1, process.ExitCode);
     }

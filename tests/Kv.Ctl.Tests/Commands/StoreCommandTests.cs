@@ -170,12 +170,12 @@ public sealed class StoreCommandTests
     [Theory]
     [InlineData("show", "--store")]
     [InlineData("label --store 3", "label")]
-    [InlineData("label --store 3 zone", "'zone' is no label: write name=value")]
-    [InlineData("label --store 3 =a", "'=a' is no label")]
+    [InlineData("label --store 3 zone", "'zone' is not a label: write name=value")]
+    [InlineData("label --store 3 =a", "'=a' is not a label")]
     [InlineData("label --store 3 zone=a zone=b", "label 'zone' is given twice")]
     [InlineData("limit --store 3", "--peer-moves")]
     [InlineData("limit --store 3 --peer-moves 0", "--peer-moves: '0' is not a number from 1 to 10000, nor 'default'")]
-    [InlineData("evict-leaders --store x", "--store: 'x' is no id")]
+    [InlineData("evict-leaders --store x", "--store: 'x' is not an id")]
     public async Task WrongCommandLine_IsRefusedByName(string line, string part)
     {
         (await _ctl.RunAsync(["store", .. line.Split(' ')])).FailedWith(2, part);

@@ -34,7 +34,7 @@ public sealed class TxnCommandTests : IDisposable
     [InlineData("set a b", "line 2: 'set' is not known")]
     [InlineData("put a", "'put' needs a key and a value")]
     [InlineData("delete a b", "'delete' needs a key and nothing else")]
-    [InlineData("add a b", "'b' is no whole number")]
+    [InlineData("add a b", "'b' is not a 64-bit integer")]
     public async Task Txn_ThatMakesNoSense_NamesTheLine(string line, string why) =>
         (await RunAsync("put x 1", line)).FailedWith(2, why);
 

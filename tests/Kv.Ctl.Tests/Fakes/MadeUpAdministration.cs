@@ -25,7 +25,7 @@ internal sealed class MadeUpAdministration : IAdminCalls
         where TResponse : class, IMessage<TResponse> =>
         _answers.TryGetValue(method, out Delegate? answer)
             ? ValueTask.FromResult(((Func<TRequest, TResponse>)answer)(request))
-            : throw new KvUnavailableException("no store could be asked");
+            : throw new KvUnavailableException("no store is reachable");
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

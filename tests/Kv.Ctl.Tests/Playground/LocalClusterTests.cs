@@ -112,7 +112,7 @@ public sealed class LocalClusterTests : IDisposable
         string message = (await Assert.ThrowsAsync<LocalClusterException>(() =>
             cluster.FoundAsync([], TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken))).Message;
 
-        Assert.Contains("store1 ended with exit code 7: port 1 is taken", message, StringComparison.Ordinal);
+        Assert.Contains("store1 exited with code 7: port 1 is taken", message, StringComparison.Ordinal);
         Assert.Contains(cluster.Stores[0].LogPath, message, StringComparison.Ordinal);
     }
 

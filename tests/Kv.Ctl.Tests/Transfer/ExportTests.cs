@@ -90,7 +90,7 @@ public sealed class ExportTests : IDisposable
         CtlResult result = await _ctl.RunAsync("export", File, "--sequences");
 
         Assert.Equal(0, result.ExitCode);
-        Assert.Contains("sequences are left out: not every store", result.Error, StringComparison.Ordinal);
+        Assert.Contains("sequences are left out: some stores", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class ExportTests : IDisposable
     {
         await System.IO.File.WriteAllTextAsync(File, "precious\nto", TestContext.Current.CancellationToken);
 
-        (await _ctl.RunAsync("export", File, "--resume")).FailedWith(1, File, "no row of an export");
+        (await _ctl.RunAsync("export", File, "--resume")).FailedWith(1, File, "not an exported row");
         Assert.Equal(
             "precious\nto", await System.IO.File.ReadAllTextAsync(File, TestContext.Current.CancellationToken));
     }

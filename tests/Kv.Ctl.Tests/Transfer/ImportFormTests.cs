@@ -72,9 +72,9 @@ public sealed class ImportFormTests : IDisposable
     [InlineData("""[{"key":"a","value":"1"},{"key":"b","val""", "does not end")]
     [InlineData("key,value\na,1\nb,\"2\n", "quoted field does not end")]
     [InlineData("key,value,ttl\na,1,60\n", "column 'ttl'")]
-    [InlineData("key\n1\n", "none of what import reads")]
-    [InlineData("a,1\nb,2\n", "none of what import reads")]
-    [InlineData("<rows><row/></rows>", "none of what import reads")]
+    [InlineData("key\n1\n", "no format that import reads")]
+    [InlineData("a,1\nb,2\n", "no format that import reads")]
+    [InlineData("<rows><row/></rows>", "no format that import reads")]
     public async Task Import_FileThatIsNotWholeOrNotKnown_PutsNothing(string text, string reason)
     {
         CtlResult result = await RunAsync([], "import", Write(Encoding.UTF8.GetBytes(text)));
@@ -88,7 +88,7 @@ public sealed class ImportFormTests : IDisposable
     {
         byte[] packed = Pack(Encoding.UTF8.GetBytes(Lines("\n")));
 
-        (await RunAsync([], "import", Write(packed[..^9]))).FailedWith(1, "rows", "cut short");
+        (await RunAsync([], "import", Write(packed[..^9]))).FailedWith(1, "rows", "truncated");
         Assert.Equal(0, _ctl.Data.Count);
         byte[] ofAnotherCodePage = [.. "key,value\na,1\nb,gr"u8, 0xfc, .. "n\n"u8];
         (await RunAsync([], "import", Write(ofAnotherCodePage))).FailedWith(1, "rows:3", "UTF-8");

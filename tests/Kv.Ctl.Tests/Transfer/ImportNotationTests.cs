@@ -96,7 +96,7 @@ public sealed class ImportNotationTests : IDisposable
         Assert.Equal([0xca, 0xfe], _ctl.Data["b"]);
         Assert.Equal([0xcb], _ctl.Data.Rows()[^1].Key);
         CtlResult unknown = await ImportAsync("""{"key":"a","value":"1","value_encoding":"rot13"}""" + "\n");
-        Assert.Contains("rows:1: 'rot13' is no encoding", unknown.Error, StringComparison.Ordinal);
+        Assert.Contains("rows:1: 'rot13' is not an encoding", unknown.Error, StringComparison.Ordinal);
     }
 
     /// <summary>Whatever get and scan print as JSON, import takes back as the same bytes.</summary>

@@ -49,7 +49,7 @@ public sealed class MemoryEngineTests
         Assert.Throws<EngineException>(engine.Flush);
 
         Assert.Contains("injected fault", failed.Message, StringComparison.Ordinal);
-        Assert.Contains("refuses writes after a failure", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("rejects writes after a failure", refused.Message, StringComparison.Ordinal);
         Assert.Equal(["a=v"], engine.Walk());
     }
 

@@ -34,7 +34,7 @@ public sealed class RocksDbDamageTests : IDisposable
         TableDamage table = Assert.Single(WaitFor(() => engine.DamagedTables, static tables => tables.Count > 0));
         Assert.Equal(("e0", "e9"), (Bytes.Text(table.FirstKey), Bytes.Text(table.LastKey)));
         Assert.InRange(TableCount(), 50, 60);
-        Assert.Contains($"damaged table: Data {table.File}", engine.Statistics(), StringComparison.Ordinal);
+        Assert.Contains($"corrupt table: Data {table.File}", engine.Statistics(), StringComparison.Ordinal);
 
         engine.DropTable(table);
         Assert.Empty(engine.DamagedTables);
@@ -295,7 +295,7 @@ public sealed class RocksDbDamageTests : IDisposable
     {
         string file = engine.FindTable(
             family, Bytes.Of(last is null ? $"{letter}0" : letter), Bytes.Of(last ?? $"{letter}9"));
-        string folder = engine.Statistics().Split('\n')[0]["folder: ".Length..];
+        string folder = engine.Statistics().Split('\n')[0]["directory: ".Length..];
         using FileStream stream = File.Open(
             Path.Combine(folder, file), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         seek(stream);

@@ -22,7 +22,7 @@ public sealed class RocksDbEngineTests : IDisposable
     {
         using RocksDbEngine engine = Open(create: true);
         EngineException e = Assert.Throws<EngineException>(() => Open(create: true));
-        Assert.Equal($"engine folder {Folder} is already open in this process", e.Message);
+        Assert.Equal($"engine directory {Folder} is already open in this process", e.Message);
         Put(engine, "k", "v");
     }
 
@@ -36,7 +36,7 @@ public sealed class RocksDbEngineTests : IDisposable
             ChildScenarios.WaitForLine(holder, "holding");
             EngineException e = Assert.Throws<EngineException>(() => Open(create: false));
             Assert.StartsWith(
-                $"engine folder {Folder} is in use by another process", e.Message, StringComparison.Ordinal);
+                $"engine directory {Folder} is in use by another process", e.Message, StringComparison.Ordinal);
         }
         finally
         {
@@ -67,7 +67,7 @@ public sealed class RocksDbEngineTests : IDisposable
         string content = File.ReadAllText(current);
         File.Delete(current);
         EngineException e = Assert.Throws<EngineException>(() => Open(create: true));
-        Assert.Contains("damaged", e.Message, StringComparison.Ordinal);
+        Assert.Contains("corrupt", e.Message, StringComparison.Ordinal);
 
         File.WriteAllText(current, content);
         using RocksDbEngine again = Open(create: false);
@@ -330,7 +330,7 @@ public sealed class RocksDbEngineTests : IDisposable
 
             // Space comes back; the engine must not: what failed may be half on disk.
             EngineException refused = Assert.Throws<EngineException>(() => Put(engine, "more", "v"));
-            Assert.Contains("refuses writes after a failure", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("rejects writes after a failure", refused.Message, StringComparison.Ordinal);
             Assert.Contains("No space left", refused.Message, StringComparison.Ordinal);
             Assert.Throws<EngineException>(engine.SyncWal);
             Assert.Throws<EngineException>(engine.Flush);

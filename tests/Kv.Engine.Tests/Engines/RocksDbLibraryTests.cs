@@ -10,7 +10,7 @@ public sealed class RocksDbLibraryTests
         EngineException e = Assert.Throws<EngineException>(
             () => RocksDbLibrary.Find(null, ["/no/such/librocksdb.so", "/nor/such/librocksdb.so"]));
         Assert.Contains("/no/such/librocksdb.so: cannot open", e.Message, StringComparison.Ordinal);
-        Assert.Contains("install the program again", e.Message, StringComparison.Ordinal);
+        Assert.Contains("reinstall KvStore", e.Message, StringComparison.Ordinal);
         Assert.Contains(RocksDbLibrary.OverrideVariable, e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', e.Message);
     }
@@ -29,7 +29,7 @@ public sealed class RocksDbLibraryTests
         EngineException e = Assert.Throws<EngineException>(
             () => RocksDbLibrary.Find("/no/such/librocksdb.so", [RocksDbLibrary.LoadedName!]));
         Assert.Contains("KV_ROCKSDB_LIBRARY=/no/such/librocksdb.so", e.Message, StringComparison.Ordinal);
-        Assert.Contains("correct it, or unset it", e.Message, StringComparison.Ordinal);
+        Assert.Contains("correct the variable, or unset it", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

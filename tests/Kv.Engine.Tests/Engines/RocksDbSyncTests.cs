@@ -53,7 +53,7 @@ public sealed class RocksDbSyncTests : IDisposable
         Assert.Contains(said, l => l.Contains("failed: engine WAL sync failed", StringComparison.Ordinal)
             && l.Contains(message, StringComparison.Ordinal));
         Assert.Contains(
-            said, l => l.Contains("refused: engine refuses writes after a failure", StringComparison.Ordinal));
+            said, l => l.Contains("refused: engine rejects writes after a failure", StringComparison.Ordinal));
     }
 
     private static bool CanTrace()

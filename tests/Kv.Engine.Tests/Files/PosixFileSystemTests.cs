@@ -82,7 +82,7 @@ public sealed class PosixFileSystemTests : IDisposable
         Assert.Equal(Site, full.Site);
 
         StorageException dead = Assert.Throws<StorageException>(() => file.SyncData("other"));
-        Assert.Contains("given up after ENOSPC", dead.Message, StringComparison.Ordinal);
+        Assert.Contains("abandoned after ENOSPC", dead.Message, StringComparison.Ordinal);
         Assert.Throws<StorageException>(() => file.ReadAt(0, new byte[1]));
     }
 

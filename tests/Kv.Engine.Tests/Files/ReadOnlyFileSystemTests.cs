@@ -105,7 +105,7 @@ public sealed class ReadOnlyFileSystemTests : IDisposable
         using (real.LockDirectory(_folder))
         {
             StorageException e = Assert.Throws<StorageException>(() => view.LockDirectory(_folder));
-            Assert.Equal($"the folder is in use by process {Environment.ProcessId}", e.Error);
+            Assert.Equal($"the directory is in use by process {Environment.ProcessId}", e.Error);
         }
 
         using (view.LockDirectory(_folder))

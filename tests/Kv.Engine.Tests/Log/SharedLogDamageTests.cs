@@ -84,7 +84,7 @@ public class SharedLogDamageTests
             Assert.Throws<LogDamagedException>(() => log.TryGetTerm(1, 1, out _));
             Assert.Throws<LogDamagedException>(() => log.Read(1, 1, 2, 100, []));
             LogDamagedException refused = Assert.Throws<LogDamagedException>(() => log.Append(1, LogTools.Entry(1, 1)));
-            Assert.Contains("group 1 is damaged", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("group 1 is corrupt", refused.Message, StringComparison.Ordinal);
             Assert.DoesNotContain(log.Groups(), group => group.Group == 1);
             log.Append(2, LogTools.Entry(log.Find(2)!.Value.LastIndex + 1, 9));
         }

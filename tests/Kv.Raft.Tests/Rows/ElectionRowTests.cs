@@ -3,7 +3,7 @@ using Kv.Raft.Tests.Harness;
 
 namespace Kv.Raft.Tests.Rows;
 
-/// <summary>Rows A of docs/testing.md (elections, terms, votes) as scripts.</summary>
+/// <summary>Rows A of tests/known-bugs.md (elections, terms, votes) as scripts.</summary>
 public sealed class ElectionRowTests
 {
     /// <summary>A write that was handed out before a candidacy says nothing of its vote.</summary>

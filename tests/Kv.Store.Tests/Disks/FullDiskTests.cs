@@ -110,8 +110,8 @@ public sealed class FullDiskTests
         DiskFull full = put.Error!.ServerIsBusy.DiskFull;
         Assert.Equal([1UL], full.StoreIds);
         Assert.Equal(
-            "disk full on store 1, 1 MiB are free on store 1 and 16 MiB are needed: delete data, which is still taken, "
-            + "or give more disk",
+            "disk full on store 1, 1 MiB are free on store 1 and 16 MiB are needed: delete keys (deletes are still "
+                + "accepted) or add disk space",
             put.Error.Message);
         Assert.Equal((ulong)Mebi, full.FreeBytes);
     }

@@ -82,7 +82,7 @@ public sealed class DamageHealTests
         group.Pass(2_000);
         StoreGroup.Answer read = group.Get(1, "a4");
         group.Pass(100);
-        Assert.Contains("damaged", read.Error!.Message, StringComparison.Ordinal);
+        Assert.Contains("corrupt", read.Error!.Message, StringComparison.Ordinal);
         Assert.Equal(1UL, read.Error.NotReady.DataDamaged.StoreId);
         Assert.Equal("v7", Read(group, 1, "a7"));
         Assert.Null(Put(group, 1, "a8", "new").Error);

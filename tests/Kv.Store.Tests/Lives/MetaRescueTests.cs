@@ -18,7 +18,7 @@ public sealed class MetaRescueTests
         using var group = new StoreGroup(3);
         Fill(group);
         string? told = DamageAndRescue(group, 3, [(byte)'O'], [(byte)'O', 0xff]);
-        Assert.Contains("writes to regions was damaged: 2", told, StringComparison.Ordinal);
+        Assert.Contains("writes to regions was corrupt: 2", told, StringComparison.Ordinal);
         Assert.Empty(Stopped(group, 3));
         Assert.True(group.PassUntil(
             () => group[3].Engine.Get(ColumnFamily.Meta, MetaKeys.DataDamage(new RegionId(2))) is null, 20_000));
@@ -44,7 +44,7 @@ public sealed class MetaRescueTests
         Fill(group);
         string? told = DamageAndRescue(
             group, 3, MetaKeys.Region(new RegionId(3)), MetaKeys.Region(new RegionId(3)));
-        Assert.Contains("knew of its peers was damaged (R)", told, StringComparison.Ordinal);
+        Assert.Contains("knew of its peers was corrupt (R)", told, StringComparison.Ordinal);
         Assert.Equal([2UL, 4UL], Stopped(group, 3).Keys.Order());
 
         // The third region is not known any more, but what its peer has promised still lies in the log.

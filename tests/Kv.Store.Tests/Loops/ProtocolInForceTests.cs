@@ -63,7 +63,7 @@ public sealed class ProtocolInForceTests : IDisposable
             new ProtocolInForce(current, newest).WhyNotWith(new StoreId(1), new StoreId(2), otherInForce, otherNewest);
         Assert.Equal(tooOld == 0, refusal is null);
         Assert.EndsWith(
-            tooOld == 0 ? "" : $"start store {tooOld} with a newer program", refusal ?? "", StringComparison.Ordinal);
+            tooOld == 0 ? "" : $"upgrade store {tooOld}", refusal ?? "", StringComparison.Ordinal);
     }
 
     private void Write(Action<IEngineBatch> fill)

@@ -147,7 +147,7 @@ public sealed class MergeTests
         group.Pass(500);
         IEnumerable<OrderRefusal> refusals =
             group[group.LeaderOf(Left)].Reports.SelectMany(report => report.Refusals);
-        Assert.Contains(refusals, refusal => refusal.Reason.Contains("is silent"));
+        Assert.Contains(refusals, refusal => refusal.Reason.Contains("is unreachable"));
         group.Write("z", "goes on");
     }
 
@@ -490,7 +490,7 @@ public sealed class MergeTests
 
         Assert.Contains(
             group[group.LeaderOf(2)].Reports.SelectMany(report => report.Refusals),
-            refusal => refusal.Reason == "regions 4 and 2 are no neighbours");
+            refusal => refusal.Reason == "regions 4 and 2 are not neighbours");
         Assert.Equal(3, group[1].Store!.Regions().Count);
     }
 

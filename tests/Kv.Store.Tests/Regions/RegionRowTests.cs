@@ -8,7 +8,7 @@ using Kv.Store.Tests.Loops;
 
 namespace Kv.Store.Tests.Regions;
 
-/// <summary>Bugs that others had where regions change, each as it happened there (docs/testing.md).</summary>
+/// <summary>Bugs that others had where regions change, each as it happened there (tests/known-bugs.md).</summary>
 public sealed class RegionRowTests
 {
     private const ulong Left = 2;

@@ -10,7 +10,7 @@ namespace Kv.Store.Tests.Regions;
 
 /// <summary>
 /// Bugs that others had where a snapshot is on its way and its region goes on, each as it happened there
-/// (docs/testing.md).
+/// (tests/known-bugs.md).
 /// </summary>
 public sealed class SnapshotRowTests
 {

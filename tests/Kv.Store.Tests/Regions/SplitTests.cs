@@ -291,7 +291,7 @@ public sealed class SplitTests
         Order(group, leader, new SplitOrder { SplitKeys = { Internal("c") }, NewRegions = { Ids(Child + 10) } });
         group.Settle();
 
-        Assert.Contains("is under way", Refusals(group, leader, passing: true));
+        Assert.Contains("is in progress", Refusals(group, leader, passing: true));
     }
 
     [Fact]

@@ -132,7 +132,7 @@ public sealed partial class StepTests : IDisposable
 
         RegionError? refused = StepChecks.Check(NewHold(NewTransaction(), Put("a", "1")), Limits.Default, old);
 
-        Assert.Contains($"protocol {ProtocolVersion.Lives} is in force", refused!.Message, StringComparison.Ordinal);
+        Assert.Contains($"protocol {ProtocolVersion.Lives} is active", refused!.Message, StringComparison.Ordinal);
     }
 
     private static Mutation Put(string key, string value) =>

@@ -159,7 +159,7 @@ public sealed class MemoryFileSystem : IFileSystem
         {
             ThrowIfCut(_generation);
             ThrowOnFault(path, SyncSites.FolderLock);
-            ThrowIf(!_locks.Add(Normal(path)), path, SyncSites.FolderLock, "the folder is in use by process 1");
+            ThrowIf(!_locks.Add(Normal(path)), path, SyncSites.FolderLock, "the directory is in use by process 1");
             return new FolderLock(this, Normal(path), _generation);
         }
     }

@@ -61,7 +61,7 @@ internal static class RequestChecks
         { KindCase: Expectation.KindOneofCase.Value } => null,
         { KindCase: Expectation.KindOneofCase.Revision, Revision: 0 } =>
             new KvInvalidRequestException(
-                "expected", "expected: no write has revision 0; to expect no key, say absent"),
+                "expected", "expected: no write has revision 0; to expect a missing key, use absent"),
         { KindCase: Expectation.KindOneofCase.Revision } => null,
         { KindCase: Expectation.KindOneofCase.Absent } when mutation.Kind == MutationKind.CompareAndDelete =>
             new KvInvalidRequestException(
@@ -82,8 +82,7 @@ internal static class RequestChecks
         return !end.IsEmpty && start.Span.SequenceCompareTo(end.Span) > 0
             ? new KvInvalidRequestException(
                 "end",
-                $"end: {KeyText.Of(end.Span)} lies before start {KeyText.Of(start.Span)}; "
-                + "give the smaller key as start")
+                $"end: {KeyText.Of(end.Span)} is before start {KeyText.Of(start.Span)}; give the smaller key as start")
             : null;
     }
 }

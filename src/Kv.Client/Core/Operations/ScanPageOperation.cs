@@ -102,7 +102,7 @@ public sealed class ScanPageOperation : RegionOperation
         if (more && !LiesInPage(page.NextKey))
         {
             pump.Finish(this, new KvException(
-                $"scan: the store's page goes on at {KeyText.Of(page.NextKey.Span)}, outside of what was asked"));
+                $"scan: the store's page continues at {KeyText.Of(page.NextKey.Span)}, outside the requested range"));
             return true;
         }
 

@@ -57,8 +57,8 @@ internal static class ScanPages
         {
             throw new KvInvalidRequestException(
                 "end",
-                $"end: {KeyText.Of(options.End.Span)} lies before start {KeyText.Of(options.Start.Span)}; "
-                + "give the smaller key as start");
+                $"end: {KeyText.Of(options.End.Span)} is before start {KeyText.Of(options.Start.Span)}; give the "
+                    + "smaller key as start");
         }
     }
 

@@ -357,7 +357,7 @@ public sealed class WriteOperation : RegionOperation
     /// </summary>
     private KvException DescribeCut(RegionCall call, CachedRegion region, int firstBehind)
     {
-        string cut = $"key {KeyText.Of(_mutations[firstBehind].Key.Span)} lies behind {region}, which holds key "
+        string cut = $"key {KeyText.Of(_mutations[firstBehind].Key.Span)} is after {region}, which holds key "
             + KeyText.Of(_mutations[call.First].Key.Span);
         return call.MaybeExecuted
             ? new KvUndeterminedException(
@@ -397,8 +397,8 @@ public sealed class WriteOperation : RegionOperation
     }
 
     private KvException Exhausted(WriteResult result) => new KvSequenceExhaustedException(
-        $"{Describe()}: it stands at {(result.Results.Count > 0 ? result.Results[0].Start : long.MaxValue)}, and "
-        + $"{_mutations[0].Number} more would pass {long.MaxValue}; nothing was handed out");
+        $"{Describe()}: the sequence is at {(result.Results.Count > 0 ? result.Results[0].Start : long.MaxValue)}, and "
+            + $"{_mutations[0].Number} more would exceed {long.MaxValue}; no numbers were allocated");
 
     /// <summary>What the key holds does not allow it.</summary>
     private KvException Refused(WriteResult result)
@@ -406,9 +406,9 @@ public sealed class WriteOperation : RegionOperation
         string held = result.Results.Count > 0 ? KeyText.Of(result.Results[0].Value.Span) : "a value";
         return new KvValueException($"{Describe()}: " + result.Outcome switch
         {
-            WriteOutcome.NotANumber => $"it holds {held}, which is no decimal number of 64 bits",
+            WriteOutcome.NotANumber => $"the value is {held}, which is not a 64-bit decimal integer",
             WriteOutcome.NumberOverflow =>
-                $"it holds {held}, and with {_mutations[0].Number} that is more than 64 bits hold",
+                $"the value is {held}, and adding {_mutations[0].Number} would overflow 64 bits",
             _ => $"the value would have more than {StoredValue.AppendedBytesMax} bytes",
         } + "; nothing was written");
     }

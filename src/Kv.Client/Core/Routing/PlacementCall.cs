@@ -77,7 +77,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         _isFound |= !isElsewhere;
         LastError = string.Create(
             CultureInfo.InvariantCulture,
-            $"routes at {lane.Address}: {error?.KindCase}: {error?.Message ?? "an answer of the wrong kind"}");
+            $"routes at {lane.Address}: {error?.KindCase}: {error?.Message ?? "a response of the wrong kind"}");
         if (error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
         {
             asker.OnRefused(pump, new KvInvalidRequestException(error.InvalidRequest.Field, error.Message));

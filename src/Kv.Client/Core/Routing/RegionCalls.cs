@@ -104,7 +104,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         {
             // An answer that is neither a result nor an error says nothing about what was done.
             call.MarkMaybeExecuted();
-            call.LastError = $"{call.Region} at {lane.Address}: an answer of the wrong kind ({response.ResultCase})";
+            call.LastError = $"{call.Region} at {lane.Address}: a response of the wrong kind ({response.ResultCase})";
             pump.Delay(call, BackoffKind.RegionMiss);
         }
     }
@@ -285,7 +285,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         else if (call.Wanted)
         {
             string field = error.InvalidRequest.Field;
-            string message = error.Message.Length > 0 ? error.Message : "the store refused the request as invalid";
+            string message = error.Message.Length > 0 ? error.Message : "the store rejected the request as invalid";
             call.Operation.OnCallFailed(
                 pump, call, new KvInvalidRequestException(field, field.Length > 0 ? $"{field}: {message}" : message));
         }
@@ -435,7 +435,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         {
             if (stores.LaneOf(storeId) is { } lane)
             {
-                return $"{region}: no store of it can be reached; {lane.Address}: {lane.LastFailure}";
+                return $"{region}: none of its stores is reachable; {lane.Address}: {lane.LastFailure}";
             }
         }
 

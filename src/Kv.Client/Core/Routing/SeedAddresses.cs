@@ -62,7 +62,7 @@ internal static class SeedAddresses
 
     private static string? ToAddress(string text, out string fault)
     {
-        fault = "is no address";
+        fault = "is not an address";
         string rest = text;
         if (text.Contains("://", StringComparison.Ordinal))
         {
@@ -70,7 +70,7 @@ internal static class SeedAddresses
                 [Plain, Secure], known => text.StartsWith(known, StringComparison.OrdinalIgnoreCase));
             if (scheme is null)
             {
-                fault = "has a scheme that is not spoken here, only http:// and https:// are";
+                fault = "has an unsupported scheme; use http:// or https://";
                 return null;
             }
 

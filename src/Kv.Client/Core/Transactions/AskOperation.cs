@@ -79,7 +79,7 @@ internal sealed class AskOperation : RegionOperation
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
-        cause ?? new KvTimeoutException($"the question for a transaction {what}");
+        cause ?? new KvTimeoutException($"the status query for a transaction {what}");
 
     internal override void DetachCalls() => _call?.Detach();
 

@@ -214,7 +214,7 @@ public sealed class CommitOperation : RegionOperation
                 OnHeld(pump);
                 return true;
             case WriteOutcome.TransactionAborted:
-                _lastError = "somebody who had waited for its keys gave it up";
+                _lastError = "another request waited too long for its keys and aborted it";
                 _abortCount++;
                 Collide(pump);
                 return true;
@@ -227,8 +227,8 @@ public sealed class CommitOperation : RegionOperation
             case WriteOutcome.NotANumber or WriteOutcome.NumberOverflow or WriteOutcome.ValueTooLarge:
                 EndHolds(pump, committed: false);
                 pump.Finish(this, new KvValueException(
-                    $"{Describe()}: a key holds what cannot be added or appended to ({result.Outcome}); nothing was "
-                    + "written"));
+                    $"{Describe()}: a key's value does not allow the add or append ({result.Outcome}); nothing was "
+                        + "written"));
                 return true;
             default:
                 return false;

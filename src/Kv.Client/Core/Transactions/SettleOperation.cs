@@ -105,7 +105,7 @@ internal sealed class SettleOperation : RegionOperation
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
-        cause ?? new KvTimeoutException($"the end of a transaction {what}");
+        cause ?? new KvTimeoutException($"the resolution of a transaction {what}");
 
     internal override void DetachCalls()
     {

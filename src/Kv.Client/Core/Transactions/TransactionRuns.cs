@@ -58,8 +58,8 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
             if (ElapsedMs >= _budgetMs)
             {
                 throw new KvTimeoutException(
-                    $"the transaction ran {run} times in {_budgetMs} ms, and each time others had changed what it had "
-                    + "read; nothing was written");
+                    $"the transaction ran {run} times in {_budgetMs} ms, and each run conflicted with other writes; "
+                        + "nothing was written");
             }
         }
     }

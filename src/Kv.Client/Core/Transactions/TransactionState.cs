@@ -73,7 +73,7 @@ internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevis
             return Volatile.Read(ref _reading) == 0
                 ? _draft
                 : throw new InvalidOperationException(
-                    "the transaction's function has ended before its reads: await them");
+                    "the transaction's function returned before its reads completed: await them");
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevis
         MutationKind.Add when DecimalText.TryParse(held, out long number) => DecimalText.Of(
             unchecked(number + mutation.Number)),
         MutationKind.Add => throw new KvValueException(
-            $"key {KeyText.Of(mutation.Key.Span)} holds {KeyText.Of(held)}, which is no decimal number of 64 bits"),
+            $"key {KeyText.Of(mutation.Key.Span)} holds {KeyText.Of(held)}, which is not a 64-bit decimal integer"),
         _ => mutation.Value.ToByteArray(),
     };
 

@@ -25,7 +25,7 @@ public sealed class OpenViewOperation : RegionOperation
     private ulong _viewId;
     private int _unanswered;
     private bool _mustPause;
-    private string _lastVoid = "none was begun";
+    private string _lastVoid = "no attempt was started";
 
     /// <summary>The first key; empty = the first there is.</summary>
     public required ReadOnlyMemory<byte> Start { get; init; }
@@ -162,7 +162,7 @@ public sealed class OpenViewOperation : RegionOperation
     {
         RegionCall call = _calls.Find(static one => !one.IsSettled) ?? _calls[0];
         Close(call.Pump);
-        return DescribeEnd($"a view {what}; {VoidCount} attempts were void, the last because {_lastVoid}", cause, call);
+        return DescribeEnd($"a view {what}; {VoidCount} attempts failed, the last because {_lastVoid}", cause, call);
     }
 
     internal override void DetachCalls() => _calls.ForEach(static call => call.Detach());

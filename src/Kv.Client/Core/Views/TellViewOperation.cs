@@ -55,7 +55,7 @@ public sealed class TellViewOperation : ClientOperation
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
-        cause ?? new KvTimeoutException($"a word to the stores of a view {what}");
+        cause ?? new KvTimeoutException($"a notification to the stores of a view {what}");
 
     internal override void DetachCalls() => _calls.ForEach(static call => call.Detach());
 

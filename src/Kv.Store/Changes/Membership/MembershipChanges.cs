@@ -49,7 +49,7 @@ internal sealed class MembershipChanges(LoopParts loop)
             if (kind == ConfChangeKind.AddVoter && !loop.Contacts.IsAlive(new StoreId(step.Peer.StoreId)))
             {
                 // Its region may sleep, and then does not know that the learner answers no more.
-                return $"store {step.Peer.StoreId}, whose peer is to vote, is silent";
+                return $"store {step.Peer.StoreId}, whose peer is to vote, is unreachable";
             }
 
             changes.Add(new ConfChangeStep(kind, id));
@@ -68,8 +68,8 @@ internal sealed class MembershipChanges(LoopParts loop)
         if (answering <= voters.Count / 2)
         {
             // Such a membership would be entered and never left: a damaged peer on a living store has no vote.
-            return $"of the {voters.Count} voters that region {region.Id} would have {answering} answer now: too few "
-                + "to go on";
+            return $"of the {voters.Count} voters that region {region.Id} would have, {answering} respond now: too few "
+                + "for a quorum";
         }
 
         loop.Sleep.Wake(peer);
@@ -77,7 +77,7 @@ internal sealed class MembershipChanges(LoopParts loop)
         loop.Peers.Touch(peer);
         return result.IsAccepted
             ? null
-            : $"region {region.Id} takes no change of membership now: {result.Outcome}; another may be under way, or a "
-                + "learner lags";
+            : $"region {region.Id} takes no change of membership now: {result.Outcome}; another may be in progress, or "
+                + "a learner lags";
     }
 }

@@ -68,7 +68,7 @@ internal sealed class Merges(LoopParts loop)
         {
             if (other.Store != loop.Context.Id && !loop.Contacts.IsAlive(other.Store))
             {
-                return $"store {other.Store} is silent: regions are merged on all their stores or not at all";
+                return $"store {other.Store} is unreachable: regions are merged on all their stores or not at all";
             }
         }
 

@@ -57,7 +57,7 @@ internal sealed class LeaderTransfers(LoopParts loop)
 
         if (!loop.Contacts.IsAlive(store))
         {
-            return $"store {store} is silent: it cannot take over region {region}";
+            return $"store {store} is unreachable: it cannot take over region {region}";
         }
 
         HandOver(peer, target.Id);
@@ -145,7 +145,7 @@ internal sealed class LeaderTransfers(LoopParts loop)
         {
             target = peer!.Handle.Descriptor.PeerOf(new PeerId(order.ToPeerId));
             refusal = target is not { } found ? $"region {order.RegionId} has no peer {order.ToPeerId}"
-                : loop.Contacts.IsAlive(found.Store) ? null : $"store {found.Store} is silent";
+                : loop.Contacts.IsAlive(found.Store) ? null : $"store {found.Store} is unreachable";
         }
 
         if (refusal is not null)
