@@ -6,7 +6,7 @@ namespace Kv.Recipes;
 /// <summary>Money that moves between accounts, wherever in the cluster they lie.</summary>
 public sealed class Accounts(IKvClient kv)
 {
-    /// <summary>Moves money once for each id, however often it is asked to. False: there is too little.</summary>
+    /// <summary>Moves money once per id; false if the balance is too low.</summary>
     public Task<bool> TransferAsync(string id, string from, string to, long amount, CancellationToken ct = default) =>
         kv.TransactAsync(
             async tx =>

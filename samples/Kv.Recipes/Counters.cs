@@ -5,11 +5,11 @@ namespace Kv.Recipes;
 /// <summary>Numbers that many processes count up.</summary>
 public sealed class Counters(IKvClient kv)
 {
-    /// <summary>Counts a visit and returns how many there were. Safe to call from anywhere at once.</summary>
+    /// <summary>Counts a visit atomically, and returns the total.</summary>
     public ValueTask<long> VisitAsync(string page, CancellationToken ct = default) =>
-        kv.IncrementAsync($"visits/{page}", cancellationToken: ct);
+        kv.AddAsync($"visits/{page}", 1, ct);
 
-    /// <summary>A number that nobody else has got or will get; one round trip.</summary>
+    /// <summary>Allocates a unique number in one round trip.</summary>
     public async ValueTask<long> NextOrderNumberAsync(CancellationToken ct = default) =>
         (await kv.NextSequenceAsync("orders", ct)).Start;
 

@@ -9,14 +9,14 @@ public sealed class ProductRepository(IKvClient kv)
     public ValueTask<Product?> FindAsync(string id, CancellationToken ct = default) =>
         kv.GetJsonAsync<Product>($"product/{id}", cancellationToken: ct);
 
-    /// <summary>False: there is one with this id already.</summary>
+    /// <summary>Adds a product; false if its id exists already.</summary>
     public async ValueTask<bool> AddAsync(Product product, CancellationToken ct = default)
     {
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(product, JsonSerializerOptions.Web);
         return (await kv.PutIfAbsentAsync($"product/{product.Id}", json, ct)).Applied;
     }
 
-    /// <summary>Changes what is there now, whoever else changes it at the same time.</summary>
+    /// <summary>Lowers the current price, safely under concurrent updates.</summary>
     public ValueTask<Product> DiscountAsync(string id, decimal percent, CancellationToken ct = default) =>
         kv.UpdateJsonAsync<Product>(
             $"product/{id}",
@@ -25,7 +25,7 @@ public sealed class ProductRepository(IKvClient kv)
                 : held with { Price = Math.Round(held.Price * (100 - percent) / 100, 2) },
             cancellationToken: ct);
 
-    /// <summary>All of them in the order of their ids, page by page as the caller goes on.</summary>
+    /// <summary>Lists all products by id, fetching pages as the caller iterates.</summary>
     public IAsyncEnumerable<Product> ListAsync(CancellationToken ct = default) =>
         kv.ScanPrefixAsync("product/", ct)
             .Select(row => JsonSerializer.Deserialize<Product>(row.Value.Span, JsonSerializerOptions.Web)!);

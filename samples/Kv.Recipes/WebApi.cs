@@ -15,7 +15,7 @@ public static class WebApi
         builder.Services.AddSingleton<ProductRepository>();
         WebApplication app = builder.Build();
 
-        // A request that its caller has given up cancels what it waits for, and is no error in the log.
+        // An aborted request cancels its operation, and logs no error.
         app.MapGet("/products/{id}", async (string id, ProductRepository products, CancellationToken ct) =>
             await products.FindAsync(id, ct) is { } found ? Results.Ok(found) : Results.NotFound());
         app.MapPost("/products", async (Product product, ProductRepository products, CancellationToken ct) =>

@@ -1,20 +1,23 @@
 using System.Diagnostics.Metrics;
+using System.Reflection;
 using Kv.Server.Hosting;
 using Kv.Server.Metrics;
 using Kv.Server.Options;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tests;
 
-/// <summary>docs/operations.md names what the program knows: no setting or metric more, none less.</summary>
+/// <summary>The reference pages list exactly the settings, metrics and log events of the server.</summary>
 public class OperationsPageTests
 {
-    private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Root(), "docs", "operations.md"));
+    private static readonly string[] Lines =
+        [.. new[] { "settings.md", "monitoring.md" }.SelectMany(page => File.ReadLines($"{Root()}/docs/{page}"))];
 
     [Fact]
     public void SettingsTable_NamesEveryKeyOnce()
     {
         string[] known = [.. SettingTable.All.Select(static setting => setting.Key).Order(StringComparer.Ordinal)];
-        string[] written = [.. Rows("## Settings")
+        string[] written = [.. Rows("## All settings")
             .Select(static cells => cells[0].Trim('`'))
             .Order(StringComparer.Ordinal)];
 
@@ -26,7 +29,7 @@ public class OperationsPageTests
     {
         var builtIn = new ServerOptions();
         int read = 0;
-        foreach (string[] cells in Rows("## Settings"))
+        foreach (string[] cells in Rows("## All settings"))
         {
             Setting setting = SettingTable.All.Single(known => known.Key == cells[0].Trim('`'));
             string text = cells[1].Replace(" ", "", StringComparison.Ordinal);
@@ -68,6 +71,19 @@ public class OperationsPageTests
 
         Assert.True(names.Length >= 15, $"only {names.Length} metrics were found");
         Assert.All(names, name => Assert.Contains($"`{name}`", page, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void EventTable_NamesEveryEventId()
+    {
+        const BindingFlags Any =
+            BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
+        IEnumerable<int> known = new[] { typeof(ServerMetrics).Assembly, typeof(Store.LocalStore).Assembly }
+            .SelectMany(assembly => assembly.GetTypes()).SelectMany(type => type.GetMethods(Any))
+            .Select(method => method.GetCustomAttribute<LoggerMessageAttribute>()?.EventId).OfType<int>();
+
+        Assert.Equal(
+            known.Order(), Rows("## Logs").SelectMany(cells => cells[0].Split(", ")).Select(int.Parse).Order());
     }
 
     /// <summary>The cells of the first table behind a heading, without its two head lines.</summary>

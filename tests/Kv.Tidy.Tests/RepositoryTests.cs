@@ -80,6 +80,29 @@ public sealed class RepositoryTests
             DocsRule.CheckLinks(page, Tree.Exists).Concat(DocsRule.CheckPaths(page, Tree.Exists))));
 
     [Fact]
+    public void Links_LeadToHeadings() =>
+        AssertNone(Tree.Files.Where(DocsRule.IsPage).SelectMany(page => DocsRule.CheckSections(page, Tree.Find)));
+
+    [Fact]
+    public void DocsAndHelp_UseStandardTerms() => AssertNone(Tree.Files.SelectMany(TermRule.Check));
+
+    [Fact]
+    public void TroubleshootingPage_QuotesRealMessages()
+    {
+        string code = Regex.Replace(
+            string.Concat(Tree.CSharp.Where(file => file.IsProduct).Select(file => file.Text)), @"""\s*\+\s*\$?""", "");
+        string[] fragments =
+        [
+            .. Find("docs/troubleshooting.md").Lines.Where(line => line.StartsWith("| `", StringComparison.Ordinal))
+                .SelectMany(line => line.Split('|')[1].Split('`').Where((_, i) => i % 2 == 1))
+                .SelectMany(message => message.Split('…', StringSplitOptions.TrimEntries)),
+        ];
+
+        Assert.True(fragments.Length > 40, $"only {fragments.Length} fragments were found");
+        Assert.All(fragments, fragment => Assert.True(code.Contains(fragment, StringComparison.Ordinal), fragment));
+    }
+
+    [Fact]
     public void PlantedBugs_AreListed()
     {
         AssertNone(PlantRule.Check(Find(PlantRule.ListPath), Patches));

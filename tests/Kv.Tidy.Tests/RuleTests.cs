@@ -262,6 +262,22 @@ public sealed class RuleTests
         Assert.Equal(expected, ShellRule.Check(new SourceFile("eng/a.sh", text)).Count());
 
     [Fact]
+    public void Link_ToAMissingHeading_IsFound()
+    {
+        var page = new SourceFile("docs/a.md", "## The engine: `x/`\n[a](#the-engine-x) [b](a.md#gone)\n");
+
+        Assert.Equal(2, Assert.Single(DocsRule.CheckSections(page, _ => page)).Line);
+    }
+
+    [Theory]
+    [InlineData("docs/a.md", "The change is under way.", 1)]
+    [InlineData("docs/a.md", "The field `protocol in force` is the active protocol.", 0)]
+    [InlineData("src/Kv.Ctl/Commands/A.cs", "Description = \"Removes it for good.\";", 1)]
+    [InlineData("src/Kv.Ctl/Commands/A.cs", "// Removes it for good.", 0)]
+    public void Substitute_ForAStandardTerm_IsFoundInUserText(string path, string text, int count) =>
+        Assert.Equal(count, TermRule.Check(new SourceFile(path, text)).Count());
+
+    [Fact]
     public void Links_ToWhatIsNotThere_AreFound()
     {
         string[] tree = ["docs/laws.md", "README.md", "docs"];

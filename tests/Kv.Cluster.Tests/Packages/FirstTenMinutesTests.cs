@@ -1,15 +1,14 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Packages;
 
 /// <summary>
-/// docs/start.md as somebody follows it who has nothing but the packages: typed into a shell, in an empty folder, with
-/// a home of its own. Only the port is another.
+/// Pastes the README, docs/start.md and docs/deploy.md into a shell, in an empty directory with a home of its own. Only
+/// addresses and system paths differ, and the packages come from the existing build.
 /// </summary>
 [Long]
-public sealed partial class FirstTenMinutesTests : IDisposable
+public sealed class FirstTenMinutesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
@@ -18,49 +17,98 @@ public sealed partial class FirstTenMinutesTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact(Timeout = 1_200_000)]
-    public async Task Page_WordForWord_EndsWithAnAnswerOfTheCluster()
+    public async Task Pages_WordForWord_EndWithResponsesOfTheCluster()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(Programs.RepositoryRoot, "docs", "start.md"), Token);
-        string[] commands = [.. Block("bash").Matches(page).Select(static match => match.Groups[1].Value)];
-        string[] programs = [.. Block("csharp").Matches(page).Select(static match => match.Groups[1].Value)];
-        Assert.Equal((5, 2), (commands.Length, programs.Length));
-        string port = $"{FreePorts.Choose(1)[0]}";
-        await PackAsync();
-
         await using var shell = new TypedShell(_folder.Path, Environment());
-        await shell.TypeAsync(commands[0]);
-        await shell.TypeAsync(await shell.ReadUntilAsync("export ConnectionStrings__Kv="));
-        await shell.TypeAsync(commands[2]);
-        await shell.RunAsync();
-        await File.WriteAllTextAsync(_folder["shop/Program.cs"], programs[0], Token);
-
-        string[] requests = commands[3].Replace("5000", port, StringComparison.Ordinal).Split('\n', 2);
-        await shell.TypeAsync(requests[0]);
-        await shell.ReadUntilAsync("Application started");
-        await shell.TypeAsync(requests[1]);
-        Assert.EndsWith("red", await shell.RunAsync(), StringComparison.Ordinal);
-        await shell.TypeAsync($"curl -s -w '%{{http_code}}' http://127.0.0.1:{port}/absent");
-        Assert.EndsWith("404", await shell.RunAsync(), StringComparison.Ordinal);
-        await shell.TypeAsync($"curl -s http://127.0.0.1:{port}/health");
-        Assert.EndsWith("Healthy", await shell.RunAsync(), StringComparison.Ordinal);
-
-        await shell.TypeAsync(commands[4]);
-        await shell.RunAsync();
-        await File.WriteAllTextAsync(_folder["shop/hello/Program.cs"], programs[1], Token);
-        await shell.TypeAsync("dotnet build -v q -o out");
-        await shell.RunAsync();
-        LeaveOutAspNet(_folder["runtime"]);
-        await shell.TypeAsync($"DOTNET_ROOT={_folder["runtime"]} {_folder["runtime/dotnet"]} out/hello.dll");
-        Assert.EndsWith("hello", await shell.RunAsync(), StringComparison.Ordinal);
+        await FollowReadmeAsync(shell);
+        await FollowStartAsync(shell);
+        await FollowDeployAsync(shell);
     }
 
-    [GeneratedRegex("```bash\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Commands();
+    private static string[] Blocks(string page, string language) =>
+    [
+        .. Regex.Matches(
+            File.ReadAllText(Path.Combine(Programs.RepositoryRoot, page)), $"```{language}\n(.*?)```",
+            RegexOptions.Singleline).Select(match => match.Groups[1].Value),
+    ];
 
-    [GeneratedRegex("```csharp\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Sources();
+    /// <summary>Runs commands, each of which must succeed, and returns their output.</summary>
+    private static async Task<string> PasteAsync(TypedShell shell, string commands)
+    {
+        string output = "";
+        foreach (string command in commands.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            await shell.TypeAsync(command);
+            output += await shell.RunAsync() + "\n";
+        }
 
-    private static Regex Block(string language) => language == "bash" ? Commands() : Sources();
+        return output.TrimEnd();
+    }
+
+    private async Task FollowReadmeAsync(TypedShell shell)
+    {
+        string[] commands = Blocks("README.md", "bash");
+        Assert.Equal(3, commands.Length);
+        string pack = $"{Programs.RepositoryRoot}/eng/packages.sh --built {_folder["artifacts/packages"]}";
+        await PasteAsync(shell, commands[1].Replace("eng/packages.sh", pack));
+        Assert.Equal(7, Directory.GetFiles(_folder["artifacts/packages"], "*.nupkg").Length);
+
+        LocalStoreAddresses at = KvServerRun.FreeAddresses();
+        await PasteAsync(
+            shell,
+            $"export KVCTL_SEEDS={at.Client} KV_LISTEN_CLIENT={at.Client} KV_LISTEN_PEER={at.Peer} "
+                + $"KV_LISTEN_HTTP={at.Http}\n" + """kvctl() { command kvctl "$@" --timeout 10m; }""");
+        string output = await PasteAsync(shell, commands[2]);
+        Assert.Contains("\nBern\ncity/1\tBern\ncity/2\tBasel\n", output);
+        Assert.Contains("\tcity/2\ttext:\t", output);
+        await PasteAsync(shell, "kill $!; wait $!; unset KVCTL_SEEDS ${!KV_LISTEN_*}; unset -f kvctl");
+    }
+
+    private async Task FollowStartAsync(TypedShell shell)
+    {
+        string port = $"{FreePorts.Choose(1)[0]}";
+        string[] commands = [.. Blocks("docs/start.md", "bash").Select(block => block.Replace("5000", port))];
+        string[] programs = Blocks("docs/start.md", "csharp");
+        Assert.Equal((6, 2), (commands.Length, programs.Length));
+
+        await PasteAsync(shell, commands[0] + commands[1]);
+        Assert.Matches("store1  id 1 .*\n  store2  id 2 .*\n  store3  id 3 ", await PasteAsync(shell, "cat *d.log"));
+        await File.WriteAllTextAsync(_folder["shop/Program.cs"], programs[0], Token);
+        Assert.Matches(@"(?m)^red", await PasteAsync(shell, commands[2]));
+        Assert.Matches(@"(?m)^red", await PasteAsync(shell, commands[3]));
+        Assert.Contains("404", await PasteAsync(shell, $"curl -s -w '%{{http_code}}' http://127.0.0.1:{port}/absent"));
+        Assert.Contains("Healthy", await PasteAsync(shell, $"curl -s http://127.0.0.1:{port}/health"));
+
+        await PasteAsync(shell, commands[4]);
+        await File.WriteAllTextAsync(_folder["hello/Program.cs"], programs[1], Token);
+        Assert.Matches("(?m)^hello$", await PasteAsync(shell, commands[5]));
+        LeaveOutAspNet(_folder["runtime"]);
+        Assert.Matches("(?m)^hello$", await PasteAsync(
+            shell, $"DOTNET_ROOT={_folder["runtime"]} runtime/dotnet hello/bin/Debug/net10.0/hello.dll"));
+    }
+
+    private async Task FollowDeployAsync(TypedShell shell)
+    {
+        int[] ports = FreePorts.Choose(3);
+        string Local(string text) => text.Replace("10.0.0.", "127.0.0.").Replace(":7400", $":{ports[0]}")
+            .Replace(":7401", $":{ports[1]}").Replace(":7402", $":{ports[2]}").Replace("/etc/kvstore", _folder.Path);
+        string[] commands = [.. Blocks("docs/deploy.md", "bash").Select(Local)];
+        string settings = Local(Assert.Single(Blocks("docs/deploy.md", "json")));
+
+        await PasteAsync(shell, commands[0].Replace("eng/packages.sh", "") + commands[1]);
+        foreach (int machine in new[] { 1, 2, 3 })
+        {
+            await File.WriteAllTextAsync(
+                _folder[$"{machine}.json"],
+                settings.Replace("127.0.0.1:", $"127.0.0.{machine}:")
+                    .Replace("/var/lib/kvstore", _folder[$"data{machine}"]),
+                Token);
+            await PasteAsync(shell, $"kvstore/kvserver --config {machine}.json 2>{machine}.log &");
+        }
+
+        await PasteAsync(shell, """kvctl() { kvstore/kvctl "$@" --timeout 10m; }""" + "\n" + commands[2]);
+        Assert.Matches("(?m)^hello$", await PasteAsync(shell, "kvctl get greeting"));
+    }
 
     /// <summary>A .NET runtime as it is without ASP.NET.</summary>
     private static void LeaveOutAspNet(string folder)
@@ -89,7 +137,7 @@ public sealed partial class FirstTenMinutesTests : IDisposable
         // What the packages depend on is on this machine, so that no network is needed.
         File.WriteAllText(settings, $"""
             <configuration>
-              <packageSources><clear /><add key="kvstore" value="{_folder["feed"]}" /></packageSources>
+              <packageSources><clear /></packageSources>
               <fallbackPackageFolders><add key="machine" value="{packages}" /></fallbackPackageFolders>
             </configuration>
             """);
@@ -105,20 +153,7 @@ public sealed partial class FirstTenMinutesTests : IDisposable
             ["MSBUILDDISABLENODEREUSE"] = "1",
             ["UseSharedCompilation"] = "false",
             ["PATH"] = string.Join(
-                ':', Path.Combine(home, ".dotnet/tools"), Path.GetDirectoryName(DotNet()),
-                System.Environment.GetEnvironmentVariable("PATH")),
+                ':', Path.GetDirectoryName(DotNet()), System.Environment.GetEnvironmentVariable("PATH")),
         };
-    }
-
-    private async Task PackAsync()
-    {
-        ProcessStartInfo start = OwnSession.Of(
-            "/bin/bash", [Path.Combine(Programs.RepositoryRoot, "eng/packages.sh"), "--built", _folder["feed"]]);
-        start.RedirectStandardError = true;
-        using Process packing = TestScope.Start(start);
-        string error = await packing.StandardError.ReadToEndAsync(Token);
-        await packing.WaitForExitAsync(Token);
-        Assert.True(packing.ExitCode == 0, error);
-        Assert.Equal(7, Directory.GetFiles(_folder["feed"], "*.nupkg").Length);
     }
 }

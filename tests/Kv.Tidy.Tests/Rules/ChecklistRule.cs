@@ -3,12 +3,12 @@ using System.Text.RegularExpressions;
 namespace Kv.Tidy.Tests.Rules;
 
 /// <summary>
-/// Bugs have tests: each row of docs/testing.md has one that carries the row in its name, so that it can be run by it.
+/// Bugs have tests: each row of the checklist has one that carries the row in its name, so that it can be run by it.
 /// A planted bug named by letter and number is one of these rows; a test class that is to find a planted bug exists.
 /// </summary>
 public static partial class ChecklistRule
 {
-    public const string PagePath = "docs/testing.md";
+    public const string PagePath = "tests/known-bugs.md";
 
     private const string Name = "checklist";
 

@@ -24,6 +24,24 @@ public static partial class DocsRule
         }
     }
 
+    /// <summary>A link to a section needs a heading of that name.</summary>
+    public static IEnumerable<Finding> CheckSections(SourceFile page, Func<string, SourceFile?> find)
+    {
+        string directory = Path.GetDirectoryName(page.Path)!;
+        for (int i = 0; i < page.Lines.Length; i++)
+        {
+            foreach (string link in Link().Matches(page.Lines[i]).Select(match => match.Groups[1].Value))
+            {
+                if (link.Split('#') is [var path, var section]
+                    && (path.Length == 0 ? page : find(Resolve(directory, path))) is { } target
+                    && !target.Lines.Any(line => line.StartsWith('#') && SectionName(line) == section))
+                {
+                    yield return page.At(i + 1, "docs", $"links to {link}, which has no such heading");
+                }
+            }
+        }
+    }
+
     /// <summary>`src/…` and the like in a page's text; what a build makes is not looked for.</summary>
     public static IEnumerable<Finding> CheckPaths(SourceFile page, Func<string, bool> exists)
     {
@@ -58,6 +76,10 @@ public static partial class DocsRule
     /// <summary>The names in bold that open a law: <c>**Read law.**</c>.</summary>
     public static IReadOnlySet<string> LawsOf(string page) =>
         LawTitle().Matches(page).Select(match => match.Groups[1].Value).ToHashSet();
+
+    private static string SectionName(string heading) => string.Concat(
+        heading.TrimStart('#', ' ').Where(c => char.IsLetterOrDigit(c) || c is ' ' or '-')
+            .Select(c => c == ' ' ? '-' : char.ToLowerInvariant(c)));
 
     private static string Resolve(string folder, string target)
     {
