@@ -142,7 +142,7 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
         string? failure =
             firstId is null ? "placement could not give ids now"
             : region is null || region.Descriptor.Epoch != before.Epoch ? "the region changed meanwhile"
-            : region.LeaderStore.IsNone ? "it has no known leader"
+            : region.LeaderStore.IsNone ? "the region has no known leader"
             : null;
         if (failure is not null)
         {
