@@ -32,8 +32,10 @@ internal static class ConfigCommands
     private static Command BuildSet(CommandRunner runner)
     {
         Argument<string> name = Name();
-        var value = new Argument<string>("value") { Description =
-            "The new value, written as 'config show' prints it." };
+        var value = new Argument<string>("value")
+        {
+            Description = "The new value, written as 'config show' prints it.",
+        };
         Option<bool> dryRun = DryRun();
         var command = new Command("set",
             "Changes a setting for the whole cluster. The change takes effect at once and survives restarts.")

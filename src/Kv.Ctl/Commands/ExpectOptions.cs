@@ -25,11 +25,15 @@ internal sealed class ExpectOptions
         CustomParser = result => CommandArguments.Parse(result, ParseRevision),
     };
 
-    private readonly Option<bool> _absent = new("--expect-absent") { Description =
-        "Requires that the key does not exist." };
+    private readonly Option<bool> _absent = new("--expect-absent")
+    {
+        Description = "Requires that the key does not exist.",
+    };
 
-    private readonly Option<bool> _ifAbsent = new("--if-absent") { Description =
-        "Requires that the key does not exist, like --expect-absent." };
+    private readonly Option<bool> _ifAbsent = new("--if-absent")
+    {
+        Description = "Requires that the key does not exist, like --expect-absent.",
+    };
 
     /// <summary>Adds the options; a command that has no use for an absent key gets none for that.</summary>
     public void AddTo(Command command, bool mayBeAbsent)

@@ -19,8 +19,10 @@ internal static class SchedulerCommands
             BuildConfig(runner),
         };
 
-    public static Argument<string> Name() => new("scheduler") { Description =
-        "The scheduler's name; see 'scheduler list'." };
+    public static Argument<string> Name() => new("scheduler")
+    {
+        Description = "The scheduler's name; see 'scheduler list'.",
+    };
 
     private static Command BuildList(CommandRunner runner)
     {
