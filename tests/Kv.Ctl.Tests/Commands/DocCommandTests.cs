@@ -13,7 +13,7 @@ public sealed class DocCommandTests
         string[] lines =
         [
             .. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "../../../../../docs"), "*.md")
-                .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>]*)"))
+                .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>\\]*)"))
                 .Where(match => match.Value[0] is '`' or ' ').Select(match => match.Groups[1].Value),
         ];
 
