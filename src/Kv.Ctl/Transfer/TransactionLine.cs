@@ -79,7 +79,7 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
         return true;
     }
 
-    /// <summary>Quotes are part of a key or value, so whoever uses them as a shell would writes another key.</summary>
+    /// <summary>Quotes are part of a key or value, so shell-style quoting would write another key.</summary>
     private static void RejectQuotes(string key, string line)
     {
         bool opens = key[0] is '"' or '\'';

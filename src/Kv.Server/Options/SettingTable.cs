@@ -1,4 +1,4 @@
-// Owns the list of all settings: what is not here is refused by name. docs/settings.md and config/ list the same
+// Owns the list of all settings: any other name is rejected. docs/settings.md and config/ list the same
 // keys, and a test compares them.
 using System.Globalization;
 using System.Text;
