@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;
@@ -47,6 +48,32 @@ public sealed class LinkTests
         Assert.Equal(
             ["", "cut link", "cut link"],
             _world.World.Status().Stores.Select(static store => string.Join(',', store.Troubles)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void VoterThatReachesNoQuorum_IsNotMadeLeader(bool isCut)
+    {
+        // Store 1 reaches all others, which are cut off from each other.
+        var world = new ObedientWorld(5, new PlacementOptions { VotersPerRegion = 5 });
+        world.Add(1, 2, 3, 4, 5);
+        ulong[] followers = [2, 3, 4, 5];
+        foreach (ulong store in isCut ? followers : [])
+        {
+            world[store].Change = report => report.SilentStores.Add(followers.Except([store]));
+        }
+
+        world.Start().Run(2);
+
+        string? refusal = null;
+        world.World.Driver.TransferLeader(new RegionId(10), new StoreId(2), dryRun: true, r => refusal = r.Refusal);
+        PeerChange removal = new() { Kind = PeerChangeKind.Remove, StoreId = 1 };
+        world.World.Driver.ChangePeers(new RegionId(10), [removal], dryRun: false, static _ => { });
+        world.Run(5);
+
+        Assert.Equal(isCut ? "store 2 reaches too few voters of region 10 to be elected" : null, refusal);
+        Assert.Equal(isCut ? 1 : 0, world.LedBy(1));
     }
 
     [Fact]

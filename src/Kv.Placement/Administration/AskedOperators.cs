@@ -217,6 +217,8 @@ internal sealed class AskedOperators(Leadership lead)
         : region.AppliedOn(to) is { } applied && applied + lead.Options.LagEntriesMax < region.Committed
             ? $"the peer of region {region.Descriptor.Id} on store {to} has not caught up: it is "
                 + $"{region.Committed - applied} entries behind"
+        : lead.Links.LacksQuorum(region.Descriptor, to)
+            ? $"store {to} reaches too few voters of region {region.Descriptor.Id} to be elected"
         : null;
 
     private string? RefuseSplit(RegionEntry region, IReadOnlyList<byte[]> keys, int newRegions) =>

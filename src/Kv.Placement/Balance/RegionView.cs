@@ -77,7 +77,9 @@ public sealed record RegionView(
 /// <param name="Id">The peer.</param>
 /// <param name="Store">The store that holds it.</param>
 /// <param name="Voter">A full voter, not a learner and not on its way in or out.</param>
-/// <param name="UpToDate">Its own store has reported it and it is close behind the leader.</param>
+/// <param name="UpToDate">
+/// Its own store has reported it, it is close behind the leader, and it reaches a quorum of the voters.
+/// </param>
 public readonly record struct PeerView(PeerId Id, StoreId Store, bool Voter, bool UpToDate)
 {
     /// <summary>Why it has stopped though its store is up; null = it has not.</summary>

@@ -57,7 +57,8 @@ internal sealed class ClusterViews(Leadership lead)
             PeerDescriptor peer = descriptor.Peers[i];
             string? stopped = lead.Liveness.WhyStopped(peer.Id);
             bool upToDate = stopped is null && region.AppliedOn(peer.Store) is { } applied
-                && applied + lead.Options.LagEntriesMax >= region.Committed;
+                && applied + lead.Options.LagEntriesMax >= region.Committed
+                && !lead.Links.LacksQuorum(descriptor, peer.Store);
             peers[i] = new PeerView(peer.Id, peer.Store, peer.Role == PeerRole.Voter, upToDate) { Stopped = stopped };
         }
 

@@ -1,5 +1,7 @@
 using Kv.Base;
 using Kv.Placement.Driver;
+using Kv.Protocol;
+using Kv.Protocol.V1;
 
 namespace Kv.Placement.Cluster;
 
@@ -27,6 +29,24 @@ internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverCon
         int others = stores.All.Count(other => other != store && !other.IsGivenUp);
         int bad = stores.All.Count(other => IsUnstable(store, other) || IsUnstable(other, store));
         return bad >= 2 && bad * 2 > others;
+    }
+
+    /// <summary>
+    /// Whether the region's voter on this store reaches too few voters to be elected. A transfer to it would only
+    /// depose the leader. Of three voters, the leader's own vote is enough.
+    /// </summary>
+    public bool LacksQuorum(RegionDescriptor region, StoreId id)
+    {
+        if (region.Peers.Count <= 3 || !stores.TryFind(id, out StoreEntry? store) || !IsReporting(store))
+        {
+            return false;
+        }
+
+        StoreId[] voters =
+            [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner).Select(static peer => peer.Store)];
+        int reached = voters.Count(voter => !stores.TryFind(voter, out StoreEntry? other)
+            || !(Misses(store, other) || (IsReporting(other) && Misses(other, store))));
+        return reached * 2 <= voters.Length;
     }
 
     private IEnumerable<StoreEntry> Reporting => stores.All.Where(IsReporting);
