@@ -19,6 +19,9 @@ internal sealed class KeyQueue(RegionHandle region)
     private const long CallerCostMax = 4L << 20;
     private const long CallerCostMin = 16L << 10;
 
+    /// <summary>Up to so many waiting writers of its keys, a read goes first.</summary>
+    private const int ShortQueueMax = 3;
+
     private readonly Dictionary<IResponseSink, long> _callerCosts = [];
     private readonly List<KeyWaiter> _waiting = [];
 
@@ -49,7 +52,7 @@ internal sealed class KeyQueue(RegionHandle region)
         }
         else
         {
-            long rank = waiter.Rank;
+            long rank = waiter.Rank = waiter.IsRead ? RankRead(waiter) : waiter.WaitsSince;
             _waiting.Insert(
                 hasTurn || waiter.Settles ? 0 : _waiting.FindLastIndex(one => one.Rank <= rank) + 1, waiter);
         }
@@ -117,6 +120,18 @@ internal sealed class KeyQueue(RegionHandle region)
             | (claim.Use == KeyUse.Write ? KeyUse.Share : KeyUse.None)
             | (claim.Use == KeyUse.Write && waiter.TakesHolds ? KeyUse.Read : KeyUse.None)
             | (waiter.Reserves ? KeyUse.Admitted : KeyUse.None);
+
+    /// <summary>
+    /// A read costs the next writer a round of consensus, because that writer cannot share a log entry with the end of
+    /// the hold. So it joins a long queue in the middle: frequent reads would otherwise halve the rate of commits.
+    /// </summary>
+    private long RankRead(KeyWaiter read)
+    {
+        HashSet<ByteString> keys = [.. read.Claims.Select(static claim => claim.Key)];
+        List<KeyWaiter> writers =
+            _waiting.FindAll(one => !one.IsRead && Array.Exists(one.Claims, claim => keys.Contains(claim.Key)));
+        return writers.Count <= ShortQueueMax ? long.MinValue : writers[(writers.Count / 2) - 1].Rank;
+    }
 
     private (ByteString Key, Hold? Hold)? FindObstacle(KeyWaiter waiter, HoldSet? holds)
     {

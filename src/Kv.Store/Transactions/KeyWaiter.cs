@@ -32,11 +32,11 @@ internal sealed class KeyWaiter(
 
     public required Instant ArrivedAt { get; init; }
 
-    /// <summary>
-    /// When its caller began to wait, in nanoseconds. The lowest is served first. Reads come before all writers, since
-    /// together they delay a writer by one round only.
-    /// </summary>
-    public long Rank => IsRead ? long.MinValue : ArrivedAt.Nanoseconds - ((request.Wait?.WaitedMs ?? 0) * 1_000_000L);
+    /// <summary>When its caller began to wait, in nanoseconds.</summary>
+    public long WaitsSince => ArrivedAt.Nanoseconds - ((request.Wait?.WaitedMs ?? 0) * 1_000_000L);
+
+    /// <summary>Its place in the queue. The lowest is served first.</summary>
+    public long Rank { get; set; }
 
     /// <summary>Whether it has met an obstacle in the queue.</summary>
     public bool HasWaited { get; set; }

@@ -53,6 +53,30 @@ public sealed partial class StepTests
     }
 
     [Theory]
+    [InlineData(3, "first")]
+    [InlineData(4, "2")]
+    public void Read_GoesBeforeFewWriters_AndJoinsALongQueueInTheMiddle(int writers, string value)
+    {
+        TransactionId[] holders = [.. Enumerable.Range(0, writers + 1).Select(_ => NewTransaction())];
+        Hold(holders[0], Put("a", "first"));
+        for (int i = 1; i <= writers; i++)
+        {
+            Send((ulong)i, new Request { Step = NewHold(holders[i], Put("a", $"{i}")), Wait = new() { MaxMs = 900 } });
+        }
+
+        Send(9, Get("a"));
+        foreach (TransactionId holder in holders)
+        {
+            var settle = new TransactionStep { Kind = StepKind.Settle, Transaction = holder, Committed = true };
+            settle.Key = StoreRig.Text("a");
+            _rig.Ask(new Request { RegionId = StoreRig.Left, Version = StoreRig.Version, Step = settle });
+            _rig.Pass(20);
+        }
+
+        Assert.Equal(value, _responses.Single(static response => response.Id == 9).Get.Value.ToStringUtf8());
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Reservation_KeepsWritersWaiting_UntilItIsUsedOrExpires(bool isUsed)
