@@ -31,8 +31,10 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
         $"{exitCode}\n",
         await ShellAsync($$"""
             TTL=1h
-            {{Job}}{{end}}
-            wait $holder 2>/dev/null; code=$?; echo $code
+            {{Job}}
+            # The shell reports a killed job as soon as it notices, which may be before the wait.
+            { {{end}}; wait $holder; code=$?; } 2>/dev/null
+            echo $code
             # Only a killed kvctl leaves its lock behind; otherwise the processes end before it does.
             while [ $code = 137 ] && [ -n "$(survivors)" ]; do sleep 0.05; done
             survivors
