@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Bench.Loads;
 using Kv.Bench.Results;
 
 namespace Kv.Bench;
@@ -7,7 +8,7 @@ internal sealed record BenchOptions
 {
     public const string Usage =
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
-        + "[--kinds put,get,scan,pair,apart] "
+        + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
 
@@ -97,7 +98,9 @@ internal sealed record BenchOptions
             };
         }
 
-        return options;
+        return options.ValueBytes >= Records.ValueBytesMin || options.EngineGets + options.EngineKeys > 0
+            ? options
+            : throw new ArgumentException($"--value is below the {Records.ValueBytesMin} bytes of key and checksum");
     }
 
     private static int Number(string text, int min, int max) =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using Kv.Bench.Etcd;
+using Kv.Bench.Loads;
 using Kv.Ctl.Playground;
 using Kv.Rpc;
 using Kv.Rpc.Client;

@@ -1,3 +1,4 @@
+using Kv.Bench.Loads;
 using Kv.Client;
 
 namespace Kv.Bench;

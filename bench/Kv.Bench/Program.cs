@@ -4,6 +4,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Bench;
+using Kv.Bench.Loads;
 using Kv.Bench.Results;
 using Kv.Client;
 using Kv.Client.Admin;
@@ -85,7 +86,7 @@ try
                 : ["--log-level", "warn"]);
         cluster.Start();
         var splits = Enumerable.Range(1, options.Regions - 1)
-            .Select(i => (ReadOnlyMemory<byte>)LoadRun.PlaceOf(i, options.Regions));
+            .Select(i => (ReadOnlyMemory<byte>)Records.PlaceOf(i, options.Regions));
         await cluster.FoundAsync(splits, TimeSpan.FromSeconds(30), CancellationToken.None);
         await cluster.WaitReadyAsync(TimeSpan.FromSeconds(30), CancellationToken.None);
         processIds = [.. cluster.Stores.Select(store => store.ProcessId)];
@@ -101,16 +102,22 @@ try
 
     string metric = options.Etcd.Count > 0 ? "etcd_disk_wal_fsync_duration_seconds_count" : "kv_log_syncs_total";
     string allocated = options.Etcd.Count > 0 ? "go_memstats_alloc_bytes_total" : "dotnet_gc_heap_total_allocated";
+    var workload = new Workload(target, new Records(options.Keys, options.ValueBytes));
     var run = new LoadRun(
-        target, new ProcessMeter(processIds), new MetricMeter(metrics, metric), new MetricMeter(metrics, allocated),
-        options.Keys, options.ValueBytes);
+        target.Name, workload, new ProcessMeter(processIds), new MetricMeter(metrics, metric),
+        new MetricMeter(metrics, allocated));
     string groups = options.Etcd.Count > 0 ? "one group" : $"{options.Regions} regions";
     Console.WriteLine(
         $"# {target.Name}: {Environment.ProcessorCount} cores, {options.Keys} keys of 16 bytes, "
         + $"values of {options.ValueBytes} bytes, {groups}, 3 stores on loopback, sync on, client on the same machine");
-    await run.LoadAsync(concurrency: 64);
+    if (options.Kinds.Any(static kind => kind != LoadKind.Grow))
+    {
+        await workload.LoadAsync(concurrency: 64);
+    }
+
     Console.WriteLine(
-        "kind   conc      ops/s    p50 ms    p99 ms  p99.9 ms  cpu µs/op  syncs/op    RSS MB  disk B/op  alloc B/op");
+        "kind   conc      ops/s    p50 ms    p99 ms  p99.9 ms  cpu µs/op  syncs/op    RSS MB  disk B/op  alloc B/op"
+        + "  write amp");
     foreach (LoadKind kind in options.Kinds)
     {
         foreach (int concurrency in options.Concurrency)
@@ -190,4 +197,8 @@ static string Line(LoadResult result) => string.Create(
     $"{result.Kind,-5} {result.Concurrency,5} {result.PerSecond,10:F0} {result.P50Ms,9:F3} {result.P99Ms,9:F3} "
     + $"{result.P999Ms,9:F3} {result.CpuMicrosPerOperation,10:F1} {result.SyncsPerOperation,9:F4} "
     + $"{result.ResidentMegabytes,9:F0} {result.DiskBytesPerOperation,10:F0} "
-    + $"{result.AllocatedBytesPerOperation,11:F0}");
+    + $"{result.AllocatedBytesPerOperation,11:F0} {result.WriteAmplification,10:F1}")
+    + (result.RatesOverTime is { } rates
+        ? $"\n      ops/s, every {RateOverTime.WindowSeconds} s: "
+            + string.Join(' ', rates.Select(static rate => (long)rate))
+        : "");

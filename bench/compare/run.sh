@@ -7,12 +7,14 @@
 # The first target is what the others are compared with:
 #   kvstore          this checkout, built first; with KVSERVER_PATH nothing is built, and that kvserver runs
 #   kvstore=FOLDER   another checkout that is built, with its own kvserver and its own client
+#   server=PATH      another kvserver, such as one of eng/release.sh, with this checkout's client and loads
 #   etcd             has no regions: it runs once and is compared with every number of them
 #   command=PATH     any program that keeps the contract in README.md beside this script
 #
 # Options and their defaults:
 #   --regions 1,8,1024  --callers 1,64,256  --kinds put,get,scan  --rounds 3  --seconds 5
-#   (other kinds: pair and apart, transactions that set two keys side by side, and half of the key space apart)
+#   (other kinds: pair, apart, grow, and a to f for YCSB; README.md beside this script defines them)
+#   --keys 100000  --value 256    the number of keys that are loaded first, and the bytes of a value
 #   --data FOLDER    where the targets keep their data (TMPDIR, otherwise /tmp)
 #
 # Each target gets the rest of the environment as it is.
@@ -29,6 +31,8 @@ callers=1,64,256
 kinds=put,get,scan
 rounds=3
 seconds=5
+keys=
+value=
 data=${TMPDIR:-/tmp}
 targets=()
 while [ $# -gt 0 ]; do
@@ -37,7 +41,7 @@ while [ $# -gt 0 ]; do
       sed -n '2,/^set /s/^# \{0,1\}//p' bench/compare/run.sh
       exit 0
       ;;
-    --regions | --callers | --kinds | --rounds | --seconds | --data)
+    --regions | --callers | --kinds | --rounds | --seconds | --keys | --value | --data)
       [ $# -ge 2 ] || stop "$1 needs a value (--help shows the options)"
       declare "${1#--}=$2"
       shift
@@ -58,8 +62,11 @@ check_numbers() {
 }
 check_numbers --regions "$regions" 10000
 check_numbers --callers "$callers" 10000
-[[ "$kinds," =~ ^((put|get|scan|pair|apart),)+$ ]] ||
-  stop "--kinds: '$kinds' is no list of put, get, scan, pair and apart"
+[[ "$kinds," =~ ^((put|get|scan|pair|apart|grow|[a-f]),)+$ ]] ||
+  stop "--kinds: '$kinds' is no list of put, get, scan, pair, apart, grow and a to f"
+[[ "$keys" =~ ^([1-9][0-9]{3,7})?$ ]] || stop "--keys: '$keys' is no number from 1000 to 99999999"
+[[ "$value" =~ ^([1-9][0-9]{1,5})?$ && "${value:-28}" -ge 28 ]] ||
+  stop "--value: '$value' is no number from 28 to 999999"
 [[ "$rounds" =~ ^[1-9][0-9]{0,2}$ ]] || stop "--rounds: '$rounds' is no number from 1 to 999"
 [[ "$seconds" =~ ^[1-9][0-9]{0,2}$ ]] || stop "--seconds: '$seconds' is no number from 1 to 999"
 [ "${#targets[@]}" -gt 0 ] || stop "no target is named, such as kvstore or etcd (--help shows them all)"
@@ -90,6 +97,12 @@ for target in "${targets[@]}"; do
       programs+=("$path/$bench")
       servers+=("$path/$server")
       ;;
+    server=?*)
+      [[ -f "$path" && -x "$path" ]] || stop "$target: $path is no program"
+      names+=("$(basename "$(dirname "$path")")")
+      programs+=("$PWD/$bench")
+      servers+=("$path")
+      ;;
     etcd)
       command -v etcd >/dev/null || stop "etcd is not installed: apt-get update && apt-get install etcd-server"
       names+=(etcd)
@@ -104,7 +117,7 @@ for target in "${targets[@]}"; do
       programs+=("$path")
       servers+=("")
       ;;
-    *) stop "unknown target '$target': kvstore, kvstore=FOLDER, etcd or command=PATH" ;;
+    *) stop "unknown target '$target': kvstore, kvstore=FOLDER, server=PATH, etcd or command=PATH" ;;
   esac
 done
 
@@ -151,7 +164,7 @@ run_target() {
   local log="$results/$((i + 1))-${names[i]}.log"
   TMPDIR=$work KVSERVER_PATH=${servers[i]} "${programs[i]}" --kinds "$kind" --concurrency "$callers" \
     --seconds "$seconds" --regions "${groups/any/1}" --json "$results/$((i + 1))-$groups-${names[i]}.json" \
-    >>"$log" 2>&1 </dev/null &
+    ${keys:+--keys "$keys"} ${value:+--value "$value"} >>"$log" 2>&1 </dev/null &
   wait $! || {
     failures=$((failures + 1))
     say "${names[i]} failed (whole output: $log):" >&2

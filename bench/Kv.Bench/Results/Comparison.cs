@@ -22,6 +22,18 @@ internal sealed class Comparison
         new("bytes allocated by all servers per operation", static run => run.AllocatedBytesPerOperation),
     ];
 
+    /// <summary>Shown when a run has them: it wrote something, or took long enough.</summary>
+    private static readonly Measure[] OptionalMeasures =
+    [
+        new("write amplification: bytes on disk per byte and store", static run => run.WriteAmplification),
+        new(
+            $"operations per second in the first {RateOverTime.WindowSeconds} s",
+            static run => run.RatesOverTime is [var first, ..] ? first : double.NaN),
+        new(
+            $"operations per second in the last {RateOverTime.WindowSeconds} s",
+            static run => run.RatesOverTime is [.., var last] ? last : double.NaN),
+    ];
+
     private readonly (int Column, string Target)[] _targets;
     private readonly Load[] _loads;
     private readonly ILookup<(int Column, Load Load), LoadResult> _results;
@@ -57,7 +69,9 @@ internal sealed class Comparison
         int most = _results.Max(static some => some.Count());
         output.WriteLine($"runs of each load: {(fewest == most ? "" : $"{fewest} to ")}{most}; for each target their "
             + "median, lowest..highest, and the ratio to the first target's median");
-        foreach (Measure measure in Measures)
+        LoadResult[] runs = [.. _results.SelectMany(static some => some)];
+        foreach (Measure measure in Measures.Concat(
+            OptionalMeasures.Where(optional => runs.Select(optional.Of).Any(double.IsFinite))))
         {
             output.WriteLine();
             output.WriteLine(measure.Name);

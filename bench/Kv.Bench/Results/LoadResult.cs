@@ -15,6 +15,17 @@ internal enum LoadKind
 
     /// <summary>A transaction that sets two keys, half of the key space apart.</summary>
     Apart,
+
+    /// <summary>Puts of new keys.</summary>
+    Grow,
+
+    /// <summary>YCSB's workloads, as bench/compare/README.md lists them.</summary>
+    A,
+    B,
+    C,
+    D,
+    E,
+    F,
 }
 
 /// <summary>
@@ -24,7 +35,8 @@ internal enum LoadKind
 internal sealed record LoadResult(
     string Target, LoadKind Kind, int Concurrency, long Operations, double Seconds, double P50Ms, double P99Ms,
     double P999Ms, double CpuMicrosPerOperation, double ResidentMegabytes, double SyncsPerOperation = double.NaN,
-    double DiskBytesPerOperation = double.NaN, double AllocatedBytesPerOperation = double.NaN)
+    double DiskBytesPerOperation = double.NaN, double AllocatedBytesPerOperation = double.NaN,
+    double WriteAmplification = double.NaN, IReadOnlyList<double>? RatesOverTime = null)
 {
     private static readonly JsonSerializerOptions Json = new()
     {

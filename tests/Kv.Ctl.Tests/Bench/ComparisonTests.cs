@@ -59,6 +59,17 @@ public sealed class ComparisonTests : IDisposable
     }
 
     [Fact]
+    public void LongRunOfWrites_ShowsAmplification_AndItsFirstAndLastRate()
+    {
+        LoadResult run = Run(1, 100) with { WriteAmplification = 8.9, RatesOverTime = [120, 90, 70] };
+
+        string[] lines = Write(new ComparedRuns(1, "kvstore", 8, [LoadResult.Parse(run.ToJson())]));
+
+        Assert.Matches(
+            "amplification.* 8.90 .*first 30 s.* 120 .*last 30 s.* 70.0 ", string.Join(' ', lines[^13..]));
+    }
+
+    [Fact]
     public void RunThatFailed_IsMissing()
     {
         string[] lines = Write(
@@ -98,8 +109,8 @@ public sealed class ComparisonTests : IDisposable
     [InlineData("null", "null")]
     [InlineData("""{"Target":"x","Kind":"put"}""", "P50Ms")]
     [InlineData(
-        """{"Target":"x","Kind":7,"Concurrency":1,"Operations":1,"Seconds":1,"P50Ms":1,"P99Ms":1,"P999Ms":1,"CpuMicrosPerOperation":1,"ResidentMegabytes":1}""",
-        "kind 7")]
+        """{"Target":"x","Kind":99,"Concurrency":1,"Operations":1,"Seconds":1,"P50Ms":1,"P99Ms":1,"P999Ms":1,"CpuMicrosPerOperation":1,"ResidentMegabytes":1}""",
+        "kind 99")]
     [InlineData(
         """{"Target":"x","Kind":"put","Concurrency":1,"Operations":0,"Seconds":1,"P50Ms":1,"P99Ms":1,"P999Ms":1,"CpuMicrosPerOperation":1,"ResidentMegabytes":1}""",
         "Operations")]

@@ -1,4 +1,4 @@
-namespace Kv.Bench;
+namespace Kv.Bench.Loads;
 
 /// <summary>
 /// What is measured: a store of bytes, reached over its own client. Every value read is checked by the caller.

@@ -1,0 +1,119 @@
+using Kv.Base;
+using Kv.Bench.Results;
+
+namespace Kv.Bench.Loads;
+
+/// <summary>
+/// The operations of each kind of load. Every result is checked. The YCSB mixes are those of Cooper et al.,
+/// "Benchmarking Cloud Serving Systems with YCSB", 2010.
+/// </summary>
+internal sealed class Workload(ITarget target, Records records)
+{
+    private const int ScanRows = 100;
+
+    /// <summary>A prime above every count of keys: multiples of it scatter the popular keys over all regions.</summary>
+    private const long Scatter = 2_654_435_761;
+
+    private readonly Zipfian _ranks = new(records.LoadedCount);
+
+    // Acknowledged inserts, oldest first. Callers lock the list.
+    private readonly List<int> _inserted = [];
+    private int _lastNumber = records.LoadedCount - 1;
+    private long _putCount;
+
+    /// <summary>Key and value bytes of all puts so far.</summary>
+    public long WrittenBytes => Interlocked.Read(ref _putCount) * (Records.KeyBytes + records.ValueBytes);
+
+    public async Task LoadAsync(int concurrency)
+    {
+        int next = -1;
+        await Task.WhenAll(Enumerable.Range(0, concurrency).Select(async _ =>
+        {
+            for (int i; (i = Interlocked.Increment(ref next)) < records.LoadedCount;)
+            {
+                await PutAsync(i, salt: (ulong)i);
+            }
+        }));
+    }
+
+    /// <summary>Runs one operation.</summary>
+    public Task StepAsync(LoadKind kind, DeterministicRandom random) => kind switch
+    {
+        LoadKind.Put => PutAsync(random.Next(records.LoadedCount), random.NextUInt64()),
+        LoadKind.Get => GetAsync(random.Next(records.LoadedCount)),
+        LoadKind.Scan => ScanAsync(random.Next(records.LoadedCount - ScanRows), ScanRows),
+        LoadKind.Pair => PutBothAsync(random, distance: 1),
+        LoadKind.Apart => PutBothAsync(random, distance: records.LoadedCount / 2),
+        LoadKind.Grow => InsertAsync(random),
+        LoadKind.A when random.Chance(0.5) => PutAsync(Popular(random), random.NextUInt64()),
+        LoadKind.B when random.Chance(0.05) => PutAsync(Popular(random), random.NextUInt64()),
+        LoadKind.D or LoadKind.E when random.Chance(0.05) => InsertAsync(random),
+        LoadKind.F when random.Chance(0.5) => ReadAndPutAsync(Popular(random), random.NextUInt64()),
+        LoadKind.A or LoadKind.B or LoadKind.C or LoadKind.F => GetAsync(Popular(random)),
+        LoadKind.D => GetAsync(Recent(random)),
+        LoadKind.E => ScanAsync(Popular(random), random.Next(1, ScanRows + 1)),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+    };
+
+    private int Popular(DeterministicRandom random) => (int)(_ranks.Next(random) * Scatter % records.LoadedCount);
+
+    private int Recent(DeterministicRandom random)
+    {
+        int age = _ranks.Next(random) + 1;
+        lock (_inserted)
+        {
+            return age <= _inserted.Count ? _inserted[^age] : records.LoadedCount + _inserted.Count - age;
+        }
+    }
+
+    private Task PutAsync(int number, ulong salt)
+    {
+        Interlocked.Increment(ref _putCount);
+        return target.PutAsync(records.KeyOf(number), records.ValueOf(number, salt), CancellationToken.None);
+    }
+
+    private async Task InsertAsync(DeterministicRandom random)
+    {
+        int number = Interlocked.Increment(ref _lastNumber);
+        await PutAsync(number, random.NextUInt64());
+        lock (_inserted)
+        {
+            _inserted.Add(number);
+        }
+    }
+
+    private Task PutBothAsync(DeterministicRandom random, int distance)
+    {
+        int number = random.Next(records.LoadedCount);
+        int other = (number + distance) % records.LoadedCount;
+        Interlocked.Add(ref _putCount, 2);
+        return target.PutBothAsync(
+            records.KeyOf(number), records.ValueOf(number, random.NextUInt64()), records.KeyOf(other),
+            records.ValueOf(other, random.NextUInt64()), CancellationToken.None);
+    }
+
+    private async Task GetAsync(int number)
+    {
+        byte[] key = records.KeyOf(number);
+        ReadOnlyMemory<byte>? value = await target.GetAsync(key, CancellationToken.None);
+        records.Check(key, value is { } found ? found.Span : default);
+    }
+
+    /// <summary>Two operations, as in YCSB, and no transaction.</summary>
+    private async Task ReadAndPutAsync(int number, ulong salt)
+    {
+        await GetAsync(number);
+        await PutAsync(number, salt);
+    }
+
+    private async Task ScanAsync(int first, int count)
+    {
+        int start = Math.Min(first, records.LoadedCount - 1 - count);
+        int rows = await target.ScanAsync(
+            records.KeyOf(start), records.KeyOf(start + count), count, records.Check, CancellationToken.None);
+        if (rows != count)
+        {
+            throw new InvalidOperationException($"a scan gave {rows} rows, {count} are there");
+        }
+    }
+}
