@@ -68,7 +68,9 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         {
             await await Task.WhenAny(reading, writing);
 
-            // The client sent all it wants: the stream ends when the last answer is out.
+            // The client sent all it wants: the stream ends when the last answer is out. The reader must not leave
+            // by itself: the writer could then end before the reader's task, and EndAsync would reset the call.
+            Leave(1);
             await writing;
         }
         catch (Exception e) when (_tooSlow.Task.IsCompleted && e is OperationCanceledException or RpcException)
@@ -167,8 +169,6 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
             // The reader keeps its last message until the next one comes, outside of any reservation.
             batch.Requests.Clear();
         }
-
-        Leave(1);
     }
 
     private async Task WaitForRoomAsync(CancellationToken cancellationToken)
