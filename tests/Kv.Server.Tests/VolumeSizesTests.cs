@@ -22,7 +22,7 @@ public sealed class VolumeSizesTests
             {
                 Store = fitted.Store with { DiskTightBytes = 0, DiskCompactionBytesMax = 0, DiskCrowdedBytes = 0 },
             });
-        Assert.Equal(320 * Mebi, fitted.Store.DiskTightBytes);
+        Assert.Equal(352 * Mebi, fitted.Store.DiskTightBytes);
         Assert.Equal(256 * Mebi, VolumeSizes.ReserveBytes(64 * Gibi));
     }
 
@@ -41,6 +41,21 @@ public sealed class VolumeSizesTests
         long taken = store.LogBytesTarget + VolumeSizes.WalBytes(mebi * Mebi)
             + VolumeSizes.ReserveBytes(mebi * Mebi) + store.DiskTightBytes;
         Assert.InRange(taken, 0, mebi * Mebi / 2);
+    }
+
+    [Theory]
+    [InlineData(16, 8_192, 8)]
+    [InlineData(64, 8_192, 32)]
+    [InlineData(1_024, 8_192, 64)]
+    [InlineData(1_024, 768, 16)]
+    public void Memtables_GrowAsFarAsVolumeAndMemoryAllow_AndTheirCompactionHasSpace(
+        long volumeGibi, long memoryMebi, long memtableMebi)
+    {
+        ServerOptions options = VolumeSizes.Fit(
+            new ServerOptions { Memory = new MemoryBudget(memoryMebi * Mebi) }, volumeGibi * Gibi, Nothing);
+
+        Assert.Equal(memtableMebi * Mebi, EngineSizes.For(options, "engine").DataWriteBufferBytesMax);
+        Assert.InRange(options.Store.DiskCompactionBytesMax, 52 * memtableMebi * Mebi, volumeGibi * Gibi / 32);
     }
 
     [Fact]

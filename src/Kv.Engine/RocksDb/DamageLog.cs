@@ -123,7 +123,7 @@ internal sealed unsafe class DamageLog(string folder)
         {
             if (_held.Contains(family) && Tables(database).All(table => table.Family != family))
             {
-                SetCompactions(database, family, "false");
+                SetCompactions(database, family, isOff: false);
                 _held.Remove(family);
             }
         }
@@ -133,12 +133,10 @@ internal sealed unsafe class DamageLog(string folder)
     private static void Throw(DatabaseHandle database, byte* error, string operation, string subject) =>
         throw database.Damage.Explain(database, RocksDbError.Take(error), operation, subject);
 
-    private static void SetCompactions(DatabaseHandle database, ColumnFamily family, string isOff)
+    private static void SetCompactions(DatabaseHandle database, ColumnFamily family, bool isOff)
     {
         using DatabaseHandle.Use use = database.Enter();
-        byte* error = null;
-        Native.SetFamilyOption(use.Pointer, use.Family(family), "disable_auto_compactions", isOff, &error);
-        RocksDbError.Check(error, "option change", use.Database.Folder);
+        use.SetOptions(family, ("disable_auto_compactions", isOff ? 1 : 0));
     }
 
     private void StartLookUp()
@@ -188,7 +186,7 @@ internal sealed unsafe class DamageLog(string folder)
                 {
                     if (_held.Add(table.Family))
                     {
-                        SetCompactions(database, table.Family, "true");
+                        SetCompactions(database, table.Family, isOff: true);
                     }
                 }
             }

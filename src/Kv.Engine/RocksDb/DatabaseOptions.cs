@@ -24,12 +24,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // A get walks from the last whole key of a block to its own, a cache miss for each row. RocksDB's default is 16.
     private const int RowsPerWholeKey = 4;
 
-    // Memory tables are small, so that inserts stay in the processor's caches. Twice RocksDB's four files before they
-    // are merged into the next level (64 MiB, half of that level's size): half the rewriting of what lies there.
-    private const int Level0CompactionFiles = 8;
-
-    private const int FirstLevelTables = 4;
-
     // Indexes and filters take up to a twentieth of the tables. While the tables are at most so many times as large as
     // the cache, each stays there as one block, and a get costs a third less than with parts that are looked up.
     private const int WholeIndexTimes = 8;
@@ -87,6 +81,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     }
 
     internal DamageLog Damage { get; }
+
+    internal EngineLoad Load { get; } = new();
 
     internal NativeObject Database { get; }
 
@@ -201,10 +197,11 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
         Native.OptionsSetMaxWriteBufferCount(pointer, 3);
 
+        var shape = LevelShape.For(options, dataBytes: 0);
         Native.OptionsSetDynamicLevelBytes(pointer, 1);
-        Native.OptionsSetMaxBytesForLevelBase(pointer, (ulong)(FirstLevelTables * options.TableBytes));
-        Native.OptionsSetLevel0CompactionFiles(pointer, Level0CompactionFiles);
-        Native.OptionsSetLevel0SlowdownFiles(pointer, (Level0CompactionFiles + options.NewTablesMax) / 2);
+        Native.OptionsSetMaxBytesForLevelBase(pointer, (ulong)shape.BaseLevelBytes);
+        Native.OptionsSetLevel0CompactionFiles(pointer, shape.Level0Files);
+        Native.OptionsSetLevel0SlowdownFiles(pointer, shape.Level0SlowdownFiles);
         Native.OptionsSetLevel0StopFiles(pointer, options.NewTablesMax);
         Native.OptionsSetTargetFileSizeBase(pointer, (ulong)options.TableBytes);
 

@@ -106,14 +106,4 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, EntryPoint = "rocksdb_sstfilewriter_delete")]
     internal static partial void TableWriterDelete(nint writer, byte* key, nuint keyLength, byte** error);
-
-    /// <summary>Changes one option of a family while it is in use.</summary>
-    internal static void SetFamilyOption(nint database, nint family, string name, string value, byte** error)
-    {
-        var nameText = (byte*)Marshal.StringToCoTaskMemUTF8(name);
-        var valueText = (byte*)Marshal.StringToCoTaskMemUTF8(value);
-        SetFamilyOptions(database, family, 1, &nameText, &valueText, error);
-        Marshal.FreeCoTaskMem((nint)nameText);
-        Marshal.FreeCoTaskMem((nint)valueText);
-    }
 }

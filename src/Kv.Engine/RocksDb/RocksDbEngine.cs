@@ -45,7 +45,10 @@ public sealed unsafe class RocksDbEngine : IEngine
         _options = database.Options;
         _drop = new TableDrop(CheckWrite);
         _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.TombstoneFlushDelay);
+        Tuner = new LevelTuner(database, options, () => Volatile.Read(ref _failure) is not null);
     }
+
+    internal LevelTuner Tuner { get; }
 
     /// <summary>For tests, see <see cref="TableDrop.Passed"/>.</summary>
     internal Action<string>? DropPassed
@@ -158,6 +161,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         _reclaimer.AddTombstones(own.TombstoneCount);
+        Options.Load.AddWrites(own.Count);
 
         GC.KeepAlive(own);
     }
@@ -296,8 +300,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
         {
             text.Append(CultureInfo.InvariantCulture, $"{family} memory table bytes: ");
-            text.Append(Property(use, family, "rocksdb.size-all-mem-tables")).Append('\n');
-            text.Append(Property(use, family, "rocksdb.cfstats-no-file-histogram"));
+            text.Append(use.Property(family, "rocksdb.size-all-mem-tables")).Append('\n');
+            text.Append(use.Property(family, "rocksdb.cfstats-no-file-histogram"));
         }
 
         return text.ToString();
@@ -308,6 +312,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         if (!Interlocked.Exchange(ref _disposed, true))
         {
             _reclaimer.Dispose();
+            Tuner.Dispose();
             Options.Damage.Close();
             _database.Dispose();
         }
@@ -319,6 +324,13 @@ public sealed unsafe class RocksDbEngine : IEngine
         0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF,
         0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF,
     ];
+
+    /// <summary>For tests: a property of RocksDB.</summary>
+    internal string Property(ColumnFamily family, string name)
+    {
+        using DatabaseHandle.Use use = Database.Enter();
+        return use.Property(family, name);
+    }
 
     /// <summary>For tests: the file whose outer keys these are.</summary>
     internal string FindTable(ColumnFamily family, byte[] firstKey, byte[] lastKey)
@@ -401,26 +413,13 @@ public sealed unsafe class RocksDbEngine : IEngine
             if (++keys > EstimateKeysMax)
             {
                 return ulong.Parse(
-                    Property(use, family, "rocksdb.size-all-mem-tables"), CultureInfo.InvariantCulture);
+                    use.Property(family, "rocksdb.size-all-mem-tables"), CultureInfo.InvariantCulture);
             }
 
             bytes += (ulong)(iterator.Key.Length + iterator.Value.Length);
         }
 
         return bytes;
-    }
-
-    private static string Property(DatabaseHandle.Use use, ColumnFamily family, string name)
-    {
-        byte* value = Native.PropertyValue(use.Pointer, use.Family(family), name);
-        if (value is null)
-        {
-            return "0";
-        }
-
-        string text = Marshal.PtrToStringUTF8((nint)value) ?? "0";
-        Native.Free(value);
-        return text;
     }
 
     private DatabaseHandle.Use EnterWritable()

@@ -7,6 +7,9 @@ namespace Kv.Engine.RocksDb;
 /// </summary>
 public sealed record RocksDbEngineOptions
 {
+    /// <summary>Level 0 is compacted at this many files at the latest. The next level holds as many bytes.</summary>
+    public const int Level0FilesMax = 16;
+
     /// <summary>
     /// The folder RocksDB owns alone. Created, parents included, only with <see cref="CreateIfMissing"/>.
     /// </summary>
@@ -32,6 +35,12 @@ public sealed record RocksDbEngineOptions
 
     /// <summary>One memory table of <c>data</c>. Up to three exist while flushes lag.</summary>
     public long DataWriteBufferBytes { get; init; } = 8L << 20;
+
+    /// <summary>The size up to which a memtable of <c>data</c> grows with the data; 0 = it does not grow.</summary>
+    public long DataWriteBufferBytesMax { get; init; }
+
+    /// <summary>How often memtable and levels are adapted to the data and the load; by default never.</summary>
+    public TimeSpan TuneInterval { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>One memory table of <c>meta</c>, which takes a small write with every applied batch.</summary>
     public long MetaWriteBufferBytes { get; init; } = 4L << 20;

@@ -29,8 +29,14 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         nint snapshot,
         ReadOnlySpan<byte> start,
         ReadOnlyMemory<byte>? end,
-        WalkKind kind = WalkKind.Short) =>
+        WalkKind kind = WalkKind.Short)
+    {
         _handle = new IteratorHandle(database, family, snapshot, start, end, kind);
+        if (kind == WalkKind.Short)
+        {
+            database.Options.Load.AddScan(family);
+        }
+    }
 
     public bool Valid => _valid;
 

@@ -159,9 +159,7 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     {
         for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
         {
-            byte* error = null;
-            Native.FlushFamily(use.Pointer, use.Database.Options.Flush.Pointer, use.Family(family), &error);
-            DamageLog.Check(use.Database, error, "flush", use.Database.Folder);
+            use.Flush(family);
         }
     }
 

@@ -100,22 +100,8 @@ internal sealed class DataFolder : IDisposable
                 FolderMark.Write(files, path);
             }
 
-            string engineFolder = Path.Combine(path, EngineName);
-            var defaults = new RocksDbEngineOptions { Folder = engineFolder };
-            long volume = options.VolumeBytes;
-            IEngine engine = EngineFolder.Open(files, path, defaults with
-            {
-                CreateIfMissing = kind == FolderKind.Empty,
-                BlockCacheBytes = options.Memory.CacheBytes(options.RocksDbCacheBytes),
-                DataWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.DataWriteBufferBytes),
-                AuxWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.AuxWriteBufferBytes),
-                MetaWriteBufferBytes = Math.Clamp(volume / 64, 1 << 20, defaults.MetaWriteBufferBytes),
-                WriteBuffersBytesMax = Math.Min(VolumeSizes.WriteBuffersBytes(volume), options.Memory.WriteBufferBytes),
-                WalBytesMax = VolumeSizes.WalBytes(volume),
-                TableBytes = VolumeSizes.TableBytes(volume),
-                NewTablesMax = VolumeSizes.NewTables(volume),
-                ReclaimBytesMin = Math.Clamp(volume / 128, 1 << 20, defaults.ReclaimBytesMin),
-            });
+            RocksDbEngineOptions sizes = EngineSizes.For(options, Path.Combine(path, EngineName));
+            IEngine engine = EngineFolder.Open(files, path, sizes with { CreateIfMissing = kind == FolderKind.Empty });
             if (kind != FolderKind.Marked)
             {
                 // The mark is last: from now on a folder without its engine is a folder that lost it.

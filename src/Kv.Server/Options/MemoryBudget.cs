@@ -33,7 +33,7 @@ internal sealed record MemoryBudget(long Bytes)
     public int StreamWindowBytes => (int)Math.Clamp(Bytes / 4_096, 128 * Kibi, 4 * Mebi);
 
     /// <summary>RocksDB's memtables.</summary>
-    public long WriteBufferBytes => Math.Min(Bytes / 16, 64 * Mebi);
+    public long WriteBufferBytes => Math.Min(Bytes / 16, 192 * Mebi);
 
     /// <summary>Sizes for the budget of this process. Settings named in <paramref name="given"/> are kept.</summary>
     public static ServerOptions Fit(ServerOptions options, IReadOnlySet<string> given)

@@ -1,5 +1,6 @@
 // Owns how much of a small volume the raft log, the engine's own files and the reserve may take, and how much stays
 // free for them: defaults that follow the volume. What was set by hand stays as it is.
+using Kv.Engine.RocksDb;
 using Kv.Protocol.Commands;
 using Kv.Store;
 
@@ -51,7 +52,9 @@ internal static class VolumeSizes
                 ProposalBytesPerRegionMax = Follow(
                     "raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax, proposals),
                 DiskTightBytes = Math.Min(tight, volumeBytes / 4),
-                DiskCompactionBytesMax = CompactionTables * TableBytes(volumeBytes),
+                DiskCompactionBytesMax = Math.Max(
+                    CompactionTables * TableBytes(volumeBytes),
+                    (NewTables(volumeBytes) + RocksDbEngineOptions.Level0FilesMax) * MemtableBytesMax(volumeBytes)),
                 DiskCrowdedBytes = store.DiskCrowdedBytes > 0
                     ? store.DiskCrowdedBytes
                     : Math.Min(50 * Gibi, volumeBytes / 20),
@@ -60,7 +63,11 @@ internal static class VolumeSizes
     }
 
     /// <summary>All memory tables of the engine: what a full store may still have to write.</summary>
-    public static long WriteBuffersBytes(long volumeBytes) => Math.Clamp(volumeBytes / 32, 4 * Mebi, 64 * Mebi);
+    public static long WriteBuffersBytes(long volumeBytes) => Math.Max(
+        Math.Clamp(volumeBytes / 32, 4 * Mebi, 64 * Mebi), EngineSizes.Memtables * MemtableBytesMax(volumeBytes));
+
+    /// <summary>How far a memtable may grow: a compaction of level 0 needs free space for about fifty.</summary>
+    public static long MemtableBytesMax(long volumeBytes) => Math.Min(volumeBytes / 2_048, 64 * Mebi);
 
     /// <summary>One table file of the engine.</summary>
     public static long TableBytes(long volumeBytes) => Math.Clamp(volumeBytes / 64, 2 * Mebi, 32 * Mebi);

@@ -1,0 +1,108 @@
+// Owns the options of the data family that change while it is open: its shape follows its size, and level 0 is
+// compacted early when reads dominate (decision 0027).
+// Invariant: only speed depends on it, so a step that fails is simply tried again.
+using System.Globalization;
+
+namespace Kv.Engine.RocksDb;
+
+internal sealed class LevelTuner : IDisposable
+{
+    private const int ReadsPerWriteMin = 4;
+
+    /// <summary>From this ratio on, a flushed memtable stays nearly empty.</summary>
+    private const int ReadsPerWriteToFlush = 100;
+
+    private const long FlushBytesMin = 1 << 20;
+
+    /// <summary>Each look of a read into a file of level 0 pays for compacting so many bytes.</summary>
+    private const int BytesPerLook = 512;
+
+    private readonly DatabaseHandle _database;
+    private readonly RocksDbEngineOptions _options;
+    private readonly Func<bool> _hasFailed;
+    private readonly ManualResetEventSlim _closed = new(initialState: false, spinCount: 0);
+    private readonly Thread _thread;
+    private (string Family, LevelShape Shape) _applied;
+    private (long Reads, long Writes) _counted;
+    private long _looks;
+    private bool _compacts;
+
+    public LevelTuner(DatabaseHandle database, RocksDbEngineOptions options, Func<bool> hasFailed)
+    {
+        _database = database;
+        _options = options;
+        _hasFailed = hasFailed;
+        _applied = (database.NameOf(ColumnFamily.Data), LevelShape.For(options, dataBytes: 0));
+        _thread = new Thread(Run) { Name = "kv-tune", IsBackground = true };
+        _thread.Start();
+    }
+
+    public void Dispose()
+    {
+        _closed.Set();
+        _thread.Join();
+        _closed.Dispose();
+    }
+
+    /// <summary>Adapts to the load since the last step.</summary>
+    internal void Step()
+    {
+        (long reads, long writes) = _counted;
+        _counted = (_database.Options.Load.Reads, _database.Options.Load.Writes);
+        (reads, writes) = (_counted.Reads - reads, _counted.Writes - writes);
+        if (_hasFailed() || (reads == 0 && writes == 0 && !_compacts))
+        {
+            return;
+        }
+
+        using DatabaseHandle.Use use = _database.Enter();
+        long dataBytes = Number(use, "rocksdb.estimate-live-data-size");
+        var shape = LevelShape.For(_options, dataBytes);
+        long files = Number(use, "rocksdb.num-files-at-level0");
+        bool flushes = reads > ReadsPerWriteToFlush * writes
+            && Number(use, "rocksdb.cur-size-active-mem-table") > FlushBytesMin;
+        long runs = files + (flushes ? 1 : 0);
+        _looks = runs == 0 || reads < ReadsPerWriteMin * writes ? 0 : _looks + (reads * runs);
+        _compacts = _looks * BytesPerLook > (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
+        if (_compacts && flushes)
+        {
+            use.Flush(ColumnFamily.Data);
+        }
+
+        Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);
+    }
+
+    private static long Number(DatabaseHandle.Use use, string name) =>
+        long.Parse(use.Property(ColumnFamily.Data, name), CultureInfo.InvariantCulture);
+
+    private void Run()
+    {
+        while (!_closed.Wait(_options.TuneInterval))
+        {
+            try
+            {
+                Step();
+            }
+            catch (EngineException)
+            {
+                // Writes and reads meet the same failure and report it.
+            }
+        }
+    }
+
+    private void Apply(DatabaseHandle.Use use, LevelShape shape)
+    {
+        // A family that TableDrop has re-created has another name, and the options of the start.
+        (string, LevelShape) wanted = (use.Database.NameOf(ColumnFamily.Data), shape);
+        if (wanted != _applied)
+        {
+            use.SetOptions(
+                ColumnFamily.Data,
+                ("write_buffer_size", shape.MemtableBytes),
+                ("level0_file_num_compaction_trigger", shape.Level0Files),
+                ("level0_slowdown_writes_trigger", shape.Level0SlowdownFiles),
+                ("max_bytes_for_level_base", shape.BaseLevelBytes));
+            _applied = wanted;
+        }
+    }
+}
