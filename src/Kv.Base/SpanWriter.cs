@@ -31,18 +31,20 @@ public readonly ref struct SpanWriter(IBufferWriter<byte> output)
 
     public void WriteInt64(long value) => WriteUInt64(unchecked((ulong)value));
 
-    public void WriteVarUInt64(ulong value)
+    public void WriteVarUInt64(ulong value) =>
+        _output.Advance(WriteVarUInt64(_output.GetSpan(VarUInt64BytesMax), value));
+
+    /// <summary>Returns the number of bytes written.</summary>
+    public static int WriteVarUInt64(Span<byte> span, ulong value)
     {
-        Span<byte> span = _output.GetSpan(VarUInt64BytesMax);
-        int count = 0;
-        while (value >= 0x80)
+        int length = 0;
+        for (; value >= 0x80; value >>= 7)
         {
-            span[count++] = (byte)(value | 0x80);
-            value >>= 7;
+            span[length++] = (byte)(value | 0x80);
         }
 
-        span[count++] = (byte)value;
-        _output.Advance(count);
+        span[length++] = (byte)value;
+        return length;
     }
 
     public void WriteBytes(ReadOnlySpan<byte> value)

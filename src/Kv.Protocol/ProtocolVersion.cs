@@ -27,6 +27,9 @@ public static class ProtocolVersion
     /// <summary>A put can keep the key's TTL: version 4 of commands.</summary>
     public const uint KeptTtl = Forwarding;
 
+    /// <summary>Appends and their responses travel as rows of one message.</summary>
+    public const uint AppendRows = Forwarding;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = Forwarding;
 

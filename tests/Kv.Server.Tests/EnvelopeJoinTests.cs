@@ -6,6 +6,18 @@ namespace Kv.Server.Tests;
 public class EnvelopeJoinTests
 {
     [Fact]
+    public void RowsOfAppends_KeepTheirOrder_AndNoMessageOvertakesThem()
+    {
+        AppendRows first = new();
+        AppendRows second = new() { Payloads = { Google.Protobuf.ByteString.Empty } };
+        var join = new EnvelopeJoin(new StoreEnvelope { Appends = { first } });
+
+        Assert.True(join.TryAdd(new StoreEnvelope { Appends = { second } }));
+        Assert.False(join.TryAdd(new StoreEnvelope { Messages = { new RaftMessage() } }));
+        Assert.Equal([first, second], join.Envelope.Appends);
+    }
+
+    [Fact]
     public void RaftMessages_GoTogether_InTheirOrder_AndTheEnvelopesStayAsTheyWere()
     {
         StoreEnvelope first = Messages(1, 2);

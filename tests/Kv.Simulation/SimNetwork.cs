@@ -177,7 +177,7 @@ public sealed class SimNetwork
     /// <summary>Flips a bit in the payload of an entry: what the entry's own CRC must catch (Bytes law).</summary>
     private StoreEnvelope Damage(StoreEnvelope envelope)
     {
-        bool any = false;
+        bool any = envelope.Appends is [{ Payloads: [.., { Length: > 0 }] }];
         foreach (RaftMessage message in envelope.Messages)
         {
             any |= message.Entries.Count > 0 && message.Entries[^1].Data.Length > 0;
@@ -190,18 +190,31 @@ public sealed class SimNetwork
 
         DeterministicRandom random = _faults.RandomOf(FaultKind.PayloadCorrupt);
         StoreEnvelope damaged = envelope.Clone();
+        if (damaged.Appends is [{ Payloads: var payloads }])
+        {
+            int at = random.Next(payloads.Count);
+            at = payloads[at].IsEmpty ? payloads.Count - 1 : at;
+            payloads[at] = WithFlippedBit(payloads[at], random);
+            return damaged;
+        }
+
         foreach (RaftMessage message in damaged.Messages)
         {
             if (message.Entries.Count > 0 && message.Entries[^1].Data.Length > 0)
             {
-                byte[] data = message.Entries[^1].Data.ToByteArray();
-                data[random.Next(data.Length)] ^= (byte)(1 << random.Next(8));
-                message.Entries[^1].Data = ByteString.CopyFrom(data);
+                message.Entries[^1].Data = WithFlippedBit(message.Entries[^1].Data, random);
                 return damaged;
             }
         }
 
         throw Invariant.Unreachable(any);
+    }
+
+    private static ByteString WithFlippedBit(ByteString payload, DeterministicRandom random)
+    {
+        byte[] data = payload.ToByteArray();
+        data[random.Next(data.Length)] ^= (byte)(1 << random.Next(8));
+        return ByteString.CopyFrom(data);
     }
 
     private void Deliver(

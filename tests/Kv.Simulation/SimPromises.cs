@@ -34,7 +34,7 @@ public sealed class SimPromises(long leaseMs, RaftChecker checker)
     public void Note(
         StoreId store, StoreClock leader, StoreEnvelope envelope, ISharedLog log, Action<string> problem)
     {
-        foreach (RaftMessage message in envelope.Messages)
+        foreach (RaftMessage message in envelope.AllMessages())
         {
             NoteLease(store, leader, message, problem);
             switch ((MessageKind)message.Kind)

@@ -230,7 +230,7 @@ internal sealed class Leading(PeerCore core)
             Term = core.Term,
             LogIndex = previous,
             LogTerm = previousTerm,
-            Entries = entries is null ? [] : entries,
+            Entries = (IReadOnlyList<Entry>?)entries ?? [],
             Commit = CommitToTell,
             SentAt = now,
         });

@@ -75,7 +75,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
             HardState = hardState,
             Entries = entries,
             Snapshot = snapshot,
-            Messages = messages is null ? [] : messages,
+            Messages = (IReadOnlyList<Message>?)messages ?? [],
             MessagesAfterPersist = afterPersist,
             CommittedEntries = TakeCommitted(),
             ReadStates = core.Reads.TakeAnswers(),

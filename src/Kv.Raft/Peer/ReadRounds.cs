@@ -36,7 +36,7 @@ internal sealed class ReadRounds(PeerCore core)
     {
         List<ReadState>? answers = _readStates;
         _readStates = null;
-        return answers is null ? [] : answers;
+        return (IReadOnlyList<ReadState>?)answers ?? [];
     }
 
     public bool ReadIndex(ulong readId, Instant now)

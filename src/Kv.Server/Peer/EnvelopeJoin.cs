@@ -14,14 +14,15 @@ internal struct EnvelopeJoin(StoreEnvelope first)
 
     /// <summary>
     /// Takes in what <paramref name="next"/> holds, if the receiver then does the same in the same order. It looks at
-    /// marks and heartbeat first, then at raft messages, then at the rest. The envelopes given stay as they are.
+    /// marks and heartbeat first, then at raft messages, rows of appends and the rest. The given envelopes stay.
     /// </summary>
     public bool TryAdd(StoreEnvelope next)
     {
         bool hasMessagesAlone = Envelope.Notices.Count == 0 && Envelope.SnapshotChunks.Count == 0
             && Envelope.SnapshotAnswers.Count == 0 && Envelope.Report is null && Envelope.Orders is null;
         bool beginsWithMessages = next.Heartbeat is null && next.Held is null && next.Checked is null;
-        if (!hasMessagesAlone || !beginsWithMessages || Envelope.Life != next.Life)
+        bool overtakesRows = Envelope.Appends.Count > 0 && next.Messages.Count > 0;
+        if (!hasMessagesAlone || !beginsWithMessages || overtakesRows || Envelope.Life != next.Life)
         {
             return false;
         }

@@ -132,6 +132,11 @@ internal sealed class PeerLane : IAsyncDisposable
             }
         }
 
+        for (int i = 0; i < envelope.Appends.Count; i++)
+        {
+            size += (Fixed * envelope.Appends[i].Payloads.Count) + envelope.Appends[i].CalculateSize();
+        }
+
         foreach (SnapshotChunk chunk in envelope.SnapshotChunks)
         {
             size += Fixed + chunk.Data.Length;

@@ -17,6 +17,7 @@ internal sealed class Inbox(LoopParts loop)
     /// <summary>Lost stores that have said something since the last heartbeats: they are told what they are.</summary>
     private readonly HashSet<StoreId> _lostThatSpoke = [];
 
+    private readonly List<AppendRow> _rows = [];
     private long _droppedMessages;
 
     /// <summary>Lost stores that have said something since the last heartbeats.</summary>
@@ -60,6 +61,11 @@ internal sealed class Inbox(LoopParts loop)
         foreach (RaftMessage wire in envelope.Messages)
         {
             OnMessage(from, wire);
+        }
+
+        for (int i = 0; i < envelope.Appends.Count; i++)
+        {
+            OnAppends(from, envelope.Appends[i]);
         }
 
         foreach (RegionNotice notice in envelope.Notices)
@@ -113,6 +119,30 @@ internal sealed class Inbox(LoopParts loop)
             return;
         }
 
+        OnPeerMessage(peer, message);
+    }
+
+    private void OnAppends(StoreId from, AppendRows appends)
+    {
+        _droppedMessages += AppendRow.TryDecode(appends, _rows) ? 0 : 1;
+        foreach (AppendRow row in _rows)
+        {
+            if (loop.Peers.Find(row.Region) is { } peer && row.Message.To == peer.Handle.Self
+                && peer.Handle.Descriptor.PeerOf(row.Message.From)?.Store == from)
+            {
+                OnPeerMessage(peer, row.Message);
+            }
+            else
+            {
+                OnMessage(from, row.ToWire());
+            }
+        }
+
+        _rows.Clear();
+    }
+
+    private void OnPeerMessage(StorePeer peer, Message message)
+    {
         if ((loop.Progress.IsStalled && message.Kind == MessageKind.PreVote)
             || (message.Kind == MessageKind.TimeoutNow && loop.Transfers.IsOutdated(message)))
         {

@@ -15,6 +15,8 @@ internal sealed class Outbox(LoopParts loop)
     private readonly SortedDictionary<(StoreId Store, Lane Lane), StoreEnvelope> _outbox = [];
     private readonly List<StorePeer> _unreachable = [];
 
+    private AppendOutbox Appends => field ??= new(loop.Context, loop.Stores, ReportUnreachable);
+
     public void Send(StorePeer peer, Message message)
     {
         StoreId store = peer.StoreOf(message.To);
@@ -30,6 +32,12 @@ internal sealed class Outbox(LoopParts loop)
             return;
         }
 
+        if (RaftWire.LaneOf(message.Kind) == Lane.Append)
+        {
+            Appends.Add(store, new AppendRow(peer.Handle.Id, peer.Handle.Descriptor.Epoch.ConfVersion, message));
+            return;
+        }
+
         RaftMessage wire = RaftWire.ToWire(peer.Handle.Id, message);
         wire.ConfVersion = peer.Handle.Descriptor.Epoch.ConfVersion;
         if (message.Kind == MessageKind.PreVote
@@ -39,7 +47,7 @@ internal sealed class Outbox(LoopParts loop)
             wire.RegionStart = UnsafeByteOperations.UnsafeWrap(peer.Handle.Descriptor.Start);
         }
 
-        To(store, RaftWire.LaneOf(message.Kind)).Messages.Add(wire);
+        To(store, Lane.Control).Messages.Add(wire);
     }
 
     public void Notify(
@@ -72,19 +80,18 @@ internal sealed class Outbox(LoopParts loop)
 
     public void Flush()
     {
-        if (_outbox.Count == 0)
+        if (_outbox.Count > 0)
         {
-            return;
+            SendEnvelopes();
         }
 
+        Appends.Flush();
+    }
+
+    private void SendEnvelopes()
+    {
         foreach (((StoreId store, Lane lane), StoreEnvelope envelope) in _outbox)
         {
-            if (lane == Lane.Append)
-            {
-                SendAppends(store, envelope);
-                continue;
-            }
-
             if (lane == Lane.Control)
             {
                 loop.Contacts.MaybeAddHeartbeat(store, envelope);
@@ -101,53 +108,15 @@ internal sealed class Outbox(LoopParts loop)
         _outbox.Clear();
     }
 
-    private static long BytesOf(RaftMessage message)
-    {
-        long bytes = 0;
-        for (int i = 0; i < message.Entries.Count; i++)
-        {
-            bytes += message.Entries[i].Data.Length;
-        }
-
-        return bytes;
-    }
-
-    /// <summary>
-    /// In parts, of which the first ones pass when all together are too much. A store that comes back is sent an append
-    /// for each of its regions in one turn: refused as a whole, they would be the same again after the next heartbeat.
-    /// </summary>
-    private void SendAppends(StoreId store, StoreEnvelope all)
-    {
-        var part = new StoreEnvelope();
-        long bytes = 0;
-        for (int i = 0; i < all.Messages.Count; i++)
-        {
-            part.Messages.Add(all.Messages[i]);
-            bytes += BytesOf(all.Messages[i]);
-            if (bytes < loop.Options.AppendEnvelopeBytesTarget && i < all.Messages.Count - 1)
-            {
-                continue;
-            }
-
-            if (loop.Stores.IsLost(store) || !loop.Context.Transport.TrySend(store, Lane.Append, part))
-            {
-                ReportUnreachable(store, part);
-            }
-
-            part = new StoreEnvelope();
-            bytes = 0;
-        }
-    }
-
     /// <summary>
     /// Appends that could not be sent: the cores probe instead of filling a window that leads nowhere.
     /// </summary>
-    private void ReportUnreachable(StoreId store, StoreEnvelope envelope)
+    private void ReportUnreachable(StoreId store, ReadOnlySpan<AppendRow> rows)
     {
         _unreachable.Clear();
-        foreach (RaftMessage wire in envelope.Messages)
+        foreach (AppendRow row in rows)
         {
-            if (loop.Peers.Find(new RegionId(wire.RegionId)) is { } peer && !_unreachable.Contains(peer))
+            if (loop.Peers.Find(row.Region) is { } peer && !_unreachable.Contains(peer))
             {
                 _unreachable.Add(peer);
             }

@@ -161,7 +161,7 @@ internal sealed partial class Door : IRequestDoor
     }
 
     /// <inheritdoc cref="Errors.LedElsewhere"/>
-    private RegionError? LedElsewhere(RegionHandle region) => Errors.LedElsewhere(region, _stores.Find);
+    private RegionError? LedElsewhere(RegionHandle region) => Errors.LedElsewhere(region, _stores);
 
     private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
         leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region

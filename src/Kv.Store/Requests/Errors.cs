@@ -39,10 +39,12 @@ internal static class Errors
     /// Another store is known to lead: said at once, without waking a region that sleeps. It is a hint and may be old;
     /// then the other store says so in turn. Null = none is.
     /// </summary>
-    public static RegionError? LedElsewhere(RegionHandle region, Func<StoreId, StoreInfo?> stores)
+    public static RegionError? LedElsewhere(RegionHandle region, KnownStores stores)
     {
         LeaderHint leader = region.Leader;
-        return leader.Peer.IsNone || leader.Peer == region.Self ? null : NotLeader(region, stores, maybeApplied: false);
+        return leader.Peer.IsNone || leader.Peer == region.Self
+            ? null
+            : NotLeader(region, stores.Find, maybeApplied: false);
     }
 
     /// <summary>

@@ -70,7 +70,7 @@ internal sealed class ViewDoor(
             return Errors.EpochNotMatch(region);
         }
 
-        if (Errors.LedElsewhere(region, stores.Find) is { } elsewhere)
+        if (Errors.LedElsewhere(region, stores) is { } elsewhere)
         {
             return elsewhere;
         }

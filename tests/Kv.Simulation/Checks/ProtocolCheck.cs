@@ -49,6 +49,11 @@ internal static class ProtocolCheck
             return $"a forwarded request needs protocol {ProtocolVersion.Forwarding}";
         }
 
+        if (envelope.Appends.Count > 0 && program < ProtocolVersion.AppendRows)
+        {
+            return $"rows of appends need protocol {ProtocolVersion.AppendRows}";
+        }
+
         foreach (RaftEntry entry in envelope.Messages.SelectMany(static message => message.Entries))
         {
             // A damaged one is refused by its checksum.

@@ -462,7 +462,7 @@ internal sealed class StoreGroup : IDisposable
 
             Life = envelope.Life;
             StoreEnvelope copy = StoreEnvelope.Parser.ParseFrom(envelope.ToByteArray());
-            group.Sent.AddRange(copy.Messages);
+            group.Sent.AddRange(copy.AllMessages());
             group.Wire.Add((id, to.Value, copy));
             return true;
         }

@@ -68,7 +68,7 @@ public sealed class RecoveryTests
         group.Split(Right, "m"u8.ToArray(), Child);
 
         // It acknowledges both, and hears nothing more.
-        group.Isolated = (from, _, envelope) => from == survivor && envelope.Messages.Any(
+        group.Isolated = (from, _, envelope) => from == survivor && envelope.AllMessages().Any(
             message => message.RegionId == Right && message.Kind == (uint)MessageKind.AppendResponse
                 && message.LogIndex >= last)
                     ? survivor
