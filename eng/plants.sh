@@ -20,6 +20,7 @@ clean_seeds=200
 jobs=2
 bad=0
 wanted=()
+restored=" "
 
 # A test that only runs out of time has not found a bug.
 export KV_TEST_LIMIT_SECONDS=86400
@@ -78,7 +79,10 @@ build() {
   if [ -n "$symbol" ]; then
     git -C "$folder/tree" apply "tests/plants/$symbol.patch" || stop "tests/plants/$symbol.patch does not apply"
   fi
-  dotnet build "$folder/tree/tests/$project" -c Release -v q --nologo --artifacts-path "$folder/$project" \
+  local -a restore=(--no-restore)
+  [[ "$restored" == *" $project "* ]] || restore=()
+  restored+="$project "
+  dotnet build "$folder/tree/tests/$project" -c Release -v q --nologo --artifacts-path "$folder/$project" "${restore[@]}" \
     -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false >"$folder/build.log" 2>&1 </dev/null || {
     grep -E 'error [A-Z]+[0-9]+' "$folder/build.log" | sort -u | head -n 20 >&2 || tail -n 20 "$folder/build.log" >&2
     stop "$project does not build with ${symbol:-no bug} (whole output: $folder/build.log)"
