@@ -96,6 +96,7 @@ for target in "${targets[@]}"; do
   build_release "$target"
 done
 if [ "$tier" = long ]; then
+  use_native_server
   for version in $(released_versions); do
     eng/release.sh "$version"
   done

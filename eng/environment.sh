@@ -43,6 +43,12 @@ stop_compiler() {
   dotnet "$sdk/Roslyn/bincore/VBCSCompiler.dll" -shutdown "-pipename:$1"
 }
 
+# Has the tests on real processes start the native kvserver, which users install.
+use_native_server() {
+  eng/publish.sh kvserver
+  export KV_TEST_KVSERVER=$PWD/artifacts/native/kvserver
+}
+
 # The table of releases in CHANGELOG.md, as lines of "version commit", without the version in development.
 releases() {
   awk -F ' *[|`]+ *' '/^\| [0-9.]+ \| `/ { print $2, $4 }' CHANGELOG.md

@@ -66,6 +66,7 @@ done
 eng/setup.sh
 say "building"
 build_release "tests/$project"
+[ "$project" != Kv.Cluster.Tests ] || use_native_server
 if [ "$name" = upgrade ]; then
   released_versions | xargs -n 1 eng/release.sh
 fi

@@ -5,8 +5,8 @@
 #   bench/compare/run.sh [OPTION...] TARGET...
 #
 # The first target is what the others are compared with:
-#   kvstore          this checkout, built first; with KVSERVER_PATH nothing is built, and that kvserver runs
-#   kvstore=FOLDER   another checkout that is built, with its own kvserver and its own client
+#   kvstore          this checkout's native kvserver, built first; with KVSERVER_PATH nothing is built, and that one runs
+#   kvstore=FOLDER   another checkout that is built, with its own client and kvserver: the native one, if that is there
 #   server=PATH      another kvserver, such as one of eng/release.sh, with this checkout's client and loads
 #   etcd             has no regions: it runs once and is compared with every number of them
 #   command=PATH     any program that keeps the contract in README.md beside this script
@@ -25,6 +25,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../eng/environment.sh"
 
 bench=bench/Kv.Bench/bin/Release/net10.0/Kv.Bench
 server=src/Kv.Server/bin/Release/net10.0/kvserver
+native=artifacts/native/kvserver
 
 regions=1,8,1024
 callers=1,64,256
@@ -87,7 +88,7 @@ for target in "${targets[@]}"; do
     kvstore)
       names+=(kvstore)
       programs+=("$PWD/$bench")
-      servers+=("$(from_start "${KVSERVER_PATH:-$PWD/$server}")")
+      servers+=("$(from_start "${KVSERVER_PATH:-$PWD/$native}")")
       ;;
     kvstore=?*)
       for file in "$path/$bench" "$path/$server"; do
@@ -95,7 +96,7 @@ for target in "${targets[@]}"; do
       done
       names+=("$(basename "$path")")
       programs+=("$path/$bench")
-      servers+=("$path/$server")
+      if [ -x "$path/$native" ]; then servers+=("$path/$native"); else servers+=("$path/$server"); fi
       ;;
     server=?*)
       [[ -f "$path" && -x "$path" ]] || stop "$target: $path is no program"
@@ -123,10 +124,9 @@ done
 
 if [ -z "${KVSERVER_PATH:-}" ]; then
   say "building"
-  for project in src/Kv.Server bench/Kv.Bench; do
-    dotnet restore "$project" -v q
-    build_release "$project"
-  done
+  eng/publish.sh kvserver
+  dotnet restore bench/Kv.Bench -v q
+  build_release bench/Kv.Bench
 fi
 [ -x "$bench" ] || stop "there is no $bench: dotnet build bench/Kv.Bench -c Release"
 

@@ -76,11 +76,6 @@ internal static partial class Program
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static async Task<int> RunAsync(string[] args)
     {
-        if (args is not ["--help" or "--version"])
-        {
-            GarbageBudget.Ensure();
-        }
-
         Scheduling.SizePool();
         if (ReadOptions(args, out int exitCode) is not { } options)
         {

@@ -24,12 +24,12 @@ public sealed class ProcessSettingsTests
     }
 
     [Fact]
-    public async Task AfterItsReExecution_TheStoreHasItsName_AndDiagnosticToolsCanAttach()
+    public async Task Store_HasItsName_AndDiagnosticToolsCanAttach()
     {
         OptionalTool.Require(Environment.IsPrivilegedProcess, "a mount namespace needs root");
         using var folder = new TemporaryFolder();
         await using KvServerRun store = KvServerRun.StartUnder(
-            $"unset {GarbageBudgetOfTests.Variable} DOTNET_EnableDiagnostics && export TMPDIR=\"$KV_TEST_FOLDER\"",
+            "unset DOTNET_EnableDiagnostics && export TMPDIR=\"$KV_TEST_FOLDER\"",
             folder[""],
             KvServerRun.Arguments(folder["data"], KvServerRun.FreeAddresses()));
         await store.SaysAsync("serving");

@@ -5,7 +5,8 @@ namespace Kv.Cluster.Tests;
 /// <summary>Where the programs under test are: the ones built together with these tests.</summary>
 internal static class Programs
 {
-    public static string KvServer => Find("kvserver");
+    /// <summary>The long tier and the soaks name the native program.</summary>
+    public static string KvServer => Environment.GetEnvironmentVariable("KV_TEST_KVSERVER") ?? Find("kvserver");
 
     public static string KvCtl => Find("kvctl");
 

@@ -27,7 +27,7 @@ internal static partial class Scheduling
     /// Gives .NET's pool, which receives and sends, a thread for every second CPU; the other CPUs are for the loops.
     /// With one for each, every message wakes a thread that finds its work done by the one that runs: a tenth of all
     /// CPU time on two cores. Nothing on the pool waits for the disk or for a loop; should something hold its threads
-    /// up all the same, as a name that is slow to resolve does, .NET adds one every half second. runtimeconfig.json
+    /// up all the same, as a name that is slow to resolve does, .NET adds one every half second. The project file
     /// keeps the pool from growing otherwise. Called before anything uses the pool, or it has no effect.
     /// </summary>
     public static void SizePool() => AppContext.SetData(

@@ -48,8 +48,6 @@ public sealed class HandleLimitTests : IDisposable
         try
         {
             await ReadyAsync();
-            Assert.Contains(
-                GarbageBudgetOfTests.Variable, File.ReadAllText($"/proc/{store.Id}/environ"), StringComparison.Ordinal);
             (await Kvctl.RunAsync([_addresses.Client], "put", "before", "1")).Succeeded();
 
             crowdedAt = Environment.TickCount64;
@@ -131,7 +129,6 @@ public sealed class HandleLimitTests : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        start.Environment.Remove(GarbageBudgetOfTests.Variable);
         return TestScope.Start(start);
     }
 

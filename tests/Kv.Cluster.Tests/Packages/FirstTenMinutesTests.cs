@@ -95,7 +95,8 @@ public sealed class FirstTenMinutesTests : IDisposable
         string[] commands = [.. Blocks("docs/deploy.md", "bash").Select(Local)];
         string settings = Local(Assert.Single(Blocks("docs/deploy.md", "json")));
 
-        await PasteAsync(shell, commands[0].Replace("eng/packages.sh", "") + commands[1]);
+        string publish = $"cp -r {Programs.RepositoryRoot}/artifacts/native artifacts/";
+        await PasteAsync(shell, commands[0].Replace("eng/publish.sh kvserver", publish) + commands[1]);
         foreach (int machine in new[] { 1, 2, 3 })
         {
             await File.WriteAllTextAsync(
@@ -106,7 +107,7 @@ public sealed class FirstTenMinutesTests : IDisposable
             await PasteAsync(shell, $"kvstore/kvserver --config {machine}.json 2>{machine}.log &");
         }
 
-        await PasteAsync(shell, """kvctl() { kvstore/kvctl "$@" --timeout 10m; }""" + "\n" + commands[2]);
+        await PasteAsync(shell, """kvctl() { command kvctl "$@" --timeout 10m; }""" + "\n" + commands[2]);
         Assert.Matches("(?m)^hello$", await PasteAsync(shell, "kvctl get greeting"));
     }
 
