@@ -2,6 +2,7 @@
 // compacted early when reads dominate (decision 0027).
 // Invariant: only speed depends on it, so a step that fails is simply tried again.
 using System.Globalization;
+using Kv.Engine.Files;
 
 namespace Kv.Engine.RocksDb;
 
@@ -16,6 +17,9 @@ internal sealed class LevelTuner : IDisposable
 
     /// <summary>Each look of a read into a file of level 0 pays for compacting so many bytes.</summary>
     private const int BytesPerLook = 512;
+
+    /// <summary>Free space, in sizes of the compaction: one that fills the disk would stop the store.</summary>
+    private const int FreeTimesMin = 4;
 
     private readonly DatabaseHandle _database;
     private readonly RocksDbEngineOptions _options;
@@ -45,7 +49,7 @@ internal sealed class LevelTuner : IDisposable
     }
 
     /// <summary>Adapts to the load since the last step.</summary>
-    internal void Step()
+    internal void Step(long freeBytes)
     {
         (long reads, long writes) = _counted;
         _counted = (_database.Options.Load.Reads, _database.Options.Load.Writes);
@@ -63,7 +67,8 @@ internal sealed class LevelTuner : IDisposable
             && Number(use, "rocksdb.cur-size-active-mem-table") > FlushBytesMin;
         long runs = files + (flushes ? 1 : 0);
         _looks = runs == 0 || reads < ReadsPerWriteMin * writes ? 0 : _looks + (reads * runs);
-        _compacts = _looks * BytesPerLook > (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
+        long bytes = (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
+        _compacts = _looks * BytesPerLook > bytes && freeBytes > FreeTimesMin * bytes;
         if (_compacts && flushes)
         {
             use.Flush(ColumnFamily.Data);
@@ -77,13 +82,14 @@ internal sealed class LevelTuner : IDisposable
 
     private void Run()
     {
+        var files = new PosixFileSystem();
         while (!_closed.Wait(_options.TuneInterval))
         {
             try
             {
-                Step();
+                Step(files.FreeBytes(_database.Folder));
             }
-            catch (EngineException)
+            catch (Exception e) when (e is EngineException or StorageException)
             {
                 // Writes and reads meet the same failure and report it.
             }

@@ -23,6 +23,9 @@ public sealed unsafe class RocksDbEngine : IEngine
     // An estimate walks at most this many keys of the memory tables, about a millisecond.
     private const int EstimateKeysMax = 4096;
 
+    // Memtables that are not walked count for at most this: large ones would have busy regions split too early.
+    private const ulong UnwalkedBytesMax = 16 << 20;
+
     private readonly string _folder;
     private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
@@ -195,7 +198,8 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     /// <remarks>
     /// RocksDB's own estimate of a memory table is off by a third and more, and splits are looked for by estimates. So
-    /// the memory tables are walked, up to a bound; beyond it they count whole. The error is at most their size.
+    /// the memory tables are walked, up to a bound; beyond it they count whole, up to 16 MiB. The error is at most
+    /// their size.
     /// </remarks>
     public ulong EstimateBytes(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> endOrEmpty)
     {
@@ -412,8 +416,9 @@ public sealed unsafe class RocksDbEngine : IEngine
         {
             if (++keys > EstimateKeysMax)
             {
-                return ulong.Parse(
+                ulong all = ulong.Parse(
                     use.Property(family, "rocksdb.size-all-mem-tables"), CultureInfo.InvariantCulture);
+                return Math.Max(bytes, Math.Min(all, UnwalkedBytesMax));
             }
 
             bytes += (ulong)(iterator.Key.Length + iterator.Value.Length);

@@ -49,7 +49,7 @@ public sealed class LevelTunerTests : IDisposable
         Write(rows: 20_000);
         _engine.Flush();
 
-        _engine.Tuner.Step();
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
 
         Assert.Equal(4 * Mebi, Option("write_buffer_size"));
     }
@@ -62,26 +62,35 @@ public sealed class LevelTunerTests : IDisposable
         FillLevel0();
         Read(gets, scans);
 
-        _engine.Tuner.Step();
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
 
         Assert.Equal(0, Number("rocksdb.num-entries-active-mem-table"));
         await Wait.UntilAsync(() => Level0Files == 0);
-        _engine.Tuner.Step();
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
         Assert.Equal(8, Option("level0_file_num_compaction_trigger"));
     }
 
     [Theory]
-    [InlineData(100, 0)]
-    [InlineData(10_000, 5_000)]
-    public void FewReadsOrManyWrites_LeaveLevel0Alone(int gets, int writes)
+    [InlineData(100, 0, 1_000)]
+    [InlineData(10_000, 5_000, 1_000)]
+    [InlineData(10_000, 0, 20)]
+    public void FewReadsManyWritesOrLittleSpace_LeaveLevel0Alone(int gets, int writes, long freeMebi)
     {
         FillLevel0();
         Write(writes, valueBytes: 1);
         Read(gets, scans: 0);
 
-        _engine.Tuner.Step();
+        _engine.Tuner.Step(freeMebi * Mebi);
 
         Assert.Equal((3, 8), (Level0Files, Option("level0_file_num_compaction_trigger")));
+    }
+
+    [Fact]
+    public void Estimate_OfASixteenthOfALargeMemtable_IsNotTheWholeMemtable()
+    {
+        Write(rows: 80_000, valueBytes: 500);
+
+        Assert.InRange((long)_engine.EstimateBytes(ColumnFamily.Data, [0], [16]), 2 * Mebi, 16 * Mebi);
     }
 
     private void FillLevel0()
@@ -92,7 +101,7 @@ public sealed class LevelTunerTests : IDisposable
             Write(rows: 1_100);
         }
 
-        _engine.Tuner.Step();
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
         Assert.Equal(3, Level0Files);
     }
 
