@@ -36,7 +36,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     {
         Damage = new DamageLog(options.Folder);
         long cacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
-        bool isLarge = TableBytesIn(options.Folder) / WholeIndexTimes > cacheBytes;
+        long tableBytes = TableBytesIn(options.Folder);
+        bool isLarge = tableBytes / WholeIndexTimes > cacheBytes;
         _cache = NewCache(cacheBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
@@ -50,6 +51,10 @@ internal sealed unsafe class DatabaseOptions : IDisposable
             Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, isLarge),
             Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, isLarge),
         ];
+
+        DataShape = LevelShape.For(options, tableBytes);
+        Native.OptionsSetWriteBufferSize(_families[0].Pointer, (nuint)DataShape.MemtableBytes);
+        SetLevels(_families[0].Pointer, DataShape);
 
         // A table with a run of mostly tombstones is compacted at once: scans would have to step over them.
         foreach (NativeObject family in _families[..2])
@@ -81,6 +86,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     }
 
     internal DamageLog Damage { get; }
+
+    /// <summary>The shape that the data family opens with. A smaller one would compact level 0 at each start.</summary>
+    internal LevelShape DataShape { get; }
 
     internal EngineLoad Load { get; } = new();
 
@@ -189,6 +197,13 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         ? new DirectoryInfo(folder).EnumerateFiles("*.sst").Sum(static table => table.Length)
         : 0;
 
+    private static void SetLevels(nint family, LevelShape shape)
+    {
+        Native.OptionsSetMaxBytesForLevelBase(family, (ulong)shape.BaseLevelBytes);
+        Native.OptionsSetLevel0CompactionFiles(family, shape.Level0Files);
+        Native.OptionsSetLevel0SlowdownFiles(family, shape.Level0SlowdownFiles);
+    }
+
     private NativeObject Family(
         RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge)
     {
@@ -197,11 +212,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
         Native.OptionsSetMaxWriteBufferCount(pointer, 3);
 
-        var shape = LevelShape.For(options, dataBytes: 0);
         Native.OptionsSetDynamicLevelBytes(pointer, 1);
-        Native.OptionsSetMaxBytesForLevelBase(pointer, (ulong)shape.BaseLevelBytes);
-        Native.OptionsSetLevel0CompactionFiles(pointer, shape.Level0Files);
-        Native.OptionsSetLevel0SlowdownFiles(pointer, shape.Level0SlowdownFiles);
+        SetLevels(pointer, LevelShape.For(options, dataBytes: 0));
         Native.OptionsSetLevel0StopFiles(pointer, options.NewTablesMax);
         Native.OptionsSetTargetFileSizeBase(pointer, (ulong)options.TableBytes);
 

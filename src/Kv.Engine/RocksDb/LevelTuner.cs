@@ -36,7 +36,7 @@ internal sealed class LevelTuner : IDisposable
         _database = database;
         _options = options;
         _hasFailed = hasFailed;
-        _applied = (database.NameOf(ColumnFamily.Data), LevelShape.For(options, dataBytes: 0));
+        _applied = (database.NameOf(ColumnFamily.Data), database.Options.DataShape);
         _thread = new Thread(Run) { Name = "kv-tune", IsBackground = true };
         _thread.Start();
     }

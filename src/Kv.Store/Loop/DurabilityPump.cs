@@ -42,6 +42,10 @@ internal sealed class DurabilityPump(
     /// <summary>Above this the keys of a region are estimated anew only when its bytes have changed much.</summary>
     private const ulong CountedBytesMin = 1 << 20;
 
+    /// <summary>An estimate of a large region's keys reads megabytes, so it is rare while the region is busy.</summary>
+    private const int RecountMs = 30_000;
+    private const ulong LargeBytes = 4 << 20;
+
     /// <summary>
     /// How far other stores have come is written this often at least, with a sync that is made anyway.
     /// </summary>
@@ -141,12 +145,14 @@ internal sealed class DurabilityPump(
                     SettledAt = applied == note.Estimated ? note.SettledAt : now.PlusMs(SettleMs),
                 };
 
+                bool isPostponed = applied != note.Seen && bytes > LargeBytes && now < note.RecountAt;
+
                 // A snapshot replaces the peer, and nothing is known of the new one.
                 bool countsKeys = bytes <= CountedBytesMin || region.EstimatedKeys == 0
-                    || Math.Abs((double)bytes - note.Counted) >= note.Counted / 16.0;
+                    || (!isPostponed && Math.Abs((double)bytes - note.Counted) >= note.Counted / 16.0);
                 if (countsKeys)
                 {
-                    note = note with { Counted = bytes };
+                    note = note with { Counted = bytes, RecountAt = now.PlusMs(RecountMs) };
                 }
 
                 sized(region, countsKeys);
@@ -177,6 +183,7 @@ internal sealed class DurabilityPump(
     /// <param name="Due">When its bytes are estimated again though it is still written to.</param>
     /// <param name="Counted">Its bytes when its keys were estimated.</param>
     /// <param name="SettledAt">Until then it is estimated again although nothing is written.</param>
+    /// <param name="RecountAt">Until then its keys are not estimated again while it is large and written to.</param>
     private readonly record struct SizeNote(
-        LogIndex Estimated, LogIndex Seen, Instant Due, ulong Counted, Instant SettledAt);
+        LogIndex Estimated, LogIndex Seen, Instant Due, ulong Counted, Instant SettledAt, Instant RecountAt);
 }

@@ -8,9 +8,11 @@ public sealed class LevelTunerTests : IDisposable
     private const long Mebi = 1 << 20;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-tuner-").FullName;
-    private readonly RocksDbEngine _engine;
+    private RocksDbEngine _engine;
 
-    public LevelTunerTests() => _engine = RocksDbEngine.Open(new RocksDbEngineOptions
+    public LevelTunerTests() => _engine = Open();
+
+    private RocksDbEngine Open() => RocksDbEngine.Open(new RocksDbEngineOptions
     {
         Folder = _folder,
         CreateIfMissing = true,
@@ -50,6 +52,18 @@ public sealed class LevelTunerTests : IDisposable
         _engine.Flush();
 
         _engine.Tuner.Step(freeBytes: long.MaxValue);
+
+        Assert.Equal(4 * Mebi, Option("write_buffer_size"));
+    }
+
+    [Fact]
+    public void Restart_OpensWithTheShapeOfItsData()
+    {
+        Write(rows: 20_000);
+        _engine.Flush();
+
+        _engine.Dispose();
+        _engine = Open();
 
         Assert.Equal(4 * Mebi, Option("write_buffer_size"));
     }
