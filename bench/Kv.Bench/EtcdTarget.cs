@@ -54,11 +54,14 @@ internal sealed class EtcdTarget : ITarget
             null,
             cancellationToken);
 
-    public async Task PutBothAsync(
-        byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken)
+    public Task PutBothAsync(
+        byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken) =>
+        LoadAsync([(key, value), (otherKey, otherValue)], cancellationToken);
+
+    public async Task LoadAsync(IEnumerable<(byte[] Key, byte[] Value)> rows, CancellationToken cancellationToken)
     {
         var request = new TxnRequest();
-        foreach ((byte[] one, byte[] put) in new[] { (key, value), (otherKey, otherValue) })
+        foreach ((byte[] one, byte[] put) in rows)
         {
             request.Success.Add(new RequestOp
             {

@@ -14,6 +14,10 @@ internal sealed class KvTarget(KvClient client) : ITarget
     public Task PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken) =>
         client.PutAsync(key, value, cancellationToken).AsTask();
 
+    public Task LoadAsync(IEnumerable<(byte[] Key, byte[] Value)> rows, CancellationToken cancellationToken) => client
+        .BatchAsync(rows.Aggregate(new WriteBatch(), (batch, row) => batch.Put(row.Key, row.Value)), cancellationToken)
+        .AsTask();
+
     public Task PutBothAsync(
         byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken) =>
         client.TransactAsync(

@@ -7,10 +7,8 @@ namespace Kv.Bench;
 
 /// <summary>One measured run: a fixed number of loops, each with one operation under way.</summary>
 internal sealed class LoadRun(
-    string target, Workload workload, ProcessMeter processes, MetricMeter syncs, MetricMeter allocations)
+    string target, int stores, Workload workload, ProcessMeter processes, MetricMeter syncs, MetricMeter allocations)
 {
-    private const int StoreCount = 3;
-
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs without measuring first, so that compilers and caches are warm, then measures.</summary>
@@ -36,7 +34,7 @@ internal sealed class LoadRun(
         return new LoadResult(
             target, kind, concurrency, all.Length, seconds, At(all, 0.5), At(all, 0.99), At(all, 0.999),
             cpuUsed / all.Length, processes.ResidentMegabytes(), syncsMade / all.Length, diskBytes / all.Length,
-            allocatedBytes / all.Length, written == 0 ? double.NaN : diskBytes / StoreCount / written,
+            allocatedBytes / all.Length, written == 0 ? double.NaN : diskBytes / stores / written,
             rates.PerSecond());
     }
 

@@ -76,7 +76,7 @@ try
             Environment.GetEnvironmentVariable(KvServerProgram.Variable));
         cluster = LocalCluster.Open(
             folder,
-            storeCount: options.RestartGib > 0 ? 1 : 3,
+            storeCount: options.RestartGib > 0 ? 1 : options.Stores,
             server,
             options.IsOfOneRegion
                 ? [
@@ -104,12 +104,13 @@ try
     string allocated = options.Etcd.Count > 0 ? "go_memstats_alloc_bytes_total" : "dotnet_gc_heap_total_allocated";
     var workload = new Workload(target, new Records(options.Keys, options.ValueBytes));
     var run = new LoadRun(
-        target.Name, workload, new ProcessMeter(processIds), new MetricMeter(metrics, metric),
+        target.Name, options.Stores, workload, new ProcessMeter(processIds), new MetricMeter(metrics, metric),
         new MetricMeter(metrics, allocated));
     string groups = options.Etcd.Count > 0 ? "one group" : $"{options.Regions} regions";
     Console.WriteLine(
         $"# {target.Name}: {Environment.ProcessorCount} cores, {options.Keys} keys of 16 bytes, "
-        + $"values of {options.ValueBytes} bytes, {groups}, 3 stores on loopback, sync on, client on the same machine");
+        + $"values of {options.ValueBytes} bytes, {groups}, {options.Stores} stores on loopback, sync on, "
+        + "client on the same machine");
     if (options.Kinds.Any(static kind => kind != LoadKind.Grow))
     {
         await workload.LoadAsync(concurrency: 64);

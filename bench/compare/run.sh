@@ -14,6 +14,7 @@
 # Options and their defaults:
 #   --regions 1,8,1024  --callers 1,64,256  --kinds put,get,scan  --rounds 3  --seconds 5
 #   (other kinds: pair, apart, grow, and a to f for YCSB; README.md beside this script defines them)
+#   Each kind gets a new cluster, unless it follows a plus: put+get reads right after the writes.
 #   --keys 100000  --value 256    the number of keys that are loaded first, and the bytes of a value
 #   --data FOLDER    where the targets keep their data (TMPDIR, otherwise /tmp)
 #
@@ -63,7 +64,7 @@ check_numbers() {
 }
 check_numbers --regions "$regions" 10000
 check_numbers --callers "$callers" 10000
-[[ "$kinds," =~ ^((put|get|scan|pair|apart|grow|[a-f]),)+$ ]] ||
+[[ "$kinds," =~ ^((put|get|scan|pair|apart|grow|[a-f])[,+])+$ ]] ||
   stop "--kinds: '$kinds' is no list of put, get, scan, pair, apart, grow and a to f"
 [[ "$keys" =~ ^([1-9][0-9]{3,7})?$ ]] || stop "--keys: '$keys' is no number from 1000 to 99999999"
 [[ "$value" =~ ^([1-9][0-9]{1,5})?$ && "${value:-28}" -ge 28 ]] ||
@@ -162,7 +163,7 @@ failures=0
 run_target() {
   local i=$1 kind=$2 groups=$3
   local log="$results/$((i + 1))-${names[i]}.log"
-  TMPDIR=$work KVSERVER_PATH=${servers[i]} "${programs[i]}" --kinds "$kind" --concurrency "$callers" \
+  TMPDIR=$work KVSERVER_PATH=${servers[i]} "${programs[i]}" --kinds "${kind//+/,}" --concurrency "$callers" \
     --seconds "$seconds" --regions "${groups/any/1}" --json "$results/$((i + 1))-$groups-${names[i]}.json" \
     ${keys:+--keys "$keys"} ${value:+--value "$value"} >>"$log" 2>&1 </dev/null &
   wait $! || {

@@ -9,6 +9,10 @@ internal interface ITarget : IAsyncDisposable
 
     Task PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken);
 
+    /// <summary>Sets up to 100 keys in the quickest way, before a run.</summary>
+    Task LoadAsync(IEnumerable<(byte[] Key, byte[] Value)> rows, CancellationToken cancellationToken) =>
+        Task.WhenAll(rows.Select(row => PutAsync(row.Key, row.Value, cancellationToken)));
+
     /// <summary>Sets two keys in one transaction.</summary>
     Task PutBothAsync(
         byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken);

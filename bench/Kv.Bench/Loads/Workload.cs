@@ -10,6 +10,7 @@ namespace Kv.Bench.Loads;
 internal sealed class Workload(ITarget target, Records records)
 {
     private const int ScanRows = 100;
+    private const int LoadBatchBytes = 48 << 10;
 
     /// <summary>A prime above every count of keys: multiples of it scatter the popular keys over all regions.</summary>
     private const long Scatter = 2_654_435_761;
@@ -26,12 +27,17 @@ internal sealed class Workload(ITarget target, Records records)
 
     public async Task LoadAsync(int concurrency)
     {
-        int next = -1;
+        int rows = Math.Clamp(LoadBatchBytes / records.ValueBytes, 1, 100);
+        int next = -rows;
         await Task.WhenAll(Enumerable.Range(0, concurrency).Select(async _ =>
         {
-            for (int i; (i = Interlocked.Increment(ref next)) < records.LoadedCount;)
+            for (int first; (first = Interlocked.Add(ref next, rows)) < records.LoadedCount;)
             {
-                await PutAsync(i, salt: (ulong)i);
+                int count = Math.Min(rows, records.LoadedCount - first);
+                Interlocked.Add(ref _putCount, count);
+                await target.LoadAsync(
+                    Enumerable.Range(first, count).Select(i => (records.KeyOf(i), records.ValueOf(i, salt: (ulong)i))),
+                    CancellationToken.None);
             }
         }));
     }
