@@ -8,13 +8,16 @@ internal sealed record BenchOptions
 {
     public const string Usage =
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
-        + "[--stores 3] [--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f] "
+        + "[--stores 3] [--trace PERCENT] [--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
 
     public int Regions { get; private init; } = 8;
 
     public int Stores { get; private init; } = 3;
+
+    /// <summary>The share of operations that are traced, in percent.</summary>
+    public int TracePercent { get; private init; }
 
     public int Keys { get; private init; } = 100_000;
 
@@ -76,6 +79,7 @@ internal sealed record BenchOptions
             {
                 "--regions" => options with { Regions = Number(value, 1, 10_000) },
                 "--stores" => options with { Stores = Number(value, 1, 3) },
+                "--trace" => options with { TracePercent = Number(value, 0, 100) },
                 "--keys" => options with { Keys = Number(value, 1_000, 100_000_000) },
                 "--value" => options with { ValueBytes = Number(value, 1, 1 << 20) },
                 "--seconds" => options with { Seconds = Number(value, 1, 3_600) },

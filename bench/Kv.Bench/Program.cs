@@ -1,6 +1,7 @@
 // The load generator: puts, gets and scans against a three-store loopback cluster that it starts itself, or against
 // etcd members that are running. Prints one table; with --json also a line per run for comparisons, which --report
 // prints.
+using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Bench;
@@ -40,6 +41,15 @@ if (options.EngineGets + options.EngineKeys > 0)
     RunEngine(options);
     return 0;
 }
+
+using var sampler = new ActivityListener
+{
+    ShouldListenTo = source => options.TracePercent > 0 && source.Name == "Kv.Client",
+    Sample = (ref _) => Random.Shared.Next(100) < options.TracePercent
+        ? ActivitySamplingResult.AllDataAndRecorded
+        : ActivitySamplingResult.None,
+};
+ActivitySource.AddActivityListener(sampler);
 
 LocalCluster? cluster = null;
 string? folder = null;

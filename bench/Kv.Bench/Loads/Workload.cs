@@ -12,6 +12,9 @@ internal sealed class Workload(ITarget target, Records records)
     private const int ScanRows = 100;
     private const int LoadBatchBytes = 48 << 10;
 
+    /// <summary>Small data sets are loaded by single puts, which warm up a server with a JIT compiler.</summary>
+    private const int SingleLoadsMax = 100_000;
+
     /// <summary>A prime above every count of keys: multiples of it scatter the popular keys over all regions.</summary>
     private const long Scatter = 2_654_435_761;
 
@@ -27,7 +30,7 @@ internal sealed class Workload(ITarget target, Records records)
 
     public async Task LoadAsync(int concurrency)
     {
-        int rows = Math.Clamp(LoadBatchBytes / records.ValueBytes, 1, 100);
+        int rows = records.LoadedCount <= SingleLoadsMax ? 1 : Math.Clamp(LoadBatchBytes / records.ValueBytes, 1, 100);
         int next = -rows;
         await Task.WhenAll(Enumerable.Range(0, concurrency).Select(async _ =>
         {
