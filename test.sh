@@ -96,6 +96,8 @@ for target in "${targets[@]}"; do
   build_release "$target"
 done
 if [ "$tier" = long ]; then
+  eng/setup.sh --long
+  eng/publish.sh kvctl
   use_native_server
   for version in $(released_versions); do
     eng/release.sh "$version"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
-# The compiler's analyzers run in every build.
+# The dashboard's scripts go through Biome and TypeScript's checker. The compiler's analyzers run in every build.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -8,4 +8,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 command -v shellcheck >/dev/null 2>&1 || stop "shellcheck is not installed"
 changed_files '*.sh' '.ci/*' | xargs --no-run-if-empty --delimiter '\n' shellcheck --external-sources
 eng/format.sh --check
-say "shellcheck and the formatter found nothing, after $SECONDS s"
+eng/setup.sh --lint
+artifacts/browser/node_modules/.bin/biome ci --error-on-warnings
+artifacts/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 \
+  --module es2022 src/Kv.Server/Dashboard/{types.d.ts,web/*.js}
+say "the linters and formatters found nothing, after $SECONDS s"

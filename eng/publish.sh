@@ -3,6 +3,7 @@
 #
 #   eng/publish.sh            both programs
 #   eng/publish.sh kvserver   the server alone
+#   eng/publish.sh kvctl      the command line alone
 #   eng/publish.sh test       both, then runs kvctl against a store
 set -euo pipefail
 # shellcheck source=eng/environment.sh
@@ -31,7 +32,7 @@ test_native() {
     tests/Kv.Ctl.Tests/bin/Release/net10.0/Kv.Ctl.Tests -noColor -noLogo -showLiveOutput -class Kv.Ctl.Tests.NativeProgramTests
 }
 
-[[ "${1:-}" =~ ^(kvserver|test)?$ ]] || stop "unknown argument '$1'; use no argument, kvserver or test"
-publish src/Kv.Server kvserver
+[[ "${1:-}" =~ ^(kvserver|kvctl|test)?$ ]] || stop "unknown argument '$1'; use no argument, kvserver, kvctl or test"
+[ "${1:-}" = kvctl ] || publish src/Kv.Server kvserver
 [ "${1:-}" = kvserver ] || publish src/Kv.Ctl kvctl
 [ "${1:-}" != test ] || test_native

@@ -6,6 +6,8 @@
 #   eng/setup.sh             everything that building and testing needs
 #   eng/setup.sh --run-only  only what ./run.sh needs
 #   eng/setup.sh --native    only what eng/publish.sh needs to make a native program
+#   eng/setup.sh --long      only what the long test tier needs besides
+#   eng/setup.sh --lint      only what eng/lint.sh needs besides
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -15,7 +17,9 @@ case "${1:-}" in
   "") ;;
   --run-only) purpose=run ;;
   --native) purpose=native ;;
-  *) stop "unknown argument '$1'; use no argument, --run-only or --native" ;;
+  --long) purpose=long ;;
+  --lint) purpose=lint ;;
+  *) stop "unknown argument '$1'; use no argument, --run-only, --native, --long or --lint" ;;
 esac
 
 check_sdk() {
@@ -43,6 +47,16 @@ missing_packages() {
     command -v clang >/dev/null 2>&1 || echo clang
     [ -e /usr/include/zlib.h ] || echo zlib1g-dev
   fi
+  if [ "$purpose" = long ] || [ "$purpose" = lint ]; then
+    command -v npm >/dev/null 2>&1 || echo npm
+  fi
+  if [ "$purpose" = long ]; then
+    command -v chromium >/dev/null 2>&1 || echo chromium
+    command -v prometheus >/dev/null 2>&1 || echo prometheus
+    command -v ip >/dev/null 2>&1 || echo iproute2
+    command -v socat >/dev/null 2>&1 || echo socat
+    command -v systemd-analyze >/dev/null 2>&1 || echo systemd
+  fi
   if [ "$purpose" = all ]; then
     has_python_module grpc || echo python3-grpcio
     has_python_module google.protobuf || echo python3-protobuf
@@ -55,7 +69,7 @@ missing_packages() {
 }
 
 report_missing() {
-  if [ "$purpose" != all ] || [ "${CI:-}" = true ]; then
+  if [[ "$purpose" != all && "$purpose" != long ]] || [ "${CI:-}" = true ]; then
     stop "$1"
   fi
   say "$1. The tests that need them are skipped."
@@ -103,27 +117,28 @@ restore() {
   stop "NuGet packages of $1 could not be restored (whole output: $log)"
 }
 
-# What the foreign client of the tests is made of. Without Node.js its tests are skipped.
+# Installs the packages that a directory's package.json names. Without Node.js the tests that need them are skipped.
 install_node_modules() {
-  local folder=artifacts/js log=artifacts/npm.log
-  if [ -d "$folder/node_modules/@grpc/grpc-js" ] || ! command -v npm >/dev/null 2>&1; then
+  local from=$1 folder=$2 log=artifacts/npm.log
+  if [ "$folder/node_modules/.package-lock.json" -nt "$from/package-lock.json" ] || ! command -v npm >/dev/null; then
     return
   fi
   mkdir -p "$folder"
-  cp tests/Kv.Rpc.Tests/js/package*.json "$folder"
+  cp "$from"/package*.json "$folder"
   # npm waits 10 seconds and then a minute before it tries again what a registry did not answer.
   npm ci --prefix "$folder" --ignore-scripts --no-audit --no-fund \
     --fetch-retries 5 --fetch-retry-mintimeout 500 --fetch-retry-maxtimeout 5000 >"$log" 2>&1 </dev/null ||
-    say "npm could not install what the JavaScript client of the tests needs, and its tests are skipped (whole output: $log)"
+    say "npm could not install what $from needs, and its tests are skipped (whole output: $log)"
 }
 
 check_sdk
 install_packages
 case "$purpose" in
   all)
-    install_node_modules
+    install_node_modules tests/Kv.Rpc.Tests/js artifacts/js
     restore KvStore.sln
     ;;
+  long | lint) install_node_modules tests/browser artifacts/browser ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.
 esac

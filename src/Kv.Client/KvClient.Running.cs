@@ -32,6 +32,7 @@ public sealed partial class KvClient
     private async ValueTask RunTracedAsync(ClientOperation operation, CancellationToken cancellationToken)
     {
         using Activity? activity = ClientMetrics.Start(operation);
+        operation.Span ??= activity is { Recorded: true } ? activity : null;
         try
         {
             _pump.Submit(operation);
@@ -39,7 +40,7 @@ public sealed partial class KvClient
         }
         catch (Exception e)
         {
-            ClientMetrics.OnError(activity, e);
+            ClientMetrics.OnError(activity, e, Options.TraceKeys);
             throw;
         }
         finally

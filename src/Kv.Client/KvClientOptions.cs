@@ -57,6 +57,11 @@ public sealed record KvClientOptions : KvClientOptionsBase
     public bool CancelsAsCanceled { get; set; }
 
     /// <summary>
+    /// Whether traces show keys: a key of each operation as <c>kv.key</c>, and error messages. The default is false.
+    /// </summary>
+    public bool TraceKeys { get; set; }
+
+    /// <summary>
     /// Gets or sets the maximum number of operations in progress or waiting. Further operations throw
     /// <see cref="KvUnavailableException"/>.
     /// </summary>

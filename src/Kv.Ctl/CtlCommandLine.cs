@@ -106,6 +106,7 @@ internal static class CtlCommandLine
         root.Add(ClusterCommands.Build(runner));
         root.Add(StoreCommands.Build(runner));
         root.Add(RegionCommands.Build(runner));
+        root.Add(TraceCommand.Build(new CommandRunner(environment, globals) { Traces = true }));
         root.Add(HotCommands.Build(runner));
         root.Add(ExplainCommands.Build(runner));
         root.Add(OperatorCommands.Build(runner));

@@ -4,7 +4,7 @@ using Kv.Ctl.Data;
 namespace Kv.Ctl;
 
 /// <summary>What a run of kvctl touches outside itself, so that tests run whole commands in memory.</summary>
-internal sealed class CtlEnvironment
+internal sealed record CtlEnvironment
 {
     public required Stream Input { get; init; }
 

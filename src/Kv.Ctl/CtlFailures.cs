@@ -1,6 +1,6 @@
 using Kv.Client;
+using Kv.Client.Health;
 using Kv.Ctl.Data;
-using Kv.Ctl.Health;
 
 namespace Kv.Ctl;
 

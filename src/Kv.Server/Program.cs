@@ -92,8 +92,8 @@ internal static partial class Program
 
         using var output = new LogOutput(Console.Error);
         using var loggers = LoggerFactory.Create(builder => builder
-            .SetMinimumLevel(options.LogLevel)
-            .AddProvider(new StderrLoggerProvider(output, options.LogLevel, options.LogAsJson, TimeProvider.System)));
+            .SetMinimumLevel(LogLevel.Trace)
+            .AddProvider(new StderrLoggerProvider(output, LogLevel.Trace, options.LogAsJson, TimeProvider.System)));
         using var stop = new CancellationTokenSource();
         StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
         using PosixSignalRegistration term =
@@ -102,7 +102,16 @@ internal static partial class Program
             PosixSignalRegistration.Create(PosixSignal.SIGINT, context => OnSignal(context, stop, limit));
         try
         {
-            return await ServerProcess.RunAsync(options, loggers, limit.Note, stop.Token);
+            IDisposable? traces = TraceExport.Start(options, loggers.CreateLogger("server"));
+            int code = await ServerProcess.RunAsync(
+                options with { OnState = SystemdState.Report }, loggers, limit.Note, stop.Token);
+            if (code == ExitCode.Stopped)
+            {
+                // A store that has failed must not wait for a collector.
+                traces?.Dispose();
+            }
+
+            return code;
         }
         catch (StartException e)
         {

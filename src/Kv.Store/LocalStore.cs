@@ -256,6 +256,10 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// <summary>Numbers of this moment, answered from inside the raft loop.</summary>
     public void Describe(Action<StoreStatus> done) => _raft.PostControl(_ => done(StatusNow()));
 
+    /// <summary>Counts lagging and missing replicas, inside the raft loop.</summary>
+    public void DescribeReplication(Action<ReplicationNumbers> done) => _raft.PostControl(
+        _ => done(ReplicationNumbers.Count(Parts.Peers, Parts.Contacts, Parts.Leaderships.WonCount)));
+
     /// <summary>Keys of a region that were asked for most lately; null = it has no peer here.</summary>
     public HotKeysResponse? HotKeys(RegionId id)
     {

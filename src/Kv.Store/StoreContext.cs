@@ -38,6 +38,9 @@ public sealed record StoreContext
     /// </summary>
     public Action<string?>? OnReadiness { get; init; }
 
+    /// <summary>Receives, from the raft loop, a traced entry that is now durable here, and when it arrived.</summary>
+    public Action<Protocol.Raft.V1.EntryTrace, Instant>? OnTracedAppend { get; init; }
+
     /// <summary>Monotonic, counting machine sleep (Lease law), in nanoseconds.</summary>
     public required TimeProvider Clock { get; init; }
 

@@ -10,6 +10,34 @@ public sealed class TelemetryTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, "\"secret\"")]
+    public async Task Keys_AreTracedOnlyOnRequest(bool tracesKeys, string? tag)
+    {
+        await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(2);
+        await using KvClient first = await cluster.ConnectAsync();
+        await using KvClient client = await KvClient.ConnectAsync(first.Options with { TraceKeys = tracesKeys }, Ct);
+        using Activity parent = new Activity("test").Start();
+        var seen = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == "Kv.Client",
+            Sample = (ref options) => options.TraceId == parent.TraceId
+                ? ActivitySamplingResult.AllDataAndRecorded
+                : ActivitySamplingResult.None,
+            ActivityStopped = seen.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await client.PutAsync("secret", "v", Ct);
+        await Assert.ThrowsAsync<KvInvalidRequestException>(async () => await client.PutAsync("", "v", Ct));
+
+        Activity[] own = [.. seen.Where(activity => activity.TraceId == parent.TraceId)];
+        Assert.Equal(tag, own[0].GetTagItem("kv.key"));
+        Assert.Equal(tracesKeys, own[1].StatusDescription is not null);
+    }
+
     [Fact]
     public async Task Activities_AreNamedAndTaggedByConvention()
     {

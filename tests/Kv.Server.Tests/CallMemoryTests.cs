@@ -34,7 +34,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
         var port = new GrpcPort
         {
             EndPoint = new IPEndPoint(IPAddress.Loopback, 0),
-            Services = [new KvService(door, new ServerOptions(), _memory, _client, static () => null).Bind()],
+            Services = [new KvService(door, new ServerOptions(), _memory, _client, Observers.Idle, () => null).Bind()],
             Memory = _memory,
             StreamWindowBytes = 128 * 1024,
         };

@@ -6,60 +6,40 @@ namespace Kv.Server.Tests;
 public class MetricsTests
 {
     [Fact]
-    public void Text_HasOneTypePerFamily_SortedSeries_AndEscapedLabels()
+    public async Task Text_HasOneTypePerFamily_AndSortedEscapedLabels()
     {
-        var text = new PrometheusText();
-        text.Value("kv.b", "By", "bytes\nof b", isCounter: true,
-            PrometheusText.Labels([new("z", 1), new("a.b", "x\"\\\n")]), 5);
-        text.Value("kv.b", "By", "bytes\nof b", isCounter: true, PrometheusText.Labels([new("a.b", "a")]), 7.5);
-        text.Value("kv.a", null, null, isCounter: false, "", double.PositiveInfinity);
+        using var collector = new MetricsCollector();
+        Counter<double> counter =
+            collector.Create(new MeterOptions("Kv.Test")).CreateCounter<double>("kv.b", "By", "b");
+        counter.Add(5, new("z", 1), new("a.b", "x\"\\\n"));
+        counter.Add(7.5, new KeyValuePair<string, object?>("a.b", "a"));
+
         Assert.Equal(
             """
-            # TYPE kv_a gauge
-            kv_a +Inf
-            # HELP kv_b_bytes_total bytes\nof b
+            # HELP kv_b_bytes_total b
             # TYPE kv_b_bytes_total counter
             kv_b_bytes_total{a_b="a"} 7.5
             kv_b_bytes_total{a_b="x\"\\\n",z="1"} 5
-
-            """,
-            text.ToString());
+            """.Split('\n'),
+            (await collector.RenderAsync()).Split('\n').Where(one => one.Contains("kv_b"))
+                .Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void Histogram_IsCumulative_WithSumAndCount()
-    {
-        var text = new PrometheusText();
-        text.Histogram("kv.wait", "s", "waiting", "op=\"get\"", [0.1, 1], [2, 1, 3], 12.25);
-        Assert.Equal(
-            """
-            # HELP kv_wait_seconds waiting
-            # TYPE kv_wait_seconds histogram
-            kv_wait_seconds_bucket{op="get",le="0.1"} 2
-            kv_wait_seconds_bucket{op="get",le="1"} 3
-            kv_wait_seconds_bucket{op="get",le="+Inf"} 6
-            kv_wait_seconds_sum{op="get"} 12.25
-            kv_wait_seconds_count{op="get"} 6
-
-            """,
-            text.ToString());
-    }
-
-    [Fact]
-    public void Gauge_ThatIsNoLongerReported_IsNoLongerExported()
+    public async Task Gauge_ThatIsNoLongerReported_IsNoLongerExported()
     {
         using var collector = new MetricsCollector();
         Measurement<long>[] values = [new(1)];
         collector.Create(new MeterOptions("Kv.Test")).CreateObservableGauge("test.silent", () => values);
-        Assert.Contains("test_silent 1", collector.Render(), StringComparison.Ordinal);
+        Assert.Contains("test_silent 1", await collector.RenderAsync(), StringComparison.Ordinal);
 
         values = [];
 
-        Assert.DoesNotContain("test_silent", collector.Render(), StringComparison.Ordinal);
+        Assert.DoesNotContain("test_silent", await collector.RenderAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Collector_KeepsCountersGaugesAndHistograms_OfOurMetersOnly()
+    public async Task Collector_KeepsCountersGaugesAndHistograms_OfOurMetersOnly()
     {
         string name = "Kv.Test" + Guid.NewGuid().ToString("N");
         using var collector = new MetricsCollector();
@@ -80,13 +60,13 @@ public class MetricsTests
         histogram.Record(0.0001);
         histogram.Record(0.3);
         histogram.Record(99);
-        string text = collector.Render();
-        text = collector.Render();
+        string text = await collector.RenderAsync();
+        text = await collector.RenderAsync();
         foreach (string line in new[]
         {
             "test_counted_total{kind=\"a\"} 5", "test_level 3", "test_gauge 4", "test_observed_total 42",
             "test_time_seconds_bucket{le=\"0.0001\"} 1", "test_time_seconds_bucket{le=\"0.5\"} 2",
-            "test_time_seconds_bucket{le=\"+Inf\"} 3", "test_time_seconds_count 3",
+            "test_time_seconds_bucket{le=\"+Inf\"} 3", "test_time_seconds_count 3", "test_time_seconds_sum 99.3001",
         })
         {
             Assert.Contains(line + "\n", text, StringComparison.Ordinal);

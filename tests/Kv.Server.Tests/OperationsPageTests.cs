@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using Kv.Server.Hosting;
 using Kv.Server.Metrics;
 using Kv.Server.Options;
@@ -46,9 +47,43 @@ public class OperationsPageTests
     }
 
     [Fact]
-    public void MetricsTable_NamesEveryInstrumentOfTheServer()
+    public async Task MetricsTable_NamesEveryInstrumentOfTheServer()
     {
-        var text = new PrometheusText();
+        List<string> names = await MetricNamesAsync();
+
+        Assert.True(names.Count >= 15, $"only {names.Count} metrics were found");
+        Assert.All(names, name => Assert.Contains($"`{name}`", string.Join('\n', Lines), StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("prometheus/alerts.yml")]
+    [InlineData("grafana/kvstore.json")]
+    public async Task MonitoringFiles_UseOnlyMetricsThatExist(string file)
+    {
+        List<string> names = await MetricNamesAsync();
+        MatchCollection used =
+            Regex.Matches(File.ReadAllText($"{Root()}/config/{file}"), @"\b(kv_\w+?)((?<=seconds)_(bucket|count))?\b");
+
+        Assert.True(used.Count > 15);
+        Assert.All(used, match => Assert.Contains(match.Groups[1].Value, names));
+    }
+
+    [Fact]
+    public void EveryAlert_LinksToItsEntryOfTheRunbook()
+    {
+        string rules = File.ReadAllText($"{Root()}/config/prometheus/alerts.yml");
+        static string[] All(string text, string before) =>
+            [.. Regex.Matches(text, $@"(?<={before})\w+").Select(match => match.Value.ToLowerInvariant())];
+
+        Assert.NotEmpty(All(rules, "alert: "));
+        Assert.Equal(All(rules, "alert: "), All(rules, "runbook.md#"));
+        Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/runbook.md"), "## "));
+    }
+
+    private static async Task<List<string>> MetricNamesAsync()
+    {
+        List<string> names =
+            [.. Regex.Matches(await new RequestMetrics().RenderAsync(), @"(?<=# TYPE )\w+").Select(name => name.Value)];
         int thread = Environment.CurrentManagedThreadId;
         using var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, _) =>
@@ -56,7 +91,7 @@ public class OperationsPageTests
             // Servers that other tests start meanwhile publish theirs on other threads.
             if (instrument.Meter.Name == "Kv.Server" && Environment.CurrentManagedThreadId == thread)
             {
-                text.Value(instrument.Name, instrument.Unit, null, instrument is ObservableCounter<long>, "", 0);
+                names.Add(MetricsCollector.NameOf(instrument));
             }
         };
         listener.Start();
@@ -64,13 +99,7 @@ public class OperationsPageTests
         using var memory = new Ports.CallMemory(1, 1);
         new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch)
             .AddMemory(1, memory);
-        string page = string.Join('\n', Lines);
-        string[] names = [.. text.ToString().Split('\n')
-            .Where(static line => line.StartsWith("kv_", StringComparison.Ordinal))
-            .Select(static line => line.Split(' ')[0])];
-
-        Assert.True(names.Length >= 15, $"only {names.Length} metrics were found");
-        Assert.All(names, name => Assert.Contains($"`{name}`", page, StringComparison.Ordinal));
+        return names;
     }
 
     [Fact]

@@ -76,6 +76,11 @@ internal static class AdminMethods
     public static readonly GrpcMethod<RaiseRevisionRequest, RaiseRevisionResponse> RaiseRevision =
         new(Service, "RaiseRevision");
 
+    public static readonly GrpcMethod<DiagnoseRequest, DiagnoseResponse> Diagnose = new(Service, "Diagnose");
+
+    public static readonly GrpcMethod<SetLogLevelRequest, SetLogLevelResponse> SetLogLevel =
+        new(Service, "SetLogLevel");
+
     public static readonly GrpcMethod<UnsafeSurveyRequest, UnsafeSurveyResponse> UnsafeSurvey =
         new(Service, "UnsafeSurvey");
 

@@ -92,9 +92,11 @@ internal static class ClientMetrics
         return Activities.StartActivity(operation.Name, ActivityKind.Client, default(ActivityContext), tags);
     }
 
-    public static void OnError(Activity? activity, Exception error)
+    /// <summary>The message of an error may name a key.</summary>
+    public static void OnError(Activity? activity, Exception error, bool showsKeys)
     {
-        activity?.SetStatus(ActivityStatusCode.Error, error.Message);
+        activity?.SetStatus(
+            ActivityStatusCode.Error, showsKeys && error is not KvValueException ? error.Message : null);
         activity?.SetTag(ErrorTag, error.GetType().FullName);
     }
 

@@ -136,7 +136,7 @@ public sealed partial class ClientPump
             Session.OnRegionTime(response.RegionTime);
             if (_inFlight.TryGetValue(response.Id, out Call? call) && call.Lane == lane)
             {
-                Land(call);
+                Land(call, response);
                 if (response.ResultCase == Response.ResultOneofCase.Get)
                 {
                     lane.NoteAnswer(Now.Nanoseconds - call.SentAt.Nanoseconds - (response.WaitedMs * 1_000_000L));

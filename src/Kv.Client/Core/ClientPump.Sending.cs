@@ -112,6 +112,7 @@ public sealed partial class ClientPump
         lane.Ready.Remove(call);
         var request = new Request { Id = ++_lastRequestId, ClusterId = _clusterId };
         call.Fill(request);
+        ClientTraces.OnSending(call, request, lane.Address, _options.TraceKeys);
         if (2L * lane.Flying.Count >= _options.InFlightPerStoreMax
             || 2L * lane.FlyingBytes >= _options.InFlightBytesPerStoreMax)
         {
@@ -145,8 +146,9 @@ public sealed partial class ClientPump
     }
 
     /// <summary>The attempt is over, one way or another.</summary>
-    private void Land(Call call)
+    private void Land(Call call, Response? response = null)
     {
+        ClientTraces.OnLanded(call, response);
         Invariant.Require(call.Lane is not null && call.InFlight);
         call.Lane.Flying.Remove(call);
         call.Lane.FlyingBytes -= call.CostBytes + RequestOverheadBytes;

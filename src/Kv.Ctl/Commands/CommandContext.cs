@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Kv.Client.Admin;
+using Kv.Client.Health;
 using Kv.Ctl.Data;
-using Kv.Ctl.Health;
 using Kv.Ctl.Output;
 
 namespace Kv.Ctl.Commands;
@@ -10,6 +10,8 @@ namespace Kv.Ctl.Commands;
 internal sealed record CommandContext(
     CtlEnvironment Environment, ParseResult Parsed, ConnectionSettings Connection, OutputFormat Format)
 {
+    private static readonly TimeSpan StorePatience = TimeSpan.FromSeconds(3);
+
     public ValueTask<IKvData> OpenDataAsync(CancellationToken cancellationToken) =>
         Environment.OpenData(Connection, cancellationToken);
 
@@ -25,8 +27,16 @@ internal sealed record CommandContext(
     /// <summary>For what takes long: unless the user named a timeout, it is <paramref name="patience"/>.</summary>
     public KvAdmin OpenAdministration(TimeSpan patience) => Environment.OpenAdministration(WithPatience(patience));
 
+    /// <summary>For calls that one store serves itself.</summary>
+    public KvAdmin OpenStore(string address) =>
+        Environment.OpenAdministration(WithPatience(StorePatience) with { Seeds = [address] });
+
     public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
-        ClusterSurvey.TakeAsync(Connection, Environment.OpenAdministration, cancellationToken);
+        ClusterSurvey.TakeAsync("kvctl", Connection.Seeds, async address =>
+        {
+            await using KvAdmin store = OpenStore(address);
+            return await store.UnsafeSurveyAsync(cancellationToken);
+        });
 
     public void Print(Report report) =>
         ReportPrinter.Print(report, Format, Environment.Output, Environment.IsOutputTerminal);

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
 using Kv.Ctl.Data;
-using Kv.Ctl.Health;
 
 namespace Kv.Ctl.Commands;
 
@@ -12,8 +11,14 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
     /// <summary>For the advice after a failure, which must not delay the exit for long.</summary>
     private static readonly TimeSpan SurveyPatience = TimeSpan.FromSeconds(1);
 
+    /// <summary>Whether commands print their trace instead of their result.</summary>
+    public bool Traces { get; init; }
+
     public void Attach(Command command, Func<CommandContext, CancellationToken, Task<int>> action) =>
-        command.SetAction((parsed, cancellationToken) => RunAsync(parsed, action, cancellationToken));
+        command.SetAction((parsed, cancellationToken) => RunAsync(
+            parsed,
+            Traces ? (context, token) => TraceCommand.RunAsync(context, action, token) : action,
+            cancellationToken));
 
     /// <summary>
     /// How a command line that is not finished yet would reach the cluster; what it says wrongly counts as not said.
@@ -49,9 +54,10 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
 
     private async Task<CtlException> ExplainAsync(Exception cause, ParseResult parsed) =>
         cause is KvUnavailableException { IsPlacementMissing: true } or KvTimeoutException
-            ? CtlFailures.Explain(cause, await ClusterSurvey.TakeAsync(
+            ? CtlFailures.Explain(cause, await new CommandContext(
+                environment,
+                parsed,
                 globals.Connection(parsed) with { Timeout = SurveyPatience, IsTimeoutGiven = true },
-                environment.OpenAdministration,
-                CancellationToken.None))
+                globals.Format(parsed)).SurveyAsync(CancellationToken.None))
             : CtlFailures.Explain(cause);
 }

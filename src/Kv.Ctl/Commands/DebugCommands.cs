@@ -11,8 +11,9 @@ namespace Kv.Ctl.Commands;
 internal static class DebugCommands
 {
     public static Command Build(CommandRunner runner) =>
-        new("debug", "Inspects the data directory of a stopped store, and changes nothing.")
+        new("debug", "Collects diagnostics, sets the log level, and inspects the data directory of a stopped store.")
         {
+            BundleCommand.Build(runner), LogLevelCommand.Build(runner),
             BuildStore(runner), BuildVerify(runner),
         };
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Kv.Client;
-using Kv.Ctl.Health;
+using Kv.Client.Health;
 using Kv.Ctl.Output;
 
 namespace Kv.Ctl.Commands;
@@ -17,9 +17,8 @@ internal static class HealthCommands
         runner.Attach(command, async (context, cancellationToken) =>
         {
             var health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
-            if (!health.IsHealthy && health.Findings.All(static one => one.Stores.Length == 0 || one.Kind == "at-risk"))
+            if (health.MayBeTransient)
             {
-                // The stores answer at different moments: a split or a leader transfer may lie in between.
                 await Task.Delay(PollInterval, cancellationToken);
                 health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
             }
@@ -89,7 +88,8 @@ internal static class HealthCommands
         }
     }
 
-    private static async Task<ClusterSurvey> SurveyAsync(CommandContext context, CancellationToken cancellationToken)
+    /// <summary>Fails if no store responds.</summary>
+    public static async Task<ClusterSurvey> SurveyAsync(CommandContext context, CancellationToken cancellationToken)
     {
         ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
         return survey.Answers.Count > 0

@@ -93,6 +93,7 @@ internal static class PlaygroundCommand
         await output.WriteLineAsync(
             $"""
 
+            dashboard: http://{cluster.Stores[0].Addresses.Http}/dashboard/
             talk to it from another terminal:
               export {GlobalOptions.SeedsVariable}={seeds}
               kvctl put greeting hello

@@ -1,4 +1,4 @@
-using Kv.Ctl.Health;
+using Kv.Client.Health;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -18,7 +18,7 @@ internal static class HealthReports
         {
             IsHiddenWhenEmpty = true,
         };
-        foreach (Health.Finding finding in health.Findings)
+        foreach (Finding finding in health.Findings)
         {
             list.Rows.Add(
             [

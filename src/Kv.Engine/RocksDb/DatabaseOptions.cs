@@ -13,6 +13,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     private const int BlockCacheTier = 1;
     private const int LevelCount = 7;
     private const int TwoLevelIndex = 2;
+    private const int CountersOnly = 1;
 
     // From 6 on a checksum holds for the file and the place of its block, so one that was written elsewhere shows.
     private const int TableFormatVersion = 6;
@@ -183,7 +184,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetSkipStatsUpdateOnOpen(database, 1);
         Native.OptionsSetMaxBackgroundJobs(database, options.BackgroundJobs);
         Native.OptionsSetMaxManifestFileSize(database, 16 << 20);
-
+        Native.OptionsEnableStatistics(database);
+        Native.OptionsSetStatisticsLevel(database, CountersOnly);
 
         // Nothing periodic: an idle store costs no CPU.
         Native.OptionsSetStatsDumpPeriodSeconds(database, 0);

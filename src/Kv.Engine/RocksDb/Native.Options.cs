@@ -69,6 +69,15 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_level0_stop_writes_trigger")]
     internal static partial void OptionsSetLevel0StopFiles(nint options, int count);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_enable_statistics")]
+    internal static partial void OptionsEnableStatistics(nint options);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_statistics_level")]
+    internal static partial void OptionsSetStatisticsLevel(nint options, int level);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_statistics_get_string")]
+    internal static unsafe partial byte* OptionsStatistics(nint options);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_total_wal_size")]
     internal static partial void OptionsSetMaxTotalWalSize(nint options, ulong bytes);
 

@@ -60,7 +60,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     }
 
     // A handle that others hold open is not closed by its own Dispose, so the engine keeps its own word for it.
-    private DatabaseHandle Database
+    internal DatabaseHandle Database
     {
         get
         {

@@ -15,7 +15,7 @@ internal sealed partial class AdminLog(ServiceBinderBase inner, ILogger log) : S
     private static readonly FrozenSet<string> ReadOnly =
     [
         "ClusterStatus", "StoreList", "RegionList", "RegionShow", "OperatorList", "SchedulerList", "GetRules",
-        "ConfigShow", "Explain", "HotRegions", "HotKeys", "UnsafeSurvey",
+        "ConfigShow", "Explain", "HotRegions", "HotKeys", "UnsafeSurvey", "Diagnose",
     ];
 
     public override void AddMethod<TRequest, TResponse>(

@@ -17,7 +17,8 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Server.Client;
 
 internal sealed class AdminService(
-    ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness)
+    ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness,
+    StoreDiagnostics diagnostics)
     : Protocol.V1.Admin.AdminBase
 {
     public const string LeaderTrailer = "kv-leader-address";
@@ -74,6 +75,12 @@ internal sealed class AdminService(
 
     public override Task<HotRegionsResponse> HotRegions(HotRegionsRequest request, ServerCallContext context) =>
         AskAsync<HotRegionsResponse>((placement, done) => placement.Ask(request, done), context);
+
+    public override Task<DiagnoseResponse> Diagnose(DiagnoseRequest request, ServerCallContext context) =>
+        diagnostics.DiagnoseAsync(request.Brief);
+
+    public override Task<SetLogLevelResponse> SetLogLevel(SetLogLevelRequest request, ServerCallContext context) =>
+        Task.FromResult(new SetLogLevelResponse { Before = diagnostics.SetLogLevel(request.Level) });
 
     public override Task<InitResponse> Init(InitRequest request, ServerCallContext context)
     {

@@ -1,9 +1,11 @@
+using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Ports;
+using Kv.Server.Requests;
 
 namespace Kv.Server.Client;
 
@@ -13,8 +15,13 @@ internal sealed partial class KvService
     public override async Task<TransactResponse> Transact(TransactRequest call, ServerCallContext context)
     {
         TimeSpan left = context.Deadline == DateTime.MaxValue ? TimeSpan.Zero : context.Deadline - DateTime.UtcNow;
+        string? traceParent = context.GetHttpContext().Request.Headers.TraceParent;
+        using Activity? span = StoreSpans.IsSampled(traceParent, out ActivityContext parent)
+            ? StoreSpans.Start("transact", parent, store: 0, region: 0)
+            : null;
         var commit = new CommitOperation(call.Mutations)
         {
+            Span = span,
             TimeoutMs = left <= TimeSpan.Zero ? 0 : (int)Math.Clamp(left.TotalMilliseconds, 1, 60_000),
         };
         var response = new TransactResponse { Outcome = WriteOutcome.Error };

@@ -5,11 +5,13 @@ using Kv.Placement.Driver;
 using Kv.Protocol.V1;
 using Kv.Server.Options;
 using Kv.Server.Ports;
+using Kv.Server.Requests;
 
 namespace Kv.Server.Client;
 
 internal sealed partial class KvService(
-    DoorSwitch door, ServerOptions options, CallMemory memory, StoreClient client, Func<PlacementDriver?> placement)
+    DoorSwitch door, ServerOptions options, CallMemory memory, StoreClient client, RequestObserver observer,
+    Func<PlacementDriver?> placement)
     : Protocol.V1.Kv.KvBase
 {
     /// <summary>Pages of routes waiting for one watcher before it counts as too slow.</summary>
@@ -165,6 +167,7 @@ internal sealed partial class KvService(
         await context.WriteResponseHeadersAsync([]);
         using var stream = new PipelineStream(
             door,
+            observer,
             memory,
             options.Store.Limits,
             options.PipelineInFlightMax,
@@ -185,7 +188,8 @@ internal sealed partial class KvService(
         }
 
         var wait = new ResponseWait();
-        door.Submit(request, wait);
+        request.Traceparent = context.GetHttpContext().Request.Headers.TraceParent.ToString();
+        new RequestCaller(observer, wait, context.Peer).Submit(door, request);
         Response response = await wait.Response.WaitAsync(context.CancellationToken);
         if (response.ResultCase == Response.ResultOneofCase.Error)
         {

@@ -7,6 +7,7 @@ using Grpc.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Ports;
+using Kv.Server.Requests;
 using Kv.Store.Requests;
 
 namespace Kv.Server.Client;
@@ -28,6 +29,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private readonly List<IDisposable> _reservations = [];
 
     private readonly DoorSwitch _door;
+    private readonly RequestCaller _caller;
     private readonly CallMemory _memory;
     private readonly Limits _limits;
     private readonly int _inFlightMax;
@@ -43,9 +45,11 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private long _waitingBytes;
 
     public PipelineStream(
-        DoorSwitch door, CallMemory memory, Limits limits, int inFlightMax, long waitingBytesMax, StreamContext context)
+        DoorSwitch door, RequestObserver observer, CallMemory memory, Limits limits, int inFlightMax,
+        long waitingBytesMax, StreamContext context)
     {
         _door = door;
+        _caller = new RequestCaller(observer, this, context.Peer);
         _memory = memory;
         _limits = limits;
         _inFlightMax = inFlightMax;
@@ -163,7 +167,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
                     await WaitForRoomAsync(cancellationToken);
                 }
 
-                _door.Submit(request, this);
+                _caller.Submit(_door, request);
             }
 
             // The reader keeps its last message until the next one comes, outside of any reservation.

@@ -12,18 +12,21 @@ namespace Kv.Server.Client;
 /// </summary>
 internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers) : IAsyncDisposable
 {
-    private readonly Lazy<KvClient> _client = new(() => new KvClient(new KvClientOptions
+    private readonly Lazy<KvClient> _client =
+        new(() => new KvClient(OptionsOf(options) with { LoggerFactory = loggers }));
+
+    /// <summary>How this store calls its own cluster.</summary>
+    public static KvClientOptions OptionsOf(ServerOptions options) => new()
     {
         Seeds = [options.ClientAddress],
         Limits = options.Store.Limits,
-        LoggerFactory = loggers,
         Tls = options.Tls is null ? null : new KvTlsOptions
         {
             CaFile = options.TlsAuthorities,
             CertificateFile = options.TlsCertificate,
             KeyFile = options.TlsKey,
         },
-    }));
+    };
 
     /// <summary>Only takes note.</summary>
     public void End(KeyHeld held) => _client.Value.EndTransaction(held);

@@ -18,6 +18,9 @@ internal sealed class Readiness
     /// <summary>The gRPC health service, which answers as <see cref="WhyNot"/> does.</summary>
     public HealthServiceImpl Health { get; } = new();
 
+    /// <summary>Receives each new <see cref="WhyNotServing"/>.</summary>
+    public Action<string?>? OnState { get; init; }
+
     /// <summary>Null = the store accepts requests.</summary>
     public string? WhyNotServing => _whyNotServing;
 
@@ -28,6 +31,7 @@ internal sealed class Readiness
     {
         _whyNotServing = whyNotServing;
         Publish();
+        OnState?.Invoke(whyNotServing);
     }
 
     /// <summary>Takes the store's own verdict on its contact and its replicas.</summary>

@@ -11,12 +11,15 @@ using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
+using Kv.Server.Dashboard;
 using Kv.Server.Folder;
 using Kv.Server.Http;
+using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Server.Options;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
+using Kv.Server.Requests;
 using Kv.Store.Lives;
 using Microsoft.Extensions.Logging;
 
@@ -33,11 +36,11 @@ internal sealed class ServerProcess : IDisposable
     private const int DoubtMs = 60_000;
 
     private readonly ServerOptions _options;
-    private readonly ILoggerFactory _loggers;
+    private readonly StoreLoggers _loggers;
     private readonly ILogger _log;
     private readonly DataFolder _folder;
     private readonly StoreInfo _self;
-    private readonly Readiness _readiness = new();
+    private readonly Readiness _readiness;
     private readonly CallMemory _memory;
     private readonly DoorSwitch _door = new();
     private readonly StoreTls? _tls;
@@ -63,11 +66,12 @@ internal sealed class ServerProcess : IDisposable
     private long _foundedAlone;
     private volatile bool _isInTheWay;
 
-    private ServerProcess(ServerOptions options, StoreTls? tls, DataFolder folder, ILoggerFactory loggers)
+    private ServerProcess(ServerOptions options, StoreTls? tls, DataFolder folder, StoreLoggers loggers)
     {
         _tls = tls;
         _calls = new FoundingCalls(tls?.Calls);
         _options = options;
+        _readiness = new Readiness { OnState = options.OnState };
         _memory = new CallMemory(options.Memory.RequestBytesMax, options.Memory.ResponseBytesMax);
         _client = new StoreClient(options, loggers);
         _loggers = loggers;
@@ -96,7 +100,10 @@ internal sealed class ServerProcess : IDisposable
     public static async Task<int> RunAsync(
         ServerOptions options, ILoggerFactory loggers, Action<string> onStopStep, CancellationToken stop)
     {
-        ILogger log = loggers.CreateLogger("server");
+        // A host's own factory decides the level of a store inside its process.
+        using var own = new StoreLoggers(
+            loggers, options.Switch is null ? options.LogLevel : LogLevel.Trace, TimeProvider.System);
+        ILogger log = own.CreateLogger("server");
         FaultPlan? faults = ReadFaults(log);
         try
         {
@@ -104,7 +111,7 @@ internal sealed class ServerProcess : IDisposable
             StoreTls? tls = StoreTls.Open(options, log);
             DataFolder folder = DataFolder.Open(
                 options, faults is null ? files : new FaultInjectingFileSystem(files, faults));
-            using var process = new ServerProcess(options, tls, folder, loggers) { OnStopStep = onStopStep };
+            using var process = new ServerProcess(options, tls, folder, own) { OnStopStep = onStopStep };
             return await process.RunAsync(stop);
         }
         catch (Exception e) when (e is StorageException or EngineException)
@@ -160,11 +167,14 @@ internal sealed class ServerProcess : IDisposable
         using var collector = new MetricsCollector();
         var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
         metrics.AddMemory(_options.Memory.Bytes, _memory);
+        var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
+        var diagnostics = new StoreDiagnostics(_options, status, metrics, collector, _loggers);
+        await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options));
         var listeners = new Listeners(_tls, collector);
         int? code = null;
         try
         {
-            await ListenAsync(listeners, metrics, collector);
+            await ListenAsync(listeners, diagnostics, new DashboardPages(cluster));
             _options.Switch?.OnListening();
             code = await RunUntilEndAsync(stop);
             return code.Value;
@@ -183,14 +193,16 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
-    private async Task ListenAsync(Listeners listeners, ServerMetrics metrics, MetricsCollector collector)
+    private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, DashboardPages dashboard)
     {
-        var endpoints = new HttpEndpoints(_options, _folder.Display, _readiness, () => _serving, metrics, collector);
+        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard);
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _loggers);
-        var kv = new KvService(_door, _options, _memory, _client, () => _serving?.Placement);
-        var admin = new AdminService(_options, _founding, () => _serving, _readiness);
+        var observer = new RequestObserver(
+            BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
+        var kv = new KvService(_door, _options, _memory, _client, observer, () => _serving?.Placement);
+        var admin = new AdminService(_options, _founding, () => _serving, _readiness, diagnostics);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         GrpcService[] services = [kv.Bind(), admin.Bind(_loggers.CreateLogger("admin")), health];
         await listeners.ListenClientAsync(_options, services, _memory, _loggers);

@@ -59,6 +59,8 @@ internal sealed class ServingStore : IAsyncDisposable
 
     public PlacementDriver Placement { get; }
 
+    public Engine.IEngine Engine => _folder.Engine;
+
     public long LogBytes => _log.SizeBytes;
 
     public long FreeBytes => _folder.FreeBytes();
@@ -109,6 +111,8 @@ internal sealed class ServingStore : IAsyncDisposable
             SystemListener = binding,
             TransactionLeft = client.End,
             OnReadiness = readiness.SetBehind,
+            OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
+                trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
             FreeBytes = folder.IsOnDisk ? folder.FreeBytes : null,
         });
         PlacementDriver driver = NewDriver(options, folder, binding, loggers);

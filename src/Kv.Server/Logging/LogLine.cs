@@ -67,7 +67,7 @@ internal static class LogLine
         return Encoding.UTF8.GetString(bytes.GetBuffer(), 0, (int)bytes.Length) + "\n";
     }
 
-    private static string Name(LogLevel level) => level switch
+    public static string Name(LogLevel level) => level switch
     {
         LogLevel.Trace => "trace",
         LogLevel.Debug => "debug",
@@ -77,7 +77,7 @@ internal static class LogLine
         _ => "fatal",
     };
 
-    private static string ShortName(string category) => category[(category.LastIndexOf('.') + 1)..].ToLowerInvariant();
+    public static string ShortName(string category) => category[(category.LastIndexOf('.') + 1)..].ToLowerInvariant();
 
     private static void AppendSafe(StringBuilder line, string text)
     {

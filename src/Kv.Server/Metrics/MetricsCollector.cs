@@ -1,29 +1,29 @@
 // Owns the meters of one store, and the running values of their instruments and those of the whole process: of meters
 // whose name starts with "Kv." or is one of .NET's own named here.
-// Recording takes one lock for all instruments; nothing on a store's hot path records per request.
+// Recording allocates, so requests are counted by RequestMetrics instead.
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Text;
+using Prometheus;
 
 namespace Kv.Server.Metrics;
 
 /// <summary>Makes meters, listens to them and renders what they hold.</summary>
 internal sealed class MetricsCollector : IMeterFactory
 {
-    /// <summary>
-    /// Most series of one instrument; further label sets are dropped, so that labels cannot eat the memory.
-    /// </summary>
-    private const int SeriesMax = 2_000;
-
-    private static readonly double[] Bounds =
+    public static readonly double[] Bounds =
         [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
     private static readonly string[] RuntimeMeters = ["System.Runtime", "Microsoft.AspNetCore.Server.Kestrel"];
 
     private readonly MeterListener _listener = new();
-    private readonly Lock _lock = new();
-    private readonly Lock _rendering = new();
-    private readonly Dictionary<Instrument, Dictionary<string, Series>> _instruments = [];
+    private readonly Lock _observing = new();
     private readonly ConcurrentQueue<Meter> _meters = new();
+    private readonly CollectorRegistry _recorded = new();
+
+    /// <summary>New for each scrape: a series that is no longer reported must not keep its last value.</summary>
+    private CollectorRegistry _observed = new();
 
     public MetricsCollector()
     {
@@ -56,51 +56,38 @@ internal sealed class MetricsCollector : IMeterFactory
         return meter;
     }
 
-    public string Render()
+    public static async Task<string> RenderAsync(CollectorRegistry registry)
     {
-        lock (_rendering)
-        {
-            lock (_lock)
-            {
-                // A series that its instrument no longer reports must not keep its last value.
-                foreach ((_, Dictionary<string, Series> all) in _instruments.Where(static one => one.Key.IsObservable))
-                {
-                    all.Clear();
-                }
-            }
-
-            _listener.RecordObservableInstruments();
-            return RenderRecorded();
-        }
+        using var text = new MemoryStream();
+        await registry.CollectAndExportAsTextAsync(text);
+        return Encoding.UTF8.GetString(text.GetBuffer(), 0, (int)text.Length);
     }
 
-    private string RenderRecorded()
+    /// <summary>The instrument's name in Prometheus.</summary>
+    public static string NameOf(Instrument instrument)
     {
-        var text = new PrometheusText();
-        lock (_lock)
+        string name = Clean(instrument.Name);
+        string unit = instrument.Unit switch
         {
-            foreach ((Instrument instrument, Dictionary<string, Series> all) in _instruments)
-            {
-                bool isHistogram = IsHistogram(instrument);
-                foreach ((string labels, Series series) in all.OrderBy(static pair => pair.Key, StringComparer.Ordinal))
-                {
-                    if (isHistogram)
-                    {
-                        text.Histogram(
-                            instrument.Name, instrument.Unit, instrument.Description, labels, Bounds, series.Counts!,
-                                series.Value);
-                    }
-                    else
-                    {
-                        text.Value(
-                            instrument.Name, instrument.Unit, instrument.Description, IsCounter(instrument), labels,
-                                series.Value);
-                    }
-                }
-            }
+            "By" => "_bytes",
+            "s" => "_seconds",
+            "ms" => "_milliseconds",
+            _ => "",
+        };
+        return name + (name.EndsWith(unit, StringComparison.Ordinal) ? "" : unit)
+            + (IsCounter(instrument) ? "_total" : "");
+    }
+
+    public async Task<string> RenderAsync()
+    {
+        CollectorRegistry observed = new();
+        lock (_observing)
+        {
+            _observed = observed;
+            _listener.RecordObservableInstruments();
         }
 
-        return text.ToString();
+        return await RenderAsync(observed) + await RenderAsync(_recorded);
     }
 
     public void Dispose()
@@ -114,27 +101,32 @@ internal sealed class MetricsCollector : IMeterFactory
 
     private void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        string labels = PrometheusText.Labels(tags);
-        lock (_lock)
+        KeyValuePair<string, object?>[] labels = [.. tags.ToArray().OrderBy(tag => tag.Key, StringComparer.Ordinal)];
+        string[] names = [.. labels.Select(static tag => Clean(tag.Key))];
+        string[] values = [.. labels.Select(tag => Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? "")];
+        MetricFactory metrics = Prometheus.Metrics.WithCustomRegistry(instrument.IsObservable ? _observed : _recorded);
+        (string name, string help) = (NameOf(instrument), instrument.Description ?? "");
+        if (IsHistogram(instrument))
         {
-            if (!_instruments.TryGetValue(instrument, out Dictionary<string, Series>? all))
-            {
-                _instruments[instrument] = all = new Dictionary<string, Series>(StringComparer.Ordinal);
-            }
-
-            if (!all.TryGetValue(labels, out Series? series))
-            {
-                if (all.Count >= SeriesMax)
-                {
-                    return;
-                }
-
-                all[labels] = series = new Series(IsHistogram(instrument) ? new long[Bounds.Length + 1] : null);
-            }
-
-            series.Record(value, adds: !instrument.IsObservable && !IsGauge(instrument));
+            metrics.CreateHistogram(name, help, names, new HistogramConfiguration { Buckets = Bounds })
+                .WithLabels(values).Observe(value, Exemplar.None);
+        }
+        else if (IsCounter(instrument))
+        {
+            metrics.CreateCounter(name, help, names).WithLabels(values).Inc(Math.Max(0, value), Exemplar.None);
+        }
+        else if (instrument.IsObservable || IsGauge(instrument))
+        {
+            metrics.CreateGauge(name, help, names).WithLabels(values).Set(value);
+        }
+        else
+        {
+            metrics.CreateGauge(name, help, names).WithLabels(values).Inc(value);
         }
     }
+
+    private static string Clean(string name) =>
+        string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
 
     private static bool IsHistogram(Instrument instrument) =>
         KindOf(instrument).StartsWith("Histogram", StringComparison.Ordinal);
@@ -147,21 +139,4 @@ internal sealed class MetricsCollector : IMeterFactory
         || KindOf(instrument).StartsWith("ObservableCounter", StringComparison.Ordinal);
 
     private static string KindOf(Instrument instrument) => instrument.GetType().Name;
-
-    private sealed class Series(long[]? counts)
-    {
-        public long[]? Counts { get; } = counts;
-
-        public double Value { get; private set; }
-
-        public void Record(double value, bool adds)
-        {
-            Value = adds ? Value + value : value;
-            if (Counts is not null)
-            {
-                int bucket = Array.BinarySearch(Bounds, value);
-                Counts[bucket >= 0 ? bucket : ~bucket]++;
-            }
-        }
-    }
 }

@@ -21,6 +21,8 @@ internal sealed class ServerMetrics
 
     private readonly Meter _meter;
     private readonly Func<ServingStore?> _serving;
+    private readonly EngineMetrics _engine;
+    private readonly ReplicationMetrics _replication;
     private volatile StoreStatus? _status;
 
     public ServerMetrics(
@@ -28,6 +30,8 @@ internal sealed class ServerMetrics
     {
         _meter = meters.Create("Kv.Server");
         _serving = serving;
+        _engine = new EngineMetrics(_meter);
+        _replication = new ReplicationMetrics(_meter);
         _meter.CreateObservableGauge(
             "kv.ready", () => readiness.WhyNot is null ? 1 : 0, description: "1 while /readyz returns 200.");
         _meter.CreateObservableGauge(
@@ -86,6 +90,10 @@ internal sealed class ServerMetrics
 
     public async Task RefreshAsync()
     {
+        _engine.Refresh(_serving()?.Engine as Engine.RocksDb.RocksDbEngine);
+
+        // The raft loop answers in order, so this is done when the status is.
+        _serving()?.Store.DescribeReplication(_replication.Set);
         if (_serving() is { } store && await store.StatusAsync(Patience) is { } status)
         {
             _status = status;
@@ -95,6 +103,8 @@ internal sealed class ServerMetrics
     public void AddMemory(long budgetBytes, CallMemory calls)
     {
         _meter.CreateObservableGauge("kv.memory.budget", () => budgetBytes, "By", "The store's memory budget.");
+        _meter.CreateObservableGauge(
+            "kv.memory.resident", static () => Environment.WorkingSet, "By", "Resident memory of the process.");
         _meter.CreateObservableCounter(
             "kv.memory.rejected", () => calls.RejectedCount, null, "Large messages rejected for lack of memory.");
     }

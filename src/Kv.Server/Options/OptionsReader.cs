@@ -128,7 +128,8 @@ internal static partial class OptionsReader
 
         try
         {
-            return setting.Apply(options, values);
+            string text = key == "cluster.initialSplitKeys" ? "…" : string.Join(',', values);
+            return setting.Apply(options, values) with { Given = options.Given.SetItem(key, text) };
         }
         catch (FormatException e)
         {

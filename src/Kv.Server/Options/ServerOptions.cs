@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using Kv.Placement;
 using Kv.Server.Hosting;
@@ -67,6 +68,9 @@ public sealed record ServerOptions
     /// <summary>For stores inside a test's process; null in every other life.</summary>
     internal HostSwitch? Switch { get; init; }
 
+    /// <inheritdoc cref="Readiness.OnState"/>
+    internal Action<string?>? OnState { get; init; }
+
     /// <summary>First region boundaries in the caller's keys, used by an init that names none.</summary>
     public IReadOnlyList<byte[]> InitialSplitKeys { get; init; } = [];
 
@@ -75,6 +79,12 @@ public sealed record ServerOptions
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
 
     public bool LogAsJson { get; init; }
+
+    /// <summary>Requests that take this long are logged; 0 = none.</summary>
+    public long SlowRequestMs { get; init; } = 500;
+
+    /// <summary>The text of each setting that was given, for diagnostics. Keys of users are left out.</summary>
+    internal ImmutableDictionary<string, string> Given { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>Most time a graceful stop waits for leaders to be taken over.</summary>
     public int DrainTimeoutMs { get; init; } = 5_000;

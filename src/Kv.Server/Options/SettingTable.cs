@@ -57,6 +57,8 @@ internal static class SettingTable
         One("logging.level", "trace, debug, info, warn or error", (o, v) => o with { LogLevel = Level(v) }),
         One("logging.format", "text or json", (o, v) =>
             o with { LogAsJson = SettingText.OneOf(v, "text", "json") == "json" }),
+        One("logging.slowMs", "requests that take this long are logged with their stages; 0 = none",
+            (o, v) => o with { SlowRequestMs = SettingText.Ms(v, 0, 600_000) }),
         One("stop.drainMs", "longest wait for leader transfers during a shutdown",
             (o, v) => o with { DrainTimeoutMs = (int)SettingText.Ms(v, 0, 600_000) }),
         One("pipeline.inFlightMax", "requests in flight per stream",
@@ -191,7 +193,7 @@ internal static class SettingTable
         ? text
         : throw new FormatException("host names and IP addresses, without ports");
 
-    private static LogLevel Level(string text) =>
+    public static LogLevel Level(string text) =>
         SettingText.OneOf(text, "trace", "debug", "info", "warn", "error") switch
         {
             "trace" => LogLevel.Trace,

@@ -7,7 +7,8 @@ using Kv.Store.Meta;
 namespace Kv.Store.Apply;
 
 /// <summary>The writes that wait for one entry, in the order of its commands.</summary>
-internal sealed record ProposalBatch(LogIndex Index, Term Term, PendingWrite[] Writes);
+internal sealed record ProposalBatch(LogIndex Index, Term Term, PendingWrite[] Writes, Instant Proposed)
+    : EntryTimes(Proposed);
 
 /// <summary>One hand-over from the raft loop to the apply loop.</summary>
 internal abstract record ApplyWork;

@@ -11,9 +11,10 @@ namespace Kv.Store.Loop;
 /// <summary>The appends and append responses of one turn. Each store gets its own in their order.</summary>
 /// <param name="context">The transport, the active protocol and the options.</param>
 /// <param name="stores">Knows the stores that are lost, which get nothing.</param>
+/// <param name="traces">Adds the trace contexts of the entries.</param>
 /// <param name="unsent">Is called with the rows that could not be sent to a store.</param>
 internal sealed class AppendOutbox(
-    StoreContext context, KnownStores stores, Action<StoreId, ReadOnlySpan<AppendRow>> unsent)
+    StoreContext context, KnownStores stores, EntryTraces traces, Action<StoreId, ReadOnlySpan<AppendRow>> unsent)
 {
     private readonly Dictionary<StoreId, List<AppendRow>> _rows = [];
     private readonly List<StoreId> _targets = [];
@@ -77,6 +78,7 @@ internal sealed class AppendOutbox(
         if (context.Protocol.Current >= ProtocolVersion.AppendRows)
         {
             envelope.Appends.Add(AppendRow.Encode(rows, _scratch));
+            traces.AddTo(envelope, rows);
             return envelope;
         }
 

@@ -68,6 +68,11 @@ internal sealed class Inbox(LoopParts loop)
             OnAppends(from, envelope.Appends[i]);
         }
 
+        for (int i = 0; i < envelope.Traces.Count; i++)
+        {
+            OnTrace(envelope.Traces[i], loop.Now);
+        }
+
         foreach (RegionNotice notice in envelope.Notices)
         {
             OnNotice(from, notice);
@@ -141,6 +146,14 @@ internal sealed class Inbox(LoopParts loop)
         _rows.Clear();
     }
 
+    private void OnTrace(EntryTrace trace, Instant received)
+    {
+        if (loop.Context.OnTracedAppend is { } report && loop.Peers.Find(new RegionId(trace.RegionId)) is { } peer)
+        {
+            EntryTraces.Follow(trace, peer, loop.Log, () => report(trace, received));
+        }
+    }
+
     private void OnPeerMessage(StorePeer peer, Message message)
     {
         if ((loop.Progress.IsStalled && message.Kind == MessageKind.PreVote)
@@ -187,6 +200,7 @@ internal sealed class Inbox(LoopParts loop)
         bool led = peer.Core.IsLeader;
         peer.Core.Step(message, loop.Now);
         loop.Delays.OnMessage(peer, message);
+        loop.Traces.OnMessage(peer, message, loop.Now);
         if (peer.Sleep == SleepPhase.Asleep ? !peer.Core.IsAsleep : led && !peer.Core.IsLeader)
         {
             loop.Sleep.Wake(peer);

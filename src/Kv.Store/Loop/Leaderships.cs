@@ -14,6 +14,9 @@ internal sealed class Leaderships(LoopParts loop)
     private Term _systemTerm = Term.Zero;
     private bool _beganToWaitForApply;
 
+    /// <summary>How often a peer here has become leader.</summary>
+    public long WonCount { get; private set; }
+
     /// <summary>
     /// Whether what others see of the peer is behind its core: who leads, or how long a leader may read. Nobody needs
     /// the end of a lease to the millisecond.
@@ -58,6 +61,7 @@ internal sealed class Leaderships(LoopParts loop)
         if (leads && peer.LedTerm != core.Term)
         {
             peer.NoteLed(core.Term);
+            WonCount++;
             peer.Merging.LeadSince(loop.Now);
             peer.Cut.Forget();
             peer.NoteActive(loop.Now);

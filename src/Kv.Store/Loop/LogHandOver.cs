@@ -95,6 +95,11 @@ internal sealed class LogHandOver(LoopParts loop)
                     loop.Outbox.Send(ready.Peer, ready.Messages[i]);
                 }
 
+                if (ready.Peer.Core.IsLeader)
+                {
+                    ready.Peer.Writes.NoteSynced(ready.Peer.Core.Persisted, loop.Now);
+                }
+
                 loop.Readies.TouchIfDue(ready.Peer);
             }
 

@@ -101,6 +101,8 @@ internal sealed class LoopParts
 
     public PeerSet Peers { get; } = new();
 
+    public EntryTraces Traces { get; } = new();
+
     public LogHandOver Log { get; }
 
     public Outbox Outbox { get; }

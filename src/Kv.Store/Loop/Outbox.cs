@@ -15,7 +15,7 @@ internal sealed class Outbox(LoopParts loop)
     private readonly SortedDictionary<(StoreId Store, Lane Lane), StoreEnvelope> _outbox = [];
     private readonly List<StorePeer> _unreachable = [];
 
-    private AppendOutbox Appends => field ??= new(loop.Context, loop.Stores, ReportUnreachable);
+    private AppendOutbox Appends => field ??= new(loop.Context, loop.Stores, loop.Traces, ReportUnreachable);
 
     public void Send(StorePeer peer, Message message)
     {

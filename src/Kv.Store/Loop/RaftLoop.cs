@@ -73,7 +73,11 @@ internal sealed class RaftLoop : Pump
         return true;
     }
 
-    public bool TryPostRead(ReadRequest read) => _readMail.TryPost(read);
+    public bool TryPostRead(ReadRequest read)
+    {
+        read.Sink.Times?.Confirmed = Instant.Never;
+        return _readMail.TryPost(read);
+    }
 
     /// <summary>Bounded as the reads are: false = too many wait.</summary>
     public bool TryPostForward(Action<Instant> forward) => _forwardMail.TryPost(forward);
@@ -207,6 +211,7 @@ internal sealed class RaftLoop : Pump
         Parts.Healing.Tick();
         Parts.Comparisons.Tick();
         Parts.Reports.Tick();
+        Parts.Traces.Tick(Parts.Now);
         Parts.Forwarding.Tick(Parts.Now);
         Parts.Readiness.Tick(Parts.Now, Parts.Progress.IsStalled, Parts.Stopped.All.Count);
         return true;

@@ -43,6 +43,18 @@ internal sealed class ProposalQueue
 
     public void NoteTime(ulong time) => Time = time;
 
+    /// <summary>This store's log holds the entries up to <paramref name="persisted"/> durably.</summary>
+    public void NoteSynced(LogIndex persisted, Instant now)
+    {
+        foreach (ProposalBatch proposal in Proposed)
+        {
+            if (proposal.Synced == Instant.Zero && proposal.Index <= persisted)
+            {
+                proposal.Synced = now;
+            }
+        }
+    }
+
     /// <summary>The proposals whose entries are among these committed ones, in order.</summary>
     public IReadOnlyList<ProposalBatch> TakeCommitted(IReadOnlyList<Entry> committed)
     {

@@ -61,6 +61,11 @@ internal sealed class WriteProposals(LoopParts loop)
             _round.End();
         }
 
+        for (int i = 0; i < proposals.Count; i++)
+        {
+            proposals[i].Committed = loop.Now;
+        }
+
         return proposals;
     }
 
@@ -217,7 +222,9 @@ internal sealed class WriteProposals(LoopParts loop)
         {
             peer.Writes.NoteTime(time);
             loop.Log.NoteTaken(entry.Length);
-            peer.Writes.Proposed.Enqueue(new ProposalBatch(result.Index, result.Term, writes));
+            var proposal = new ProposalBatch(result.Index, result.Term, writes, loop.Now);
+            peer.Writes.Proposed.Enqueue(proposal);
+            loop.Traces.OnProposed(peer, proposal);
             loop.Peers.Touch(peer);
             return result;
         }

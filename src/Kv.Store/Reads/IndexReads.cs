@@ -127,6 +127,7 @@ internal sealed class IndexReads(LoopParts loop)
             foreach (ReadRequest read in reads)
             {
                 read.Confirmed = true;
+                read.Sink.Times?.Confirmed = loop.Now;
                 if (read.Then is { } then)
                 {
                     then();

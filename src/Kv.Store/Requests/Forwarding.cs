@@ -48,6 +48,7 @@ internal sealed class Forwarding(
                 Instant deadline = now.PlusMs(context.Options.TimeOf(request.TimeoutMs));
                 _waiting.Add(Count, new Waiting(forwarded, leader, sink, region, bytes, deadline));
                 _waitingBytes += bytes;
+                sink.Times?.IsForwarded = true;
                 return;
             }
         }

@@ -20,5 +20,11 @@ public interface IRequestDoor
 /// </summary>
 public interface IResponseSink
 {
+    /// <summary>The same object for all requests of one stream.</summary>
+    IResponseSink Caller => this;
+
+    /// <summary>Where the store notes the request's progress; null = nobody measures it.</summary>
+    RequestTimes? Times => null;
+
     void OnResponse(Response response);
 }

@@ -38,6 +38,12 @@ internal sealed class PendingWrite(
     /// <summary>For an order that opens a view: how long others wait for it at most.</summary>
     public int PauseMs { get; init; }
 
+    /// <inheritdoc cref="RequestTimes.TraceParent"/>
+    public string? TraceParent { get; } = sink.Times?.TraceParent;
+
+    /// <summary>Null until it is proposed.</summary>
+    public EntryTimes? Entry { get; set; }
+
     public bool IsAnswered => Volatile.Read(ref _answered) != 0;
 
     /// <summary>
@@ -70,6 +76,7 @@ internal sealed class PendingWrite(
         }
 
         credits.Return(region, command.Length);
+        sink.Times?.Entry = Entry;
         sink.OnResponse(response);
     }
 }

@@ -23,7 +23,9 @@ internal sealed class KeyWaiter(
     public RegionHandle Region => region;
 
     /// <summary>The same for all requests of one stream.</summary>
-    public IResponseSink Caller => sink;
+    public IResponseSink Caller { get; } = sink.Caller;
+
+    public RequestTimes? Times => sink.Times;
 
     public KeyClaim[] Claims => claims;
 
@@ -71,6 +73,7 @@ internal sealed class KeyWaiter(
     public void Admit(Action<Request, IResponseSink> admit, Instant now)
     {
         _waitedMs = (uint)now.MsSince(ArrivedAt);
+        Times?.Admitted = now;
         Request admitted = request;
         if (_waitedMs > 0 && request.TimeoutMs > 0)
         {
@@ -88,6 +91,7 @@ internal sealed class KeyWaiter(
         response.Id = request.Id;
         response.RegionTime = region.RegionTime;
         response.WaitedMs = (uint)now.MsSince(ArrivedAt);
+        Times?.Admitted = now;
         sink.OnResponse(response);
     }
 

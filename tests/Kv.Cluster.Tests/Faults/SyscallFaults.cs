@@ -20,6 +20,11 @@ internal sealed class SyscallFaults : IDisposable
         "-f", "-qq", "-o", "/dev/null", "-P", file, "-e", "trace=" + calls, "-e", $"inject={calls}:error={error}",
         "-p", processId.ToString(CultureInfo.InvariantCulture)));
 
+    /// <summary>Makes every sync of the process take longer.</summary>
+    public static SyscallFaults DelaySyncs(int processId, int ms) => new(Start(
+        "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", $"inject=fdatasync:delay_exit={ms * 1_000}",
+        "-p", processId.ToString(CultureInfo.InvariantCulture)));
+
     public void Dispose()
     {
         if (!_strace.HasExited)

@@ -4,7 +4,7 @@ using Kv.Ctl.Playground;
 namespace Kv.Cluster.Tests.Packages;
 
 /// <summary>
-/// Pastes the README, docs/start.md and docs/deploy.md into a shell, in an empty directory with a home of its own. Only
+/// Pastes the README and docs/start.md into a shell, in an empty directory with a home of its own. Only
 /// addresses and system paths differ, and the packages come from the existing build.
 /// </summary>
 [Long]
@@ -22,10 +22,9 @@ public sealed class FirstTenMinutesTests : IDisposable
         await using var shell = new TypedShell(_folder.Path, Environment());
         await FollowReadmeAsync(shell);
         await FollowStartAsync(shell);
-        await FollowDeployAsync(shell);
     }
 
-    private static string[] Blocks(string page, string language) =>
+    internal static string[] Blocks(string page, string language) =>
     [
         .. Regex.Matches(
             File.ReadAllText(Path.Combine(Programs.RepositoryRoot, page)), $"```{language}\n(.*?)```",
@@ -85,30 +84,6 @@ public sealed class FirstTenMinutesTests : IDisposable
         LeaveOutAspNet(_folder["runtime"]);
         Assert.Matches("(?m)^hello$", await PasteAsync(
             shell, $"DOTNET_ROOT={_folder["runtime"]} runtime/dotnet hello/bin/Debug/net10.0/hello.dll"));
-    }
-
-    private async Task FollowDeployAsync(TypedShell shell)
-    {
-        int[] ports = FreePorts.Choose(3);
-        string Local(string text) => text.Replace("10.0.0.", "127.0.0.").Replace(":7400", $":{ports[0]}")
-            .Replace(":7401", $":{ports[1]}").Replace(":7402", $":{ports[2]}").Replace("/etc/kvstore", _folder.Path);
-        string[] commands = [.. Blocks("docs/deploy.md", "bash").Select(Local)];
-        string settings = Local(Assert.Single(Blocks("docs/deploy.md", "json")));
-
-        string publish = $"cp -r {Programs.RepositoryRoot}/artifacts/native artifacts/";
-        await PasteAsync(shell, commands[0].Replace("eng/publish.sh kvserver", publish) + commands[1]);
-        foreach (int machine in new[] { 1, 2, 3 })
-        {
-            await File.WriteAllTextAsync(
-                _folder[$"{machine}.json"],
-                settings.Replace("127.0.0.1:", $"127.0.0.{machine}:")
-                    .Replace("/var/lib/kvstore", _folder[$"data{machine}"]),
-                Token);
-            await PasteAsync(shell, $"kvstore/kvserver --config {machine}.json 2>{machine}.log &");
-        }
-
-        await PasteAsync(shell, """kvctl() { command kvctl "$@" --timeout 10m; }""" + "\n" + commands[2]);
-        Assert.Matches("(?m)^hello$", await PasteAsync(shell, "kvctl get greeting"));
     }
 
     /// <summary>A .NET runtime as it is without ASP.NET.</summary>

@@ -64,6 +64,11 @@ public sealed class TlsClusterTests : IAsyncLifetime
         });
         using HttpResponseMessage status = await http.GetAsync(page + "/status", Token);
         Assert.Equal(System.Net.HttpStatusCode.Forbidden, status.StatusCode);
+        foreach (string path in new[] { "/dashboard/", "/dashboard/cluster.json", "/a-later-page" })
+        {
+            using HttpResponseMessage closed = await http.GetAsync(page + path, Token);
+            Assert.Equal(System.Net.HttpStatusCode.Forbidden, closed.StatusCode);
+        }
 
         string before = await ShownAsync();
         await MakeAsync("certs", "store", "127.0.0.1", "--overwrite");

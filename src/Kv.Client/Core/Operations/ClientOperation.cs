@@ -1,6 +1,7 @@
 // Owns one operation from submission to its single completion. Fields below the line "pump" are touched by the pump
 // alone; what a caller may read (results, Error) is written before IsCompleted becomes true.
 using System.ComponentModel;
+using System.Diagnostics;
 using System.Threading.Tasks.Sources;
 using Kv.Base;
 
@@ -48,6 +49,9 @@ public abstract class ClientOperation : IValueTaskSource
 
     /// <summary>Keys or mutations of an operation that takes several; 0 = it takes one, or a range.</summary>
     internal virtual int BatchSize => 0;
+
+    /// <summary>The sampled activity that its requests belong to; null = none.</summary>
+    internal Activity? Span { get; set; }
 
     // --- pump ---
     internal Instant SubmittedAt { get; set; }

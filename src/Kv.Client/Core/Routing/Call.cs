@@ -1,5 +1,6 @@
 // Owns one request on its way: where it waits or is under way, how often it was tried. A call is in at most one list at
 // a time.
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Kv.Base;
@@ -43,6 +44,12 @@ internal abstract class Call(int costBytes)
     public int HopCount { get; set; }
 
     public string? LastError { get; set; }
+
+    /// <inheritdoc cref="ClientOperation.Span"/>
+    public virtual Activity? Span => null;
+
+    /// <summary>The activity of the attempt in flight; null = it is not recorded.</summary>
+    public Activity? Attempt { get; set; }
 
     public bool InFlight => RequestId != 0;
 

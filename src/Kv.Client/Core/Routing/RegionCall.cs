@@ -1,6 +1,7 @@
 // Owns one request to the leader of one region: which region it believed in, whether an attempt may have been executed,
 // and the identity of a write. Invariant: once an attempt may have been executed it stays so, and the identity never
 // changes again.
+using System.Diagnostics;
 using Kv.Base;
 using Kv.Protocol.V1;
 
@@ -60,6 +61,8 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     public bool IsSettled { get; private set; }
 
     public override bool Wanted => Operation.Wants(this);
+
+    public override Activity? Span => Operation.Span;
 
     public override Instant Deadline => Operation.Deadline;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Kv.Base;
 using Kv.Protocol.V1;
 
@@ -16,6 +17,8 @@ internal sealed class StoreCall(
     private bool _isOver;
 
     public override bool Wanted => !_isOver && operation.Wants(this);
+
+    public override Activity? Span => operation.Span;
 
     public override Instant Deadline => operation.Deadline;
 

@@ -467,7 +467,10 @@ public sealed class CommitOperation : RegionOperation
         {
             pump.Start(new SettleOperation(
                 pump, _transaction!, AnchorOf(_decide!), committed,
-                [.. sent.Select(hold => (SpanOf(hold), (RegionCall?)hold))]));
+                [.. sent.Select(hold => (SpanOf(hold), (RegionCall?)hold))])
+            {
+                Span = Span,
+            });
         }
     }
 

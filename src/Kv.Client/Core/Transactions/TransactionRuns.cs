@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Kv.Base;
@@ -36,6 +37,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     public async Task<T> RunAsync<T>(Func<KvTransaction, Task<T>> work)
     {
         ArgumentNullException.ThrowIfNull(work);
+        using Activity? activity = ClientTraces.Source.StartActivity("transaction");
         TransactionDraft? draft = null;
         for (int run = 1; ; run++)
         {

@@ -1,16 +1,11 @@
-using Kv.Client;
-using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Health;
+namespace Kv.Client.Health;
 
 /// <summary>What the stores say about themselves and each other, asked one by one. Needs no placement.</summary>
 internal sealed class ClusterSurvey
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
-
     private readonly Dictionary<ulong, UnsafeSurveyResponse> _answers;
 
     /// <param name="answers">Those of removed stores and of other clusters are ignored.</param>
@@ -32,6 +27,9 @@ internal sealed class ClusterSurvey
         ];
     }
 
+    /// <summary>Who has asked the stores, for texts.</summary>
+    public required string Observer { get; init; }
+
     /// <summary>0 = no store has said.</summary>
     public ulong ClusterId { get; }
 
@@ -47,17 +45,16 @@ internal sealed class ClusterSurvey
 
     /// <summary>Asks the seeds, then the stores that they name.</summary>
     public static async Task<ClusterSurvey> TakeAsync(
-        ConnectionSettings connection, Func<ConnectionSettings, KvAdmin> open, CancellationToken cancellationToken)
+        string observer, IEnumerable<string> seeds, Func<string, ValueTask<UnsafeSurveyResponse>> ask)
     {
         var answers = new List<UnsafeSurveyResponse>();
         var failures = new Dictionary<string, string>(StringComparer.Ordinal);
         var asked = new HashSet<string>(StringComparer.Ordinal);
-        ConnectionSettings each = connection.IsTimeoutGiven ? connection : connection with { Timeout = Patience };
-        IEnumerable<string> next = connection.Seeds;
+        IEnumerable<string> next = seeds;
         while (next.Where(asked.Add).ToArray() is { Length: > 0 } addresses)
         {
             (UnsafeSurveyResponse? Answer, string Failure)[] results = await Task.WhenAll(
-                addresses.Select(address => AskAsync(each with { Seeds = [address] }, open, cancellationToken)));
+                addresses.Select(address => AskAsync(ask, address))).ConfigureAwait(false);
             answers.AddRange(results.Select(static result => result.Answer).OfType<UnsafeSurveyResponse>());
             foreach ((string address, (_, string failure)) in addresses.Zip(results))
             {
@@ -69,7 +66,7 @@ internal sealed class ClusterSurvey
                 .Select(static store => store.ClientAddress);
         }
 
-        return new ClusterSurvey(answers, failures);
+        return new ClusterSurvey(answers, failures) { Observer = observer };
     }
 
     /// <summary>Null = the store did not answer.</summary>
@@ -90,12 +87,11 @@ internal sealed class ClusterSurvey
             && region.Descriptor.HasQuorum(peer => counts(peer) && AreLinked(leader.Store.Value, peer.Store.Value)));
 
     private static async Task<(UnsafeSurveyResponse? Answer, string Failure)> AskAsync(
-        ConnectionSettings store, Func<ConnectionSettings, KvAdmin> open, CancellationToken cancellationToken)
+        Func<string, ValueTask<UnsafeSurveyResponse>> ask, string address)
     {
-        await using KvAdmin admin = open(store);
         try
         {
-            return (await admin.UnsafeSurveyAsync(cancellationToken), "another store responds at its address");
+            return (await ask(address).ConfigureAwait(false), "another store responds at its address");
         }
         catch (KvException e)
         {

@@ -2,7 +2,7 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Health;
+namespace Kv.Client.Health;
 
 /// <summary>A region in its newest known form, with the replicas that stores reported of it.</summary>
 /// <param name="Descriptor">The newest that any replica has.</param>

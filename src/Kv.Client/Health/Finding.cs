@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Health;
+namespace Kv.Client.Health;
 
 internal enum Severity
 {

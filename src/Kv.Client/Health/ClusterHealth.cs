@@ -1,6 +1,6 @@
 using Kv.Protocol;
 
-namespace Kv.Ctl.Health;
+namespace Kv.Client.Health;
 
 /// <summary>Judges a survey: what is wrong, and what one more failure would cost.</summary>
 internal sealed class ClusterHealth
@@ -22,6 +22,10 @@ internal sealed class ClusterHealth
     public IReadOnlyList<Finding> Findings { get; }
 
     public bool IsHealthy => Findings.All(static finding => finding.Severity == Severity.Info);
+
+    /// <summary>The stores answer at different moments: a split or a leader transfer may lie in between.</summary>
+    public bool MayBeTransient =>
+        !IsHealthy && Findings.All(static one => one.Stores.Length == 0 || one.Kind == "at-risk");
 
     /// <summary>healthy, degraded or unavailable.</summary>
     public string State =>

@@ -1,6 +1,6 @@
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Health;
+namespace Kv.Client.Health;
 
 /// <summary>Names the faults of stores and of the links between them.</summary>
 internal sealed class StoreFindings(ClusterSurvey survey)
@@ -36,7 +36,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
         {
             yield return Warn(
                 "client-cut",
-                $"kvctl cannot reach store {id}, but other stores hear it",
+                $"{survey.Observer} cannot reach store {id}, but other stores hear it",
                 $"{CheckNetwork}: {survey.Failures.GetValueOrDefault(store.ClientAddress, store.ClientAddress)}",
                 id);
         }

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# Data, backups and their users stay, even after a purge.
+set -euo pipefail
+
+if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
+  systemctl disable --now kvserver.service kvbackup.timer
+fi

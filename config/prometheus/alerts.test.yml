@@ -1,0 +1,78 @@
+# promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+tests:
+  - name: a store with every fault
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_regions_without_quorum{job="kvstore"}', values: 2x30 }
+      - { series: 'kv_ready{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_regions_under_replicated{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_replication_lag_entries{job="kvstore"}', values: 20000x30 }
+      - { series: 'kv_disk_full{job="kvstore"}', values: 0x15 1x14 }
+      - { series: 'kv_disk_crowded{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_regions_damaged{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="0.25"}', values: 0+90x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="1"}', values: 0+100x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="+Inf"}', values: 0+100x30 }
+      - { series: 'kv_request_duration_seconds_count{job="kvstore"}', values: 0+100x30 }
+      - { series: 'kv_request_errors_total{job="kvstore",kind="server_is_busy"}', values: 0+10x30 }
+      - { series: 'kv_request_errors_total{job="kvstore",kind="not_leader"}', values: 0x30 }
+      - { series: 'kv_leader_changes_total{job="kvstore"}', values: 0+10x30 }
+      - { series: 'kv_regions{job="kvstore"}', values: 10x30 }
+      - { series: 'kv_engine_stall_seconds_total{job="kvstore"}', values: 0+30x30 }
+      - { series: 'kv_memory_resident_bytes{job="kvstore"}', values: 99x30 }
+      - { series: 'kv_memory_budget_bytes{job="kvstore"}', values: 100x30 }
+      - { series: 'kv_tls_certificate_expiry_seconds{job="kvstore"}', values: 86400x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 0m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~"KvDisk.*"})
+        eval_time: 14m
+        exp_samples:
+          - { labels: '{alertname="KvDiskLow"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="KvStoreDown"}', value: 1 }
+          - { labels: '{alertname="KvQuorumLost"}', value: 1 }
+          - { labels: '{alertname="KvClusterDown"}', value: 1 }
+          - { labels: '{alertname="KvNotReady"}', value: 1 }
+          - { labels: '{alertname="KvUnderReplicated"}', value: 1 }
+          - { labels: '{alertname="KvReplicationLag"}', value: 1 }
+          - { labels: '{alertname="KvDiskFull"}', value: 1 }
+          - { labels: '{alertname="KvCorruption"}', value: 1 }
+          - { labels: '{alertname="KvSlowRequests"}', value: 1 }
+          - { labels: '{alertname="KvErrors"}', value: 1 }
+          - { labels: '{alertname="KvLeaderChanges"}', value: 1 }
+          - { labels: '{alertname="KvWriteStalls"}', value: 1 }
+          - { labels: '{alertname="KvMemory"}', value: 1 }
+          - { labels: '{alertname="KvCertificateExpiry"}', value: 1 }
+  - name: a busy, healthy store
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_regions_without_quorum{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_ready{job="kvstore"}', values: 1x30 }
+      - { series: 'kv_regions_under_replicated{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_replication_lag_entries{job="kvstore"}', values: 50x30 }
+      - { series: 'kv_disk_full{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_disk_crowded{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_regions_damaged{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="0.25"}', values: 0+100x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="1"}', values: 0+100x30 }
+      - { series: 'kv_request_duration_seconds_bucket{job="kvstore",le="+Inf"}', values: 0+100x30 }
+      - { series: 'kv_request_duration_seconds_count{job="kvstore"}', values: 0+100x30 }
+      - { series: 'kv_request_errors_total{job="kvstore",kind="server_is_busy"}', values: 0+1x30 }
+      - { series: 'kv_request_errors_total{job="kvstore",kind="not_leader"}', values: 0+50x30 }
+      - { series: 'kv_leader_changes_total{job="kvstore"}', values: 0+1x30 }
+      - { series: 'kv_regions{job="kvstore"}', values: 10x30 }
+      - { series: 'kv_engine_stall_seconds_total{job="kvstore"}', values: 0+1x30 }
+      - { series: 'kv_memory_resident_bytes{job="kvstore"}', values: 80x30 }
+      - { series: 'kv_memory_budget_bytes{job="kvstore"}', values: 100x30 }
+      - { series: 'kv_tls_certificate_expiry_seconds{job="kvstore"}', values: 8640000x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []

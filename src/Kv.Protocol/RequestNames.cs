@@ -1,0 +1,66 @@
+using System.Text.Json;
+using Kv.Protocol.V1;
+
+namespace Kv.Protocol;
+
+/// <summary>What a request does, for metrics, logs and traces.</summary>
+public enum RequestKind
+{
+    Get,
+    MultiGet,
+    Scan,
+    Put,
+    Delete,
+    Write,
+    Prepare,
+    Commit,
+    Resolve,
+    View,
+    Routes,
+    Other,
+}
+
+/// <summary>The names of requests and errors in metrics, logs and traces.</summary>
+public static class RequestNames
+{
+    public static RequestKind KindOf(Request request) => request.CommandCase switch
+    {
+        Request.CommandOneofCase.Get => RequestKind.Get,
+        Request.CommandOneofCase.MultiGet => RequestKind.MultiGet,
+        Request.CommandOneofCase.Scan => RequestKind.Scan,
+        Request.CommandOneofCase.Write => request.Write.Mutations switch
+        {
+            [{ Kind: MutationKind.Put or MutationKind.PutExpiring or MutationKind.PutKeepingTtl }] => RequestKind.Put,
+            [{ Kind: MutationKind.Delete }] => RequestKind.Delete,
+            _ => RequestKind.Write,
+        },
+        Request.CommandOneofCase.Step => request.Step.Kind switch
+        {
+            StepKind.Hold => RequestKind.Prepare,
+            StepKind.Decide => RequestKind.Commit,
+            _ => RequestKind.Resolve,
+        },
+        Request.CommandOneofCase.View or Request.CommandOneofCase.ViewPage => RequestKind.View,
+        Request.CommandOneofCase.Routes => RequestKind.Routes,
+        _ => RequestKind.Other,
+    };
+
+    /// <summary>The value's name in snake case. Allocates nothing.</summary>
+    public static string Of<T>(T value)
+        where T : struct, Enum => Names<T>.All[value];
+
+    /// <summary>The name of the field that is set in the error; the inner one, where there is one.</summary>
+    public static string Of(RegionError error) => error switch
+    {
+        { ServerIsBusy.DiskFull: not null } => "disk_full",
+        { NotReady.DataDamaged: not null } => "data_damaged",
+        _ => Of(error.KindCase),
+    };
+
+    private static class Names<T>
+        where T : struct, Enum
+    {
+        public static readonly Dictionary<T, string> All = Enum.GetValues<T>().ToDictionary(
+            static value => value, static value => JsonNamingPolicy.SnakeCaseLower.ConvertName(value.ToString()));
+    }
+}

@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Client.Health;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Dashboard;
+
+/// <summary>
+/// Asks the cluster for the dashboard, as kvctl would. What needs placement is left out while there is none. All
+/// viewers share one reading, so their number does not load the other stores.
+/// </summary>
+internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
+{
+    private const int HotRegionsMax = 1_000;
+
+    private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(900);
+    private static readonly TimeSpan SecondLookAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan StorePatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PlacementPatience = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<string, KvAdmin> _stores = new(StringComparer.Ordinal);
+    private readonly Lazy<KvAdmin> _placement = new(
+        () => new KvAdmin(options with { OperationTimeout = PlacementPatience }), LazyThreadSafetyMode.PublicationOnly);
+
+    private readonly SemaphoreSlim _reading = new(1, 1);
+    private Reading? _last;
+
+    public async Task<Reading> ReadAsync()
+    {
+        await _reading.WaitAsync();
+        try
+        {
+            return _last is not null && options.Clock.GetElapsedTime(_last.At) < Freshness
+                ? _last
+                : _last = await AskAsync();
+        }
+        finally
+        {
+            _reading.Release();
+        }
+    }
+
+    /// <summary>Null = no store knows such a region.</summary>
+    public async Task<RegionDetail?> ReadRegionAsync(Func<RegionDescriptor, bool> isWanted)
+    {
+        ClusterSurvey survey = (await ReadAsync()).Survey;
+        if (survey.Regions.FirstOrDefault(region => isWanted(region.Descriptor)) is not { } found)
+        {
+            return null;
+        }
+
+        ExplainResponse? why = await TryAsync(
+            _placement.Value.ExplainAsync(new ExplainRequest { RegionId = found.Descriptor.Id.Value }));
+        return new RegionDetail(
+            RegionRow.Of(found, survey, load: null),
+            [.. found.Descriptor.Peers.Select(peer => PeerRow.Of(peer, found.ReportOf(peer)))],
+            why?.Explanations);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (KvAdmin admin in _stores.Values.Concat(_placement.IsValueCreated ? [_placement.Value] : []))
+        {
+            await admin.DisposeAsync();
+        }
+    }
+
+    private static async Task<T?> TryAsync<T>(ValueTask<T> call)
+        where T : class
+    {
+        try
+        {
+            return await call;
+        }
+        catch (KvException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Thousands of regions take too long for the pool's few threads, which serve all connections.</summary>
+    private static Task<T> ComputeAsync<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private Task<ClusterSurvey> SurveyAsync() =>
+        ClusterSurvey.TakeAsync("this store", options.Seeds, address => Store(address).UnsafeSurveyAsync());
+
+    private KvAdmin Store(string address) => _stores.GetOrAdd(
+        address, key => new KvAdmin(options with { Seeds = [key], OperationTimeout = StorePatience }));
+
+    private async Task<Reading> AskAsync()
+    {
+        Task<HotRegionsResponse?> hot = TryAsync(_placement.Value.HotRegionsAsync(HotRegionsMax));
+        Task<OperatorListResponse?> operators = TryAsync(_placement.Value.OperatorListAsync(ended: false));
+        Task<StoreListResponse?> listed = TryAsync(_placement.Value.StoreListAsync());
+        await Task.WhenAll(hot, operators, listed);
+        ClusterSurvey survey = await SurveyAsync();
+        if (await ComputeAsync(() => new ClusterHealth(survey).MayBeTransient))
+        {
+            await Task.Delay(SecondLookAfter, options.Clock);
+            survey = await SurveyAsync();
+        }
+
+        IEnumerable<StoreStatus> known = (await listed)?.Stores ?? [];
+        StoreRow[] stores = await Task.WhenAll(survey.Stores.Select(async store => StoreRow.Of(
+            known.FirstOrDefault(one => one.Store.Id == store.Id) ?? new StoreStatus { Store = store },
+            survey,
+            survey.AnswerOf(store.Id) is null
+                ? null
+                : await TryAsync(Store(store.ClientAddress).DiagnoseAsync(new DiagnoseRequest { Brief = true })))));
+        long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        (HotRegionsResponse? loads, OperatorListResponse? open) = (await hot, await operators);
+        byte[] json = await ComputeAsync(() => JsonSerializer.SerializeToUtf8Bytes(
+            ClusterPage.Of(unixMs, survey, stores, loads, open), DashboardJson.Default.ClusterPage));
+        return new Reading(survey, json, options.Clock.GetTimestamp());
+    }
+
+    internal sealed record Reading(ClusterSurvey Survey, byte[] Json, long At);
+}

@@ -1,0 +1,107 @@
+// The shapes that the dashboard's scripts read; Dashboard/types.d.ts declares the same.
+using System.Text.Json.Serialization;
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Client.Health;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Dashboard;
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true)]
+[JsonSerializable(typeof(ClusterPage))]
+[JsonSerializable(typeof(RegionDetail))]
+internal sealed partial class DashboardJson : JsonSerializerContext;
+
+internal sealed record ClusterPage(
+    long UnixMs,
+    string Id,
+    string State,
+    IReadOnlyList<Finding> Findings,
+    IReadOnlyList<StoreRow> Stores,
+    IEnumerable<RegionRow> Regions,
+    IReadOnlyList<OperatorStatus>? Operators)
+{
+    public static ClusterPage Of(
+        long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators)
+    {
+        var health = new ClusterHealth(survey);
+        ILookup<ulong, RegionStatus> loads = (hot?.Regions ?? []).ToLookup(static region => region.Region.Id);
+        Finding silence = new(Severity.Critical, "no-store", string.Join("; ", survey.Failures.Values), "");
+        return stores.Length == 0 ? new ClusterPage(unixMs, "", "unavailable", [silence], [], [], null) : new(
+            unixMs,
+            new ClusterId(survey.ClusterId).ToString(),
+            health.State,
+            health.Findings,
+            stores,
+            survey.Regions.Where(static region => !region.Descriptor.IsSystem)
+                .Select(region => RegionRow.Of(region, survey, loads[region.Descriptor.Id.Value].FirstOrDefault())),
+            operators?.Operators);
+    }
+}
+
+internal sealed record StoreRow(
+    StoreInfo Info,
+    string State,
+    bool Responds,
+    IReadOnlyList<string> Troubles,
+    int Peers,
+    int Leaders,
+    long DataBytes,
+    ulong FreeBytes,
+    IReadOnlyList<ulong> Misses,
+    IReadOnlyList<ulong> Unstable,
+    DiagnoseResponse? Diagnostics)
+{
+    public static StoreRow Of(StoreStatus status, ClusterSurvey survey, DiagnoseResponse? diagnostics)
+    {
+        UnsafeSurveyResponse? answer = survey.AnswerOf(status.Store.Id);
+        UnsafeSurveyResponse said = answer ?? new UnsafeSurveyResponse();
+        return new StoreRow(
+            status.Store,
+            answer is null ? "unreachable" : answer.NotReady.Length > 0 ? "not ready" : "up",
+            answer is not null,
+            status.Drain is null ? status.Troubles : [.. status.Troubles, "draining"],
+            said.Peers.Count,
+            said.Peers.Count(static peer => peer.Led),
+            said.Peers.Sum(static peer => (long)peer.Bytes),
+            status.FreeBytes,
+            said.SilentStores,
+            said.UnstableStores,
+            diagnostics);
+    }
+}
+
+internal sealed record RegionRow(ulong Id, string Start, string End, ulong Leader, ulong Bytes, ulong Load)
+{
+    private const int KeyBytesShownMax = 100;
+
+    public static RegionRow Of(SurveyedRegion region, ClusterSurvey survey, RegionStatus? load)
+    {
+        Region range = region.Descriptor.ToUserMessage();
+        return new RegionRow(
+            range.Id,
+            Hex(range.StartKey),
+            Hex(range.EndKey),
+            region.LeaderStore(survey),
+            region.Reports.Select(static report => report.Bytes).DefaultIfEmpty().Max(),
+            load?.RequestsPerSecond ?? 0);
+    }
+
+    private static string Hex(ByteString key) => key.Length > KeyBytesShownMax
+        ? Convert.ToHexStringLower(key.Span[..KeyBytesShownMax]) + "…"
+        : Convert.ToHexStringLower(key.Span);
+}
+
+internal sealed record RegionDetail(
+    RegionRow Region, IReadOnlyList<PeerRow> Peers, IReadOnlyList<Explanation>? Explanations);
+
+internal sealed record PeerRow(ulong Store, string Role, string State, ulong? LastIndex, ulong? Applied)
+{
+    public static PeerRow Of(PeerDescriptor peer, UnsafePeer? report) => new(
+        peer.Store.Value,
+        report is { Led: true } ? "leader" : peer.Role == PeerRole.Learner ? "learner" : "follower",
+        report is null ? "unreachable" : report.Behind ? "behind" : "up",
+        report?.LastIndex,
+        report?.Applied);
+}

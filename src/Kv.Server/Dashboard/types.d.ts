@@ -1,0 +1,54 @@
+// The JSON of DashboardJson.cs, for the type checker.
+interface Cluster {
+  unixMs: number;
+  id: string;
+  state: string;
+  findings: { severity: string; text: string; next: string }[];
+  stores: Store[];
+  regions: Region[];
+  operators: { regionId: number; kind: string; what: string; reason: string; beganMsAgo: number }[] | null;
+}
+
+interface Store {
+  info: { id: number; clientAddress: string; version: string; labels: Record<string, string> };
+  state: string;
+  responds: boolean;
+  troubles: string[];
+  peers: number;
+  leaders: number;
+  dataBytes: number;
+  freeBytes: number;
+  misses: number[];
+  unstable: number[];
+  diagnostics: {
+    metrics: string;
+    events: { unixMs: number; level: string; text: string }[];
+    slowRequests: SlowRequest[];
+  } | null;
+}
+
+interface SlowRequest {
+  unixMs: number;
+  operation: string;
+  regionId: number;
+  error: string;
+  timing: { storeId: number; stages: { name: string; nanoseconds: number }[] };
+}
+
+/** Keys are hexadecimal; a shortened one ends with an ellipsis. */
+interface Region {
+  id: number;
+  start: string;
+  end: string;
+  leader: number;
+  bytes: number;
+  load: number;
+}
+
+interface RegionDetail {
+  region: Region;
+  peers: { store: number; role: string; state: string; lastIndex: number | null; applied: number | null }[];
+  explanations: { text: string; next: string }[] | null;
+}
+
+type Content = Node | string | number;

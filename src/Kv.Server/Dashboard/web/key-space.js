@@ -1,0 +1,46 @@
+import { byId, colorOf, html, show, storeName, svg } from "./dom.js";
+import { bytes, count, keyText, number } from "./format.js";
+
+const [LEFT, COLUMN_MIN, HEIGHT, TRACK] = [54, 5, 116, 36];
+
+/** Neighbours share a column where there are too many. Its worst or busiest region stands for it.
+ * @type {(regions: Region[], columnsMax: number) => (Region & { ids: number[] })[]} */
+function columnsOf(regions, columnsMax) {
+  const size = Math.max(1, Math.ceil(regions.length / columnsMax));
+  return Array.from({ length: Math.ceil(regions.length / size) }, (_, i) => {
+    const group = regions.slice(i * size, (i + 1) * size);
+    return {
+      ...(group.find((region) => region.leader === 0) ?? group.reduce((a, b) => (b.load > a.load ? b : a))),
+      start: group[0].start,
+      ids: group.map((region) => region.id),
+      bytes: group.reduce((sum, region) => sum + region.bytes, 0),
+      load: group.reduce((sum, region) => sum + region.load, 0),
+    };
+  });
+}
+
+/** Draws the regions in key order: their leader as a colour, their size and load as heights.
+ * @type {(id: string, regions: Region[], selected?: number) => void} */
+export function showKeySpace(id, regions, selected = 0) {
+  const space = Math.max(COLUMN_MIN, byId(id).clientWidth - LEFT);
+  const columns = columnsOf(regions, space / COLUMN_MIN);
+  const largest = Math.max(1, ...columns.map((column) => column.bytes));
+  const busiest = Math.max(1, ...columns.map((column) => column.load));
+  const bar = svg("svg", { height: HEIGHT, role: "img", "aria-label": "Leader, size and load of each region" });
+  for (const [name, y] of Object.entries({ leader: 18, size: 68, load: 112 })) bar.append(svg("text", { y }, name));
+  for (const [i, column] of columns.entries()) {
+    const [x, width] = [LEFT + (i * space) / columns.length, space / columns.length - 1];
+    /** @type {(bottom: number, height: number, style?: string) => Element} */
+    const block = (bottom, height, style = colorOf(column.leader)) =>
+      svg("rect", { x, width, y: bottom - height, height, class: style });
+    const name = column.ids.length === 1 ? `region ${column.id}` : count(column.ids.length, "region");
+    const title = `${name} from ${keyText(column.start)}: ${bytes(column.bytes)}, ${number(column.load)} requests/s`;
+    const group = svg("g", { "data-region": column.id }, svg("title", {}, title), block(26, 24));
+    group.append(block(70, 1 + (TRACK * column.bytes) / largest), block(114, 1 + (TRACK * column.load) / busiest));
+    group.append(block(HEIGHT - 1, HEIGHT - 2, column.ids.includes(selected) ? "selected" : ""));
+    bar.append(group);
+  }
+  const leaders = [...new Set(regions.map((region) => region.leader))].sort((a, b) => a - b);
+  const scale = html("span", { class: "muted" }, `${count(columns[0]?.ids.length ?? 1, "region")} per column`);
+  show(id, html("p", { class: "legend" }, ...leaders.map(storeName), scale), bar);
+}

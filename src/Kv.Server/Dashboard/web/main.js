@@ -1,0 +1,117 @@
+// Polls the store, and shows the view that the address names.
+import { showActivity } from "./activity.js";
+import { advice, byId, html, note, show, toneOf } from "./dom.js";
+import { count, keyHex, time } from "./format.js";
+import { showOverview } from "./overview.js";
+import { showDetail, showRegions, turnPage } from "./regions.js";
+import { record } from "./traffic.js";
+
+const POLL_MS = 1000;
+const TIMEOUT_MS = 15_000;
+
+/** @type {Record<string, (cluster: Cluster, region: number) => void>} */
+const views = { overview: showOverview, regions: showRegions, activity: showActivity };
+const paused = /** @type {HTMLInputElement} */ (byId("paused"));
+const keyInput = /** @type {HTMLInputElement} */ (byId("key"));
+
+/** @type {Cluster | undefined} */
+let cluster;
+
+/** @type {() => { view: string, region: number }} */
+function route() {
+  const [view, region] = location.hash.slice(1).split("/");
+  return { view: Object.hasOwn(views, view) ? view : "overview", region: Number(region) || 0 };
+}
+
+/** @type {(state: string, summary: string, findings: Content) => void} */
+function showVerdict(state, summary, findings) {
+  document.title = `KvStore: ${state}`;
+  document.body.classList.toggle("stale", state === "disconnected");
+  byId("verdict").className = toneOf(state);
+  show("state", state);
+  show("summary", summary);
+  show("findings", findings);
+}
+
+/** Returns undefined, and says so on the page, if the store does not respond.
+ * @type {<T>(path: string) => Promise<T | undefined>} */
+async function load(path) {
+  try {
+    const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (!response.ok) throw new Error(`status ${response.status}`);
+    return await response.json();
+  } catch (error) {
+    const text = html("p", {}, `This store does not respond (${error}). Every other store has this dashboard too.`);
+    showVerdict("disconnected", cluster ? `The figures below are from ${time(cluster.unixMs)}.` : "", text);
+  }
+}
+
+/** @type {() => void} */
+function render() {
+  const { view, region } = route();
+  for (const part of document.querySelectorAll("[data-view]")) {
+    part.toggleAttribute("hidden", part.getAttribute("data-view") !== view);
+  }
+  for (const link of document.querySelectorAll("nav a")) {
+    link.setAttribute("aria-current", link.getAttribute("href") === `#${view}` ? "page" : "false");
+  }
+  if (cluster) views[view](cluster, region);
+}
+
+/** @type {() => Promise<void>} */
+async function refreshDetail() {
+  const { region } = route();
+  /** @type {RegionDetail | null | undefined} */
+  const detail = region ? await load(`region.json?id=${region}`) : undefined;
+  if (detail !== undefined && region === route().region) showDetail(region, detail);
+}
+
+/** @type {() => Promise<void>} */
+async function refresh() {
+  /** @type {Cluster | undefined} */
+  const next = await load("cluster.json");
+  if (!next || paused.checked) return;
+  cluster = next;
+  const { id, state, stores, regions, findings, unixMs } = next;
+  const facts = [count(stores.length, "store"), count(regions.length, "user region"), `cluster ${id}`, time(unixMs)];
+  const safe = html("p", {}, "Every region survives the loss of any one store.");
+  showVerdict(state, id ? facts.join(" · ") : "", findings.length > 0 ? advice(findings) : safe);
+  record(next);
+  render();
+  void refreshDetail();
+}
+
+byId("search").addEventListener("submit", async (event) => {
+  event.preventDefault();
+  const hex = keyHex(keyInput.value);
+  /** @type {RegionDetail | null | undefined} */
+  const found = hex === null ? null : await load(`region.json?key=${hex}`);
+  if (found) location.hash = `regions/${found.region.id}`;
+  else keyInput.setCustomValidity(hex === null ? "Invalid hexadecimal or base64." : "No reachable store has this key.");
+  keyInput.reportValidity();
+});
+keyInput.addEventListener("keydown", () => keyInput.setCustomValidity(""));
+keyInput.addEventListener("input", () => keyInput.setCustomValidity(""));
+for (const [id, step] of Object.entries({ previous: -1, next: 1 })) {
+  byId(id).addEventListener("click", () => {
+    turnPage(step);
+    render();
+  });
+}
+addEventListener("click", ({ target }) => {
+  const column = target instanceof Element && target.closest("[data-region]");
+  if (column) location.hash = `regions/${column.getAttribute("data-region")}`;
+});
+addEventListener("resize", render);
+addEventListener("hashchange", () => {
+  show("detail", note("Loading…"));
+  render();
+  byId("detail").focus();
+  void refreshDetail();
+});
+
+render();
+for (;;) {
+  if (!paused.checked && !document.hidden) await refresh();
+  await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}
