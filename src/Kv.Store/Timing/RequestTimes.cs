@@ -1,4 +1,4 @@
-// Owns the moments at which one request passed from stage to stage. Only whoever holds the request writes them, and
+// Owns the moments at which one request passed from stage to stage. Only the request's owner writes them, and
 // only before its response; the sink may then reuse the object. No decision depends on them.
 using Kv.Base;
 
