@@ -36,6 +36,7 @@ regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*              
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
+watch       | KV_TEST_WATCH        | 300     | *.Copies_UnderKills*                    | seconds of ten watchers under faults
 '
 
 usage() {

@@ -33,7 +33,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
         _store = new MemoryStore(options.Clock);
         Client = KvClient.Create(options, (_, sink) =>
         {
-            var transport = new Transport(this, sink);
+            var transport = new Transport(this, sink, options.Clock);
             return new KvClient.OwnedTransport(transport, transport);
         });
     }
@@ -70,8 +70,14 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
     public void Dispose() => Client.Dispose();
 
     /// <summary>Answers at once, on the thread that sends.</summary>
-    private sealed class Transport(KvFake fake, IClientTransportSink sink) : IClientTransport, IAsyncDisposable
+    private sealed class Transport(KvFake fake, IClientTransportSink sink, TimeProvider clock)
+        : IClientTransport, IAsyncDisposable
     {
+        /// <summary>Watchers learn of expired keys after this time.</summary>
+        private static readonly TimeSpan PollTime = TimeSpan.FromMilliseconds(250);
+
+        private ITimer? _polls;
+
         public void Send(string address, PipelineRequest message)
         {
             if (fake.IsUnreachable)
@@ -86,6 +92,12 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
             }
 
             PipelineResponse answer = fake._store.Answer(message);
+            if (message.Requests.Any(static one => one.Changes is not null) && Volatile.Read(ref _polls) is null)
+            {
+                _polls = clock.CreateTimer(EndPolls, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _polls.Change(PollTime, Timeout.InfiniteTimeSpan);
+            }
+
             if (fake.LosesAnswers
                 && message.Requests.Any(static request => request is not { Write: null, Step: null }))
             {
@@ -97,6 +109,15 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
             }
         }
 
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+        public ValueTask DisposeAsync() => _polls?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+        private void EndPolls(object? state)
+        {
+            Interlocked.Exchange(ref _polls, null)?.Dispose();
+            if (!fake.IsSilent && !fake.IsUnreachable)
+            {
+                sink.OnResponses(Address, fake._store.EndPolls());
+            }
+        }
     }
 }

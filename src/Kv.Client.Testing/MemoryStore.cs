@@ -20,7 +20,7 @@ internal sealed class MemoryStore
     private readonly MemoryViews _views;
     private readonly List<MemoryRegion> _regions = [new MemoryRegion(FirstRegionId, default, default)];
 
-    // Requests that wait for held keys, oldest first. They need no timer, so a test's clock may stand still.
+    // Requests that wait for held keys or changes, oldest first. A test's clock may stand still meanwhile.
     private readonly List<Request> _waiting = [];
     private ulong _regionTime = 1;
 
@@ -50,9 +50,21 @@ internal sealed class MemoryStore
                     AnswerWaiting(answer);
                 }
             }
+
+            _waiting.RemoveAll(waiting => waiting.Changes is not null && TryAnswer(waiting, answer));
         }
 
         return answer;
+    }
+
+    /// <summary>Responds to the waiting polls, with the keys that have expired.</summary>
+    public PipelineResponse EndPolls()
+    {
+        lock (_lock)
+        {
+            _waiting.ForEach(static waiting => waiting.Changes?.WaitMs = 0);
+            return Answer(new PipelineRequest());
+        }
     }
 
     public void Split(ReadOnlyMemory<byte> key)
@@ -106,6 +118,11 @@ internal sealed class MemoryStore
     {
         Response response = request.Routes is null ? AnswerData(request) : new Response { Routes = Routes(request) };
         if (response.Error is { KeyHeld: not null } or { ServerIsBusy: not null } && request.Wait is not { MaxMs: 0 })
+        {
+            return false;
+        }
+
+        if (request.Changes is { Sync: false, WaitMs: > 0 } && response.Changes is { Changes: [] })
         {
             return false;
         }
@@ -175,6 +192,7 @@ internal sealed class MemoryStore
             Request.CommandOneofCase.MultiGet => new Response { MultiGet = MultiGet(request.MultiGet) },
             Request.CommandOneofCase.Scan => new Response { Scan = Scan(request.Scan, region) },
             Request.CommandOneofCase.Write => new Response { Write = Write(request.Write, region) },
+            Request.CommandOneofCase.Changes => new Response { Changes = _writes.Watch().Read(request.Changes) },
             _ => throw Invariant.Unreachable(request.CommandCase),
         };
     }
@@ -184,6 +202,8 @@ internal sealed class MemoryStore
         Request.CommandOneofCase.Get => _holds.WhyNot([request.Get.Key], reads: true),
         Request.CommandOneofCase.MultiGet => _holds.WhyNot(request.MultiGet.Keys, reads: true),
         Request.CommandOneofCase.Scan => _holds.WhyNot(request.Scan.StartKey, request.Scan.EndKey, reads: true),
+        Request.CommandOneofCase.Changes when request.Changes.Sync =>
+            _holds.WhyNot(request.Changes.Steps[0].StartKey, request.Changes.EndKey, reads: true),
         Request.CommandOneofCase.Write when !region.Outcomes.ContainsKey(request.Write.Identity.Sequence) =>
             _holds.WhyNot(request.Write.Mutations),
         _ => null,

@@ -13,6 +13,7 @@ internal sealed class MemoryWrites(TimeProvider clock)
     private readonly Dictionary<ByteString, DateTimeOffset> _ends = [];
     private readonly Dictionary<ByteString, long> _sequences = [];
     private readonly Stack<Action> _undo = new();
+    private MemoryChanges? _changes;
 
     /// <summary>Of the newest write.</summary>
     public ulong Revision { get; private set; }
@@ -40,6 +41,13 @@ internal sealed class MemoryWrites(TimeProvider clock)
         return low;
     }
 
+    /// <summary>Begins to record changes, which takes a revision as in a real region.</summary>
+    public MemoryChanges Watch()
+    {
+        Revision += _changes is null ? 1UL : 0;
+        return _changes ??= new MemoryChanges(this);
+    }
+
     /// <summary>Removes what is dead by now. Before anything is read or written.</summary>
     public void Expire()
     {
@@ -53,6 +61,8 @@ internal sealed class MemoryWrites(TimeProvider clock)
         {
             _ends.Remove(key);
             Rows.Remove(key.ToByteArray());
+            Revision += _changes is null ? 0 : 1UL;
+            _changes?.Add(ChangeKind.Delete, key.Span, default, default);
         }
     }
 
@@ -111,6 +121,7 @@ internal sealed class MemoryWrites(TimeProvider clock)
         if (result.Outcome != WriteOutcome.Applied || !keeps)
         {
             TakeBack(result);
+            _changes?.TakeBack();
         }
 
         _undo.Clear();
@@ -148,10 +159,11 @@ internal sealed class MemoryWrites(TimeProvider clock)
             case MutationKind.DeleteRange:
                 ReadOnlySpan<byte> end = mutation.EndKey.IsEmpty ? region.End.Span : mutation.EndKey.Span;
                 int first = PlaceOf(mutation.Key.Span);
+                _changes?.Add(ChangeKind.RangeDeleted, mutation.Key.Span, default, end);
                 int behind = end.IsEmpty ? Rows.Count : PlaceOf(end);
                 for (int i = behind - 1; i >= first; i--)
                 {
-                    Set(Rows.Keys[i], value: null);
+                    Set(Rows.Keys[i], value: null, isRecorded: false);
                 }
 
                 break;
@@ -213,7 +225,7 @@ internal sealed class MemoryWrites(TimeProvider clock)
         told.Start = adds ? 0 : value.Length;
     }
 
-    private void Set(byte[] key, ValueWithRevision? value)
+    private void Set(byte[] key, ValueWithRevision? value, bool isRecorded = true)
     {
         ValueWithRevision? before = Rows.TryGetValue(key, out ValueWithRevision held) ? held : null;
         var name = ByteString.CopyFrom(key);
@@ -228,6 +240,10 @@ internal sealed class MemoryWrites(TimeProvider clock)
             }
         });
         Replace(key, value);
+        if (isRecorded && (value is null ? before is not null : value.Value.Revision == Revision))
+        {
+            _changes?.Add(value is null ? ChangeKind.Delete : ChangeKind.Put, key, value?.Value, default);
+        }
     }
 
     private void Replace(byte[] key, ValueWithRevision? value)

@@ -100,6 +100,11 @@ public abstract class DelegatingKvClient : IKvClient
         Inner.OpenViewAsync(range, options, cancellationToken);
 
     /// <inheritdoc/>
+    public virtual IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.WatchAsync(range, options, cancellationToken);
+
+    /// <inheritdoc/>
     public virtual ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default) =>
         Inner.DeleteRangeAsync(start, end, cancellationToken);

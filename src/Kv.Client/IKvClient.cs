@@ -331,6 +331,19 @@ public interface IKvClient
         throw new NotSupportedException($"{GetType().Name} does not support views");
 
     /// <summary>
+    /// Follows the changes of a key range, through splits, merges and outages, until the enumeration ends. Applying the
+    /// batches in order gives a copy of the range. It requires protocol 7 on every store.
+    /// </summary>
+    /// <param name="range">The keys to follow.</param>
+    /// <param name="options">The cursor to resume from; null = begin with all rows.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <returns>The batches.</returns>
+    /// <exception cref="KvException">The request was invalid, a limit was reached, or the client closed.</exception>
+    IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not support watches");
+
+    /// <summary>
     /// Deletes all keys of a range, region by region. The delete is atomic within a region, but not across regions, and
     /// the timeout applies to each region. Sequences are kept.
     /// </summary>

@@ -15,6 +15,11 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     /// <returns>The range.</returns>
     public static KvRange Prefix(KvBytes prefix) => new(prefix, KeyOrder.PrefixEnd(prefix.Span));
 
+    /// <summary>Creates the range of a single key.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The range.</returns>
+    public static KvRange Key(KvBytes key) => new(key, (byte[])[.. key.Span, 0]);
+
     /// <summary>Checks whether a key is in the range.</summary>
     /// <param name="key">The key.</param>
     /// <returns>True if the range contains the key.</returns>

@@ -98,6 +98,7 @@ internal static class CtlCommandLine
         root.Add(DeleteCommand.Build(runner));
         root.Add(DeleteRangeCommand.Build(runner));
         root.Add(ScanCommand.Build(runner));
+        root.Add(WatchCommand.Build(runner));
         root.Add(SequenceCommands.Build(runner));
         root.Add(ImportCommand.Build(runner));
         root.Add(ExportCommand.Build(runner));

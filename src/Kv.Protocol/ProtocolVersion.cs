@@ -30,6 +30,9 @@ public static class ProtocolVersion
     /// <summary>Appends and their responses travel as rows of one message.</summary>
     public const uint AppendRows = Forwarding;
 
+    /// <summary>Regions keep their changes for watchers (Change law).</summary>
+    public const uint Watch = Forwarding;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = Forwarding;
 

@@ -17,6 +17,7 @@ public enum RequestKind
     Resolve,
     View,
     Routes,
+    Watch,
     Other,
 }
 
@@ -42,6 +43,7 @@ public static class RequestNames
         },
         Request.CommandOneofCase.View or Request.CommandOneofCase.ViewPage => RequestKind.View,
         Request.CommandOneofCase.Routes => RequestKind.Routes,
+        Request.CommandOneofCase.Changes => RequestKind.Watch,
         _ => RequestKind.Other,
     };
 

@@ -13,3 +13,4 @@ global using Kv.Store.Requests;
 global using Kv.Store.Snapshots;
 global using Kv.Store.Timing;
 global using Kv.Store.Views;
+global using Kv.Store.Watching;

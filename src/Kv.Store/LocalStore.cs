@@ -33,6 +33,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     private readonly ContentPump _content;
     private readonly ViewLoop _views;
     private readonly ViewDoor _viewDoor;
+    private readonly WatchLoop _watch;
 
     private LocalStore(StoreContext whole, OwnLives lives)
     {
@@ -47,7 +48,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         var clock = new RegionClock(context.Clock);
         _content = new ContentPump(context.Clock, options.CompareBytesPerSecond);
         _views = new ViewLoop(context, _table);
-        _apply = new ApplyLoop(context.Engine, _table, _content, _views, done => _raft!.PostApplyDone(done));
+        _watch = new WatchLoop(context, clock, () => _door!.Watches);
+        _apply = new ApplyLoop(context.Engine, _table, _content, _views, _watch, done => _raft!.PostApplyDone(done));
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
         var surveys = new SurveyPump(context.Engine);
@@ -68,7 +70,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         });
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
-        _door = new Door(context, _table, _raft, _reads, _viewDoor, _stores, _credits, clock);
+        _door = new Door(context, _table, _raft, _reads, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);
         expiry.SetSweep((region, since, rows, done) => _door.Sweep(region, since, rows, error => done(error is null)));
@@ -79,7 +81,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, _apply, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry, _views];
-        Pumps = [.. Pumps, _door.Queues];
+        Pumps = [.. Pumps, _door.Queues, _watch];
         if (context.TransactionLeft is { } end)
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
@@ -118,6 +120,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     public IReadOnlyList<Pump> Pumps { get; }
 
     public IRequestDoor Door => _door;
+
+    /// <inheritdoc cref="ApplyBatch.Observer"/>
+    internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) => _apply.ObserveEffects(observer);
 
     /// <summary>Hears of every command that was decided here, inside the apply loop. For tests.</summary>
     public Action<AppliedCommand>? ApplyObserver
@@ -377,6 +382,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             HeartbeatsWithheldCount = Parts.Contacts.HeartbeatsWithheld,
             SplitCount = Parts.Splits.SplitCount,
             MergeCount = Parts.Merges.MergeCount,
+            Watches = _watch.Numbers,
             Snapshots = _snapshots.Numbers,
             Damage = new DamageNumbers(
                 Parts.Healing.DamagedCount,

@@ -141,6 +141,12 @@ public sealed record StoreOptions
     /// <summary>Most time a request waits in the store when the caller names none.</summary>
     public int RequestTimeoutMs { get; init; } = 10_000;
 
+    /// <summary>A watcher that returns within this time finds the deletes that it has missed.</summary>
+    public long WatchKeepMs { get; init; } = 3_600_000;
+
+    /// <summary>Recent changes of all watched regions that stay in memory.</summary>
+    public long WatchRingBytes { get; init; } = 64L << 20;
+
     /// <summary>How long a request waits whose caller has so much time; 0 = he did not say.</summary>
     public int TimeOf(uint timeoutMs) =>
         timeoutMs == 0 ? RequestTimeoutMs : (int)Math.Min(timeoutMs, (uint)RequestTimeoutMs);

@@ -89,6 +89,8 @@ public sealed record StoreStatus
     /// <summary>Regions whose peer here was taken over by a neighbour's since the start.</summary>
     public required long MergeCount { get; init; }
 
+    public WatchNumbers Watches { get; init; }
+
     public required SnapshotNumbers Snapshots { get; init; }
 
     public required DamageNumbers Damage { get; init; }

@@ -92,6 +92,7 @@ public sealed partial class SimCluster
             client.Begin();
         }
 
+        BeginWatchers();
         _driver!.Begin();
         _driver.BeginUpdates();
         _churn!.Begin();
@@ -116,6 +117,7 @@ public sealed partial class SimCluster
         RunFor(OperationMs);
         CheckLiveness(electedBy);
         ReadAll();
+        CheckWatchers();
         _book.CheckFailed();
         _growth.Check();
         _locks.Check();
@@ -206,6 +208,7 @@ public sealed partial class SimCluster
             founder, founders, cluster, seed, _options, _clock, _events, _random.Fork(), _network, _raft)
         {
             Applied = _book.OnApplied,
+            Effects = _options.Watchers > 0 ? _effects : null,
             DiskFailed = OnDiskFailed,
             Problem = AddProblem,
         };
@@ -281,6 +284,7 @@ public sealed partial class SimCluster
     private void Heal()
     {
         _churn!.Stop();
+        _watchers.ForEach(static watcher => watcher.IsSettling = true);
         int leavers = _options.RegionChangeMs > 0 && _options.Stores > 3 ? 1 : 0;
         _driver!.Heal((without, cut) => _raft.HaveQuorums(without, cut, leavers));
         _buggifier.Stop();
@@ -433,6 +437,11 @@ public sealed partial class SimCluster
         foreach ((string what, long count) in _churn!.Done)
         {
             counts[what] = count;
+        }
+
+        foreach ((string kind, int count) in _watchers.SelectMany(one => one.Seen).CountBy(kind => kind))
+        {
+            counts[$"watch {kind}"] = count;
         }
 
         return counts;

@@ -96,6 +96,12 @@ public sealed record SimOptions
     /// <summary>Stores check their readiness, and must be ready after the healing.</summary>
     public bool ChecksReadiness { get; init; }
 
+    /// <summary>Readers that keep a copy of a key range.</summary>
+    public int Watchers { get; init; }
+
+    /// <inheritdoc cref="SimWatcher.ExpectsEveryChange"/>
+    public bool ExpectsEveryChange { get; init; }
+
     /// <summary>A disk that begins to fail; null = none does.</summary>
     public SimDiskFault? DiskFault { get; init; }
 
@@ -161,7 +167,7 @@ public sealed record SimOptions
             },
         };
 
-        world = DrawLast(world, random);
+        world = DrawWatchers(DrawLast(world, random));
 
         // Few regions count as many, all the time or as they wake and sleep.
         return random.Chance(0.6) ? world
@@ -205,6 +211,20 @@ public sealed record SimOptions
         return random.Chance(0.4) ? world : world with
         {
             Load = world.Load with { TransactionShare = 0.05 + (random.NextDouble() * 0.5), RangeShare = 0 },
+        };
+    }
+
+    private static SimOptions DrawWatchers(SimOptions world)
+    {
+        var random = new DeterministicRandom(world.Seed ^ 0x5741_5443_4845_5253);
+        return random.Chance(0.6) ? world : world with
+        {
+            Watchers = random.Next(1, 4),
+            Store = world.Store with
+            {
+                WatchRingBytes = 256L << random.Next(0, 12),
+                WatchKeepMs = 1_000L << random.Next(0, 6),
+            },
         };
     }
 

@@ -136,6 +136,9 @@ public sealed class SimStore
     /// <summary>Hears of every write that takes effect, over all lives.</summary>
     public required Action<SimStore, AppliedCommand> Applied { get; init; }
 
+    /// <summary>Null in a world without watchers.</summary>
+    public EffectBook? Effects { get; init; }
+
     public SimPromises Promises { get; }
 
     /// <summary>Envelopes sent.</summary>
@@ -261,6 +264,7 @@ public sealed class SimStore
         }
 
         store.ApplyObserver = command => Applied(this, command);
+        store.ObserveEffects(Effects is null ? null : Effects.OnEffect);
         if (!_isOldCopy)
         {
             // What a copy has forgotten was durable here when others counted on it.
@@ -269,7 +273,7 @@ public sealed class SimStore
 
         _driver = new PlacementDriver(_options.Placement, Clock, listener, listener, _seed, _logger);
         _store = store;
-        foreach (Pump pump in store.Pumps)
+        foreach (Pump pump in store.Pumps.Where(one => one.Name != "watch" || Effects is not null))
         {
             bool usesDisk = pump.Name is "log" or "durable" or "snapshot";
             bool reads = pump.Name.StartsWith("read", StringComparison.Ordinal);

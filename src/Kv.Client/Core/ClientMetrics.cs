@@ -45,6 +45,12 @@ internal static class ClientMetrics
 
     public static void OnFinished(ClientOperation operation, double ms, Exception? error)
     {
+        if (operation is WatchOperation)
+        {
+            // Its duration is no latency.
+            return;
+        }
+
         if (Duration.Enabled)
         {
             Duration.Record(

@@ -15,7 +15,7 @@ public sealed partial class ClientPump
         NotSent,
         Disconnected,
         Close,
-        EndTransaction,
+        Action,
     }
 
     /// <inheritdoc/>
@@ -29,6 +29,8 @@ public sealed partial class ClientPump
     /// <inheritdoc/>
     public void OnDisconnected(string address, string reason) =>
         _mailbox.Post(new Mail(MailKind.Disconnected, reason, address, reason));
+
+    internal void Post(Action action) => _mailbox.Post(new Mail(MailKind.Action, action));
 
     internal void OnCancelled(ClientOperation operation) => _mailbox.Post(new Mail(MailKind.Cancel, operation));
 
@@ -69,8 +71,8 @@ public sealed partial class ClientPump
                 case MailKind.Disconnected:
                     OnDisconnected(_stores.FindLane(mail.Address!), mail.Reason!);
                     break;
-                case MailKind.EndTransaction:
-                    Abandoned.OnHeld((KeyHeld)mail.Subject);
+                case MailKind.Action:
+                    ((Action)mail.Subject)();
                     break;
                 case MailKind.Close:
                     OnClose((KvException)mail.Subject);

@@ -103,17 +103,20 @@ public sealed partial class ClientPump
     }
 
     private bool HasRoom(StoreLane lane, int cost) =>
-        lane.Flying.Count == 0
-        || (lane.Flying.Count < _options.InFlightPerStoreMax
+        lane.WindowCount == 0
+        || (lane.WindowCount < _options.InFlightPerStoreMax
             && lane.FlyingBytes + cost <= _options.InFlightBytesPerStoreMax);
 
     private Request TakeOff(Call call, StoreLane lane)
     {
         lane.Ready.Remove(call);
         var request = new Request { Id = ++_lastRequestId, ClusterId = _clusterId };
+
+        // A retry, or a probe of a store, must show soon whether it works.
+        call.ParkMs = call is RegionCall { AttemptCount: 0 } first && !lane.IsDown ? first.Operation.ParkMs : 0;
         call.Fill(request);
         ClientTraces.OnSending(call, request, lane.Address, _options.TraceKeys);
-        if (2L * lane.Flying.Count >= _options.InFlightPerStoreMax
+        if (2L * lane.WindowCount >= _options.InFlightPerStoreMax
             || 2L * lane.FlyingBytes >= _options.InFlightBytesPerStoreMax)
         {
             // Requests that wait for a held key must leave room in the window for the step that ends the hold.
@@ -132,7 +135,7 @@ public sealed partial class ClientPump
 
         // All others keep away from a store that is being tried: the trial is short, however often its call has waited.
         int doublings = lane.IsProbedBy(call) ? 0 : Math.Min(call.AttemptTimeoutCount, AttemptDoublingsMax);
-        long attemptMs = (long)call.AttemptTimeoutMs(_options) << doublings;
+        long attemptMs = ((long)call.AttemptTimeoutMs(_options) << doublings) + call.ParkMs;
         call.AttemptDeadline = Now.PlusMs(Buggify.At("client.attempt.early") ? 1 : attemptMs);
         if (call.AttemptDeadline < lane.AttemptsDue)
         {
@@ -140,6 +143,7 @@ public sealed partial class ClientPump
         }
 
         lane.Flying.Add(call);
+        lane.ParkedCount += Math.Sign(call.ParkMs);
         lane.FlyingBytes += call.CostBytes + RequestOverheadBytes;
         _inFlight.Add(call.RequestId, call);
         return request;
@@ -151,6 +155,7 @@ public sealed partial class ClientPump
         ClientTraces.OnLanded(call, response);
         Invariant.Require(call.Lane is not null && call.InFlight);
         call.Lane.Flying.Remove(call);
+        call.Lane.ParkedCount -= Math.Sign(call.ParkMs);
         call.Lane.FlyingBytes -= call.CostBytes + RequestOverheadBytes;
         bool known = _inFlight.Remove(call.RequestId);
         Invariant.Require(known);

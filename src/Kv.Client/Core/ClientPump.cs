@@ -107,6 +107,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal List<StoreLane> Lanes => _stores.Lanes;
 
+    internal ulong ClusterId => _clusterId;
+
     internal RegionCache Cache => _cache;
 
     /// <summary>Where placement answered last; null = not known.</summary>
@@ -175,7 +177,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     /// <summary>
     /// Ends a transaction that lets others wait for too long. Safe from any thread; takes effect on the next turn.
     /// </summary>
-    public void EndTransaction(KeyHeld held) => _mailbox.Post(new Mail(MailKind.EndTransaction, held));
+    public void EndTransaction(KeyHeld held) => Post(() => Abandoned.OnHeld(held));
 
     /// <inheritdoc/>
     public override bool RunOnce()

@@ -34,5 +34,9 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers)
     public ValueTask CommitAsync(CommitOperation commit, CancellationToken cancellationToken) =>
         _client.Value.RunAsync(commit, cancellationToken);
 
+    public IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions wanted, CancellationToken cancellationToken) =>
+        _client.Value.WatchAsync(range, wanted, cancellationToken);
+
     public ValueTask DisposeAsync() => _client.IsValueCreated ? _client.Value.DisposeAsync() : ValueTask.CompletedTask;
 }

@@ -142,6 +142,7 @@ internal sealed class ServingStore : IAsyncDisposable
     {
         LeaseMs = (long)record.LeaseMs,
         LeaseDriftMs = (long)record.LeaseDriftMs,
+        WatchRingBytes = Math.Min(options.Store.WatchRingBytes, options.Memory.Bytes / 32),
     };
 
     private static PlacementDriver NewDriver(

@@ -155,6 +155,10 @@ internal sealed class ServerMetrics
 
     private void AddReads()
     {
+        Gauge("kv.watch.polls", static s => s.Watches.ParkedCount, "Waiting polls: one for each watch and region.");
+        Gauge("kv.watch.ring", static s => s.Watches.RingBytes, "Recent changes that are kept in memory.", "By");
+        Counter("kv.watch.catchups", static s => s.Watches.CatchUpCount, "Pages read for watchers that lagged.");
+        Counter("kv.watch.resets", static s => s.Watches.ResetCount, "Pages that reset a watcher that lagged.");
         Gauge("kv.views", static s => s.ViewCount, "Open views with regions on this store.");
         Gauge("kv.views.age", static s => s.ViewAgeSeconds, "Age of the oldest open view.", "s");
         Counter("kv.views.pause.ms", static s => s.ViewPauseMs,

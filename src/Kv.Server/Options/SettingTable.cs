@@ -76,6 +76,8 @@ internal static class SettingTable
         One("recovery.acceptOldCopy",
             "start a data directory that was rejected as an older copy; its replicas do not vote",
             (o, v) => o with { Store = o.Store with { AcceptsOldCopy = SettingText.Flag(v) } }),
+        One("watch.keepMs", "time for which a region remembers deletes for a watcher that is away", (o, v) =>
+            o with { Store = o.Store with { WatchKeepMs = SettingText.Ms(v, 10_000, 7 * 86_400_000) } }),
         One("compare.intervalMs", "interval of each region's consistency check; 0 = never",
             (o, v) => o with { Store = o.Store with { CompareIntervalMs = SettingText.Ms(v, 0, int.MaxValue) } }),
         One("compare.bytesPerSecond", "read rate of consistency checks", (o, v) =>

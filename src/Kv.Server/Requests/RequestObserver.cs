@@ -21,6 +21,13 @@ internal sealed class RequestObserver(TimeProvider clock, RequestMetrics metrics
 
     public void OnResponse(TimedRequest timed, Response response, RequestCaller caller)
     {
+        if (timed.Kind == RequestKind.Watch)
+        {
+            // A poll waits on purpose: its duration is no latency.
+            StoreSpans.End(timed.Span, [], error: null);
+            return;
+        }
+
         Instant now = Instant.Now(clock);
         long nanoseconds = now.Nanoseconds - timed.Arrived.Nanoseconds;
         ReadOnlySpan<StageTime> stages = timed.Stages(now, stackalloc StageTime[TimedRequest.StagesMax]);

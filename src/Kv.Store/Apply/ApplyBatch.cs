@@ -25,6 +25,12 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
 
     public bool IsReadable { get; private set; }
 
+    /// <summary>The region whose commands are being applied. All its effects on keys pass through here.</summary>
+    public RegionApplier? Writer { get; set; }
+
+    /// <summary>For tests: revision, key, the end of a deleted range, and the row that was put.</summary>
+    public Action<ulong, byte[], byte[]?, byte[]?>? Observer { get; set; }
+
     /// <summary>From now on it can be read through. It must be empty: write it first.</summary>
     public void MakeReadable()
     {
@@ -34,6 +40,12 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
 
     public void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        if (family == ColumnFamily.Data && Writer is not null)
+        {
+            Writer.Changes?.OnPut(key, value);
+            Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, value.ToArray());
+        }
+
         _batch.Put(family, key, value);
         if (IsReadable)
         {
@@ -43,6 +55,12 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
 
     public void Delete(ColumnFamily family, ReadOnlySpan<byte> key)
     {
+        if (family == ColumnFamily.Data && Writer is not null)
+        {
+            Writer.Changes?.OnDelete(key, this);
+            Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, null);
+        }
+
         _batch.Delete(family, key);
         if (IsReadable)
         {
@@ -52,6 +70,12 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
 
     public void DeleteRange(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
+        if (family == ColumnFamily.Data && Writer is not null)
+        {
+            Writer.Changes?.OnDeleteRange(start, end);
+            Observer?.Invoke(Writer.State.Revision, start.ToArray(), end.ToArray(), null);
+        }
+
         _batch.DeleteRange(family, start, end);
         if (IsReadable)
         {

@@ -24,6 +24,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private readonly IEngine _engine;
     private readonly ContentPump _content;
     private readonly ViewLoop _views;
+    private readonly WatchLoop _watch;
     private readonly ApplyBatch _batch;
     private readonly RegionTable _table;
     private readonly GuardedWrite _guarded = new();
@@ -39,10 +40,11 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private long _unsyncedBytes;
 
     public ApplyLoop(
-        IEngine engine, RegionTable table, ContentPump content, ViewLoop views, Action<ApplyDone> done)
+        IEngine engine, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch, Action<ApplyDone> done)
     {
         _content = content;
         _views = views;
+        _watch = watch;
         _engine = engine;
         _batch = new ApplyBatch(engine);
         _table = table;
@@ -71,6 +73,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
     /// <summary>Hears what a peer held when it applied a comparison; null = it cannot tell.</summary>
     public Action<RegionHandle, LogIndex, ulong?>? Walked { get; set; }
+
+    /// <inheritdoc cref="ApplyBatch.Observer"/>
+    public void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) => _batch.Observer = observer;
 
     public void TakeUnsyncedBytes() => Interlocked.Exchange(ref _unsyncedBytes, 0);
 
@@ -279,6 +284,11 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         }
 
         _batch.Write(sync: change.Refusal is null && change is not ComparisonChange);
+        foreach (FeedUpdate update in FeedUpdate.Of(applier, change))
+        {
+            _watch.Post(update);
+        }
+
         if (change is MergeChange)
         {
             // Verdict law: before the neighbour's keys are found here.
@@ -333,6 +343,11 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         foreach (RegionApplier applier in _touched)
         {
             applier.InBatch = false;
+            if (applier.Changes?.Take() is { } update)
+            {
+                _watch.Post(update);
+            }
+
             applier.Publish();
             if (applier.StoppedBy is null)
             {

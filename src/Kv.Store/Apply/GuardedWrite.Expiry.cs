@@ -142,6 +142,13 @@ internal sealed partial class GuardedWrite
     {
         ulong expiry = 0;
         byte[]? beside = Read(ColumnFamily.Aux, key);
+        if (AuxRecord.ReadNote(beside) is { Revision: > 0 } note && note.Until <= _regionTime)
+        {
+            // Change law.
+            _batch!.Writer!.Changes?.Forget(note.Revision);
+            Stage(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, default));
+        }
+
         if (KeyMarks.IsHeld(beside))
         {
             // The next look finds it again.

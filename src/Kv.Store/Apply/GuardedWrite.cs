@@ -217,9 +217,12 @@ internal sealed partial class GuardedWrite
     private void Put(byte[] key, ReadOnlySpan<byte> value, ulong expiry = 0) =>
         Stage(ColumnFamily.Data, key, StoredValue.Of(_revision, value, expiry));
 
-    private void StageAux(byte[] key, long next, ulong expiry) =>
-        Stage(
-            ColumnFamily.Aux, key, AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(Read(ColumnFamily.Aux, key))));
+    private void StageAux(byte[] key, long next, ulong expiry)
+    {
+        byte[]? beside = Read(ColumnFamily.Aux, key);
+        DeleteNote note = AuxRecord.ReadNote(beside);
+        Stage(ColumnFamily.Aux, key, AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(beside), note));
+    }
 
     private void Stage(ColumnFamily family, byte[] key, byte[]? value)
     {

@@ -96,7 +96,7 @@ internal sealed partial class RegionApplier
         var next = new RegionDescriptor(region.Id, from, to, epoch, [self]);
 
         // Revision law: above whatever was lost.
-        _state = _state with { Revision = _state.Revision + (1UL << 32) };
+        _state = _state with { Revision = _state.Revision + (1UL << 32), Kept = default };
         _once = null;
         Holds.Take((Holds, next));
 

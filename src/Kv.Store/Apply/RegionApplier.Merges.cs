@@ -122,11 +122,13 @@ internal sealed partial class RegionApplier
 
         // The source's state is frozen since it was prepared, so it is the same on every store (Apply law).
         AppliedState other = source.State;
+        ulong before = _state.Revision;
         _state = _state with
         {
             Revision = Math.Max(_state.Revision, other.Revision) + 1,
             RegionTime = Math.Max(_state.RegionTime, other.RegionTime),
             Floor = Math.Max(_state.Floor, other.Floor),
+            Kept = KeptChanges.Merged(_state, other),
         };
         (_once, ulong floor) = OnceTable.Join(
             batch, (last, source._once, other.Tail), (joined, _once, tail), _state.Index, _outcomeBytesMax,
@@ -134,7 +136,7 @@ internal sealed partial class RegionApplier
         _state = _state with { Floor = floor };
         Holds.Take((Holds, region), (source.Holds, last));
         source.End(PeerLife.Merged, last.Epoch with { Version = joined.Epoch.Version }, batch);
-        return SetMerge(null, joined, batch) with { Absorbed = source.Handle };
+        return SetMerge(null, joined, batch) with { Absorbed = source.Handle, RevisionBefore = before };
     }
 
     private MergeChange SetMerge(MergeState? merge, RegionDescriptor next, ApplyBatch batch)

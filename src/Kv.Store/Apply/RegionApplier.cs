@@ -119,6 +119,16 @@ internal sealed partial class RegionApplier
 
     public AppliedState State => _state;
 
+    /// <inheritdoc cref="AppliedState.Kept"/>
+    public KeptChanges Kept
+    {
+        get => _state.Kept;
+        set => _state = _state with { Kept = value };
+    }
+
+    /// <summary>Null until the region keeps changes.</summary>
+    public ChangeRecorder? Changes => field ??= Kept.Exists ? new ChangeRecorder(this) : null;
+
     /// <summary>What transactions hold here.</summary>
     public RegionHolds Holds { get; }
 
@@ -151,6 +161,7 @@ internal sealed partial class RegionApplier
     {
         Handle.RegionTime = _state.RegionTime;
         Handle.StampTime = _state.StampTime;
+        Handle.KeptUntil = Kept.Until;
         if (_expiry != 0)
         {
             Handle.LowerNextExpiry(_expiry);
@@ -193,7 +204,7 @@ internal sealed partial class RegionApplier
             EntryKind.ConfChange => ConfChange.TryDecode(entry.Data.Span, out _)
                 ? null
                 : "a change of membership that this version cannot read",
-            EntryKind.Normal => FirstUnknown(entry.Data.Span, out reads, out change),
+            EntryKind.Normal => EntryCheck.FirstUnknown(entry.Data.Span, Kept.Exists, out reads, out change),
             _ => $"it is of kind {entry.Kind}, which this version does not apply",
         };
         unknown ??= change?.TargetCommitsMerge is { } commit ? WhyNotCommit(commit) : null;
@@ -211,7 +222,7 @@ internal sealed partial class RegionApplier
         return change?.KindCase switch
         {
             RegionCommand.KindOneofCase.OpenView => EntryNeeds.View,
-            RegionCommand.KindOneofCase.RaiseRevision => EntryNeeds.Nothing,
+            RegionCommand.KindOneofCase.RaiseRevision or RegionCommand.KindOneofCase.KeepChanges => EntryNeeds.Nothing,
             null when entry.Kind == EntryKind.Normal => reads ? EntryNeeds.Reads : EntryNeeds.Nothing,
             _ => EntryNeeds.Alone,
         };
@@ -234,7 +245,9 @@ internal sealed partial class RegionApplier
         _observer = observer;
         if (RegionCommandCodec.IsOne(entry.Data.Span))
         {
+            ulong before = _state.Revision;
             results.Add(RegionOrders.Apply(entry, Handle.Descriptor, Holds, IsPrepared, ref _state));
+            Changes?.BeginEntry(before);
             return;
         }
 
@@ -261,51 +274,6 @@ internal sealed partial class RegionApplier
         }
     }
 
-    /// <summary>
-    /// Walks the entry once before anything of it takes effect, so that an unknown command stops it whole.
-    /// </summary>
-    private static string? FirstUnknown(ReadOnlySpan<byte> data, out bool reads, out RegionCommand? change)
-    {
-        reads = false;
-        change = null;
-        try
-        {
-            if (RegionCommandCodec.IsOne(data))
-            {
-                change = RegionCommandCodec.Read(data);
-                return null;
-            }
-
-            var reader = new EntryReader(data);
-            while (reader.TryRead(out CommandReader command))
-            {
-                if (command.IsPlain)
-                {
-                    while (command.TryRead(out _, out _, out _))
-                    {
-                    }
-                }
-                else
-                {
-                    reads = true;
-                    while (command.TryRead(out _))
-                    {
-                    }
-                }
-            }
-
-            return null;
-        }
-        catch (UnknownCommandException e)
-        {
-            return e.Message;
-        }
-        catch (MalformedDataException e)
-        {
-            return e.Message;
-        }
-    }
-
     private void ApplyCommands(in Entry entry, ApplyBatch batch, GuardedWrite guarded, List<CommandResult> results)
     {
         var reader = new EntryReader(entry.Data.Span);
@@ -314,11 +282,14 @@ internal sealed partial class RegionApplier
         _state = _state with { Index = entry.Index, Term = entry.Term, RegionTime = regionTime };
         bool versionHolds = reader.Header.RegionVersion == descriptor.Epoch.Version;
         _once ??= OnceTable.Load(batch.Engine, descriptor, _outcomeBytesMax, _state.Floor, _state.Tail);
+        batch.Writer = this;
+        Changes?.BeginEntry(_state.Revision);
         while (reader.TryRead(out CommandReader command))
         {
             results.Add(versionHolds
                 ? ApplyCommand(ref command, descriptor, entry.Index, batch, guarded)
                 : new CommandResult(CommandStatus.EpochNotMatch, 0, 0, regionTime));
+            Changes?.EndCommand(batch);
         }
 
         ulong ageFloor = regionTime > _outcomeAge ? (regionTime - _outcomeAge) / FloorStep * FloorStep : 0;

@@ -41,6 +41,9 @@ internal sealed record MergeChange : RegionChange
     /// The neighbour that the region took over, and whose peer here has ended; null = there was none.
     /// </summary>
     public RegionHandle? Absorbed { get; init; }
+
+    /// <summary>Of the region that has absorbed another.</summary>
+    public ulong RevisionBefore { get; init; }
 }
 
 /// <summary>A change of membership, which the core takes over now.</summary>

@@ -1,4 +1,4 @@
-// What clients ask of a region as a whole: to open a view of it, or to raise its revision. None of its data changes, so
+// What clients ask of a region as a whole: a view, a higher revision, or kept changes. None of its data changes, so
 // these entries need no batch of their own. Like all of apply it is a pure function (Apply law).
 using Kv.Protocol;
 using Kv.Protocol.Commands;
@@ -27,9 +27,13 @@ internal static class RegionOrders
 
         RegionCommand command = RegionCommandCodec.Read(entry.Data.Span);
         ulong least = Math.Min(command.RaiseRevision?.Revision ?? 0, RevisionRaisedMax);
+        ulong time = Math.Max(state.RegionTime, command.RegionTime);
         state = state with
         {
-            RegionTime = Math.Max(state.RegionTime, command.RegionTime),
+            RegionTime = time,
+            Kept = command.KeepChanges is { } keep
+                ? KeptChanges.Extended(state, until: time + (keep.ForMs * 1_000UL))
+                : state.Kept,
             Revision = Math.Max(state.Revision, least) + 1,
         };
         return new CommandResult(CommandStatus.Applied, state.Revision, 0, state.RegionTime)

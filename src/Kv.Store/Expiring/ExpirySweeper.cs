@@ -102,8 +102,8 @@ internal sealed class ExpirySweeper : Pump
         return true;
     }
 
-    /// <summary>A leader has a gate while it is awake.</summary>
-    private static bool IsAwake(RegionHandle region) => region.Gate is not null;
+    /// <summary>A leader has a gate while it is awake. Watchers wait for expiry, so their regions count too.</summary>
+    private static bool IsAwake(RegionHandle region) => region.Gate is not null || region.KeptUntil > region.RegionTime;
 
     private static bool IsLed(RegionHandle region) =>
         region.Leader.Peer == region.Self && !region.IsGone && region.Damage is null && !region.Descriptor.IsSystem;
@@ -188,6 +188,15 @@ internal sealed class ExpirySweeper : Pump
         for (rows.SeekToFirst(); rows.Valid && count < RowsPerStep && bytes < BytesPerStep; rows.Next())
         {
             count++;
+            if (AuxRecord.ReadNote(rows.Value) is { Revision: > 0 } note && IsDue(note, walk))
+            {
+                // A value of this key has its turn in the next walk.
+                walk.Keep(AuxRecord.ReadExpiry(rows.Value) is > 0 and var expiry ? expiry : ulong.MaxValue);
+                due.Add(new DueValue(rows.Key.ToArray(), 0));
+                bytes += rows.Key.Length;
+                continue;
+            }
+
             if (AuxRecord.ReadExpiry(rows.Value) == 0)
             {
                 continue;
@@ -216,6 +225,14 @@ internal sealed class ExpirySweeper : Pump
             region.BulkExpiry = (walk.Applied, walk.BulkDue);
             End(walk, walk.Next);
         }
+    }
+
+    /// <summary>Whether a delete note is to be removed now; if not, the walk remembers its time.</summary>
+    private bool IsDue(DeleteNote note, Walk walk)
+    {
+        bool isDue = note.Until <= _regionClock.Now(walk.Region);
+        walk.Keep(isDue ? ulong.MaxValue : note.Until);
+        return isDue;
     }
 
     /// <summary>

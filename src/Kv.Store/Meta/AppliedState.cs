@@ -15,23 +15,28 @@ namespace Kv.Store.Meta;
 internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Revision, ulong RegionTime, ulong Floor)
 {
     /// <summary>Most that the state alone takes.</summary>
-    public const int BytesMax = PlainBytes + sizeof(uint);
+    public const int BytesMax = PlainBytes + sizeof(uint) + KeptBytes;
 
     /// <summary>Of a row of meta, with the newest outcomes.</summary>
     public const int RowBytesMax = BytesMax + sizeof(ulong) + OutcomeTail.RowBytesMax;
 
     private const int PlainBytes = 41;
+    private const int KeptBytes = 2 * sizeof(ulong);
     private const byte Format = 1;
 
-    // Added to the format for what follows, in this order.
+    // Added to the format for what follows: marks, kept changes, tail.
     private const byte HasTail = 1;
     private const byte HasMarks = 2;
+    private const byte HasKept = 4;
 
     /// <summary>The newest outcome row, if it stands here; null = all have rows of their own.</summary>
     public OutcomeTail? Tail { get; init; }
 
     /// <summary>Keys at which transactions have left something (Verdict law).</summary>
     public uint MarkedKeys { get; init; }
+
+    /// <summary>What the region remembers for watchers (Change law).</summary>
+    public KeptChanges Kept { get; init; }
 
     /// <summary>
     /// What a write sent now is stamped with. Where time stands still, because a clock that was ahead is right again,
@@ -48,14 +53,23 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
         BinaryPrimitives.WriteUInt64LittleEndian(destination[17..], Revision);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[25..], RegionTime);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[33..], Floor);
-        if (MarkedKeys == 0)
+        int length = PlainBytes;
+        if (MarkedKeys != 0)
         {
-            return PlainBytes;
+            destination[0] += HasMarks;
+            BinaryPrimitives.WriteUInt32LittleEndian(destination[length..], MarkedKeys);
+            length += sizeof(uint);
         }
 
-        destination[0] += HasMarks;
-        BinaryPrimitives.WriteUInt32LittleEndian(destination[PlainBytes..], MarkedKeys);
-        return BytesMax;
+        if (Kept.Exists)
+        {
+            destination[0] += HasKept;
+            BinaryPrimitives.WriteUInt64LittleEndian(destination[length..], Kept.Until);
+            BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + sizeof(ulong))..], Kept.Floor);
+            length += KeptBytes;
+        }
+
+        return length;
     }
 
     /// <summary>The whole row of meta; returns how long it is.</summary>
@@ -78,8 +92,9 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
     {
         int flags = bytes.IsEmpty ? -1 : bytes[0] - Format;
         bool hasTail = (flags & HasTail) != 0;
-        int length = PlainBytes + ((flags & HasMarks) != 0 ? sizeof(uint) : 0);
-        if (flags is < 0 or > (HasTail | HasMarks)
+        int keptAt = PlainBytes + ((flags & HasMarks) != 0 ? sizeof(uint) : 0);
+        int length = keptAt + ((flags & HasKept) != 0 ? KeptBytes : 0);
+        if (flags is < 0 or > (HasTail | HasMarks | HasKept)
             || (hasTail ? bytes.Length <= length + sizeof(ulong) : bytes.Length != length))
         {
             throw new MalformedDataException($"applied state of {bytes.Length} bytes is not of a known format");
@@ -92,7 +107,10 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[25..]),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[33..]))
         {
-            MarkedKeys = length > PlainBytes ? BinaryPrimitives.ReadUInt32LittleEndian(bytes[PlainBytes..]) : 0,
+            MarkedKeys = keptAt > PlainBytes ? BinaryPrimitives.ReadUInt32LittleEndian(bytes[PlainBytes..]) : 0,
+            Kept = length == keptAt ? default : new KeptChanges(
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[keptAt..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[(keptAt + sizeof(ulong))..])),
             Tail = hasTail
                 ? new OutcomeTail(
                     new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[length..])),

@@ -73,6 +73,16 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>What is asked of this peer.</summary>
     public RegionLoad Load { get; } = new();
 
+    /// <summary>Only the watch loop uses it.</summary>
+    public RegionFeed? Feed { get; set; }
+
+    /// <summary>The region time up to which it records changes for watchers. Written by the apply loop.</summary>
+    public ulong KeptUntil
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Who applies the region's log here; touched inside the apply loop only.</summary>
     public Apply.RegionApplier? Applier { get; set; }
 

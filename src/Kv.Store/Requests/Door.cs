@@ -34,8 +34,8 @@ internal sealed partial class Door : IRequestDoor
     private long _multiGets;
 
     public Door(
-        StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, ViewDoor views, KnownStores stores,
-        ProposalCredits credits, RegionClock regionClock)
+        StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, ViewDoor views, WatchLoop watch,
+        KnownStores stores, ProposalCredits credits, RegionClock regionClock)
     {
         _context = context;
         _options = context.Options;
@@ -46,6 +46,7 @@ internal sealed partial class Door : IRequestDoor
         _raft = raft;
         _reads = reads;
         _views = views;
+        Watches = new WatchDoor(context, table, raft, watch, stores, credits);
         _routes = new RouteDoor(context, table, stores, regionClock);
         _stores = stores;
         _credits = credits;
@@ -56,6 +57,8 @@ internal sealed partial class Door : IRequestDoor
         // never again.
         _ownSession = new SessionId(context.Cluster.Value ^ (context.Self.Id << 32), context.Self.Incarnation);
     }
+
+    public WatchDoor Watches { get; }
 
     /// <summary>Where requests wait for held keys before they are admitted.</summary>
     public Transactions.KeyQueues Queues { get; }
@@ -98,6 +101,7 @@ internal sealed partial class Door : IRequestDoor
             Request.CommandOneofCase.MultiGet => MultiGet(request, sink),
             Request.CommandOneofCase.View => _views.Step(request, sink),
             Request.CommandOneofCase.ViewPage => _views.Page(request, sink),
+            Request.CommandOneofCase.Changes => Watches.Admit(request, sink),
             _ => Errors.Invalid("command", "the request names no command that this store knows"),
         };
         if (error is not null)

@@ -278,7 +278,8 @@ internal sealed class RegionHolds(RegionApplier owner)
             batch.Delete(ColumnFamily.Data, key);
         }
 
-        if (AuxRecord.Of(AuxRecord.ReadSequence(beside), noted, marks?.Encode()) is { } record)
+        DeleteNote note = AuxRecord.ReadNote(beside);
+        if (AuxRecord.Of(AuxRecord.ReadSequence(beside), noted, marks?.Encode(), note) is { } record)
         {
             batch.Put(ColumnFamily.Aux, key, record);
         }

@@ -4,7 +4,7 @@ using System.Text;
 namespace Kv.Client.Extensions.Tests.Conformance;
 
 /// <summary>What every client does alike: over the fake, over real stores, and below a prefix.</summary>
-public abstract class ClientConformance : IAsyncLifetime
+public abstract partial class ClientConformance : IAsyncLifetime
 {
     private static readonly PutOptions Hour = new() { TimeToLive = TimeSpan.FromHours(1) };
     private static readonly PutOptions Keep = new() { KeepTimeToLive = true };

@@ -8,6 +8,11 @@ namespace Kv.Cluster.Tests.Foreign;
 [Long]
 public sealed partial class ProtocolPageTests : IDisposable
 {
+    private const string Follow = """
+        change = next(one for one in follow(sys.argv[1].split(",")[2], b"y", b"") if one.value)
+        print(kv_pb2.ChangeKind.Name(change.kind), change.key, change.value)
+        """;
+
     private const string WithoutQuorum = """
         def fails(work):
             try:
@@ -52,6 +57,9 @@ public sealed partial class ProtocolPageTests : IDisposable
         Assert.Equal(303, output.Split('\n').Count(static line => line.StartsWith("row ", StringComparison.Ordinal)));
         Assert.EndsWith("row b'from/python' b'hello'\nTrue False\n", output, StringComparison.Ordinal);
         Assert.Equal(("3", "7"), (await client.GetTextAsync("a", token), await client.GetTextAsync("z", token)));
+
+        Assert.EndsWith("\nCHANGE_KIND_PUT b'z' b'7'\n", await RunAsync(
+            PythonClientTests.Python.Value, "-c", string.Concat(examples) + Follow, seeds));
 
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);

@@ -40,6 +40,10 @@ public sealed class Ledger
         Add('p', Places);
     }
 
+    public IEnumerable<(Google.Protobuf.ByteString Key, string Text)> AcknowledgedAppends => _entries
+        .Where(static entry => entry.Operation.Outcome == SimOutcome.Ok).SelectMany(static entry => entry.Appended)
+        .Select(static one => (Google.Protobuf.ByteString.CopyFrom(one.Key), one.Value));
+
     public int ListCount => Lists;
 
     public int AccountCount => Accounts;

@@ -77,6 +77,7 @@ internal static class ProtocolCheck
                 RegionCommand.KindOneofCase.Compare => ProtocolVersion.Lives,
                 RegionCommand.KindOneofCase.OpenView or RegionCommand.KindOneofCase.RaiseRevision =>
                     ProtocolVersion.Views,
+                RegionCommand.KindOneofCase.KeepChanges => ProtocolVersion.Watch,
                 _ => ProtocolVersion.Oldest,
             };
         }

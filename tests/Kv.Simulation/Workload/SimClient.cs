@@ -56,6 +56,8 @@ public sealed partial class SimClient : IClientTransport
 
     public SessionId Session { get; }
 
+    internal ClientPump Pump => _pump;
+
     /// <summary>Operations begun and not ended.</summary>
     public int Open { get; private set; }
 

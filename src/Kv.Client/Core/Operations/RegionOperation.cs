@@ -24,6 +24,9 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>How long its caller has waited before this operation, which counts in the queues of keys.</summary>
     internal virtual long WaitedBeforeMs => 0;
 
+    /// <summary>How long a store may keep a request that it has no response to yet.</summary>
+    internal virtual int ParkMs => 0;
+
     /// <summary>The region to ask; null = not known.</summary>
     internal abstract CachedRegion? Find(RegionCache cache, RegionCall call);
 

@@ -85,6 +85,10 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
         KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default) =>
         (await Inner.OpenViewAsync(prefix.Add(range), options, cancellationToken).ConfigureAwait(false)).Below(prefix);
 
+    public override IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.WatchAsync(prefix.Add(range), options, cancellationToken).Select(batch => batch.Below(prefix));
+
     public override async ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
     {

@@ -51,6 +51,9 @@ internal abstract class Call(int costBytes)
     /// <summary>The activity of the attempt in flight; null = it is not recorded.</summary>
     public Activity? Attempt { get; set; }
 
+    /// <summary>How long the store may keep the attempt in flight. Such an attempt is outside the window.</summary>
+    public int ParkMs { get; set; }
+
     public bool InFlight => RequestId != 0;
 
     /// <summary>Waits spent so far; made with the first one.</summary>

@@ -23,6 +23,12 @@ internal sealed class StoreLane(string address)
 
     public CallList Flying { get; } = new();
 
+    /// <summary>Those of <see cref="Flying"/> that wait for a change.</summary>
+    public int ParkedCount { get; set; }
+
+    /// <summary>The others, which count against the window.</summary>
+    public int WindowCount => Flying.Count - ParkedCount;
+
     /// <summary>Key and value bytes under way.</summary>
     public long FlyingBytes { get; set; }
 

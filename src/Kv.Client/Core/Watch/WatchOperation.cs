@@ -1,0 +1,156 @@
+// Owns one watch: its cursor, and one poll for each region of its range. It has no deadline, and waits through outages.
+// Invariant: every key belongs to exactly one poll, and only that poll's response moves its cursor (Change law).
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+
+namespace Kv.Client.Core;
+
+/// <param name="range">The watched keys.</param>
+/// <param name="options">Where it begins.</param>
+/// <param name="deliver">Gets each batch, on the pump's turn. The reader reports it to <see cref="OnRead"/>.</param>
+internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, Action<KvChanges> deliver)
+    : RegionOperation
+{
+    /// <summary>With the client's window this stays below the requests that a store takes on one stream.</summary>
+    private const int ParkedPerStoreMax = 12_000;
+
+    private const ulong Unknown = ulong.MaxValue;
+
+    private readonly WatchPolls _polls = new();
+    private readonly Queue<RegionCall> _paused = new();
+    private ClientPump? _pump;
+    private KvCursor _cursor = options.From ?? new KvCursor(0, RevisionMap.Zero);
+
+    /// <summary>The revision that each key has to reach for the watch to be current; 0 = it has.</summary>
+    private RevisionMap _targets = RevisionMap.Zero;
+
+    // Raised by the pump, lowered by the reader.
+    private long _bufferedBytes;
+
+    internal override string Kind => "watch";
+
+    internal override bool IsWrite => false;
+
+    internal override int ParkMs => 5_000;
+
+    /// <summary>Safe from any thread.</summary>
+    public void OnRead(KvChanges batch)
+    {
+        long cost = CostOf(batch);
+        if (Interlocked.Add(ref _bufferedBytes, -cost) + cost >= options.BufferBytes)
+        {
+            _pump!.Post(Resume);
+        }
+    }
+
+    internal override KvInvalidRequestException? Check(Limits limits) =>
+        RequestChecks.Bound("start", range.Start.Length, limits) ?? RequestChecks.Bound("end", range.End.Length, limits)
+        ?? (range.IsEmpty ? new KvInvalidRequestException("range", "the range of the watch holds no key") : null);
+
+    internal override void Begin(ClientPump pump)
+    {
+        (_pump, Deadline, _targets) = (pump, Instant.Never, _targets.With(range, Unknown));
+        Poll(range);
+    }
+
+    internal override bool Wants(Call call) => !IsCompleted && _polls.Has((RegionCall)call);
+
+    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(LookupKey(call).Span);
+
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) =>
+        (_polls.Has(call) ? _polls[call] : range).Start.Memory;
+
+    /// <summary>A poll takes all watched keys of its region, so that a write there arrives in one batch.</summary>
+    internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
+    {
+        if (pump.LaneOf(region.LeaderStoreId) is { ParkedCount: >= ParkedPerStoreMax } && !_targets.IsZero)
+        {
+            pump.Finish(this, new KvUnavailableException(
+                $"the client's watches follow {ParkedPerStoreMax} regions on one store, which is the limit; watch a "
+                + "common prefix, or use a second client"));
+            return;
+        }
+
+        if (_cursor.ClusterId != pump.ClusterId)
+        {
+            _cursor = new KvCursor(pump.ClusterId, RevisionMap.Zero);
+        }
+
+        foreach (KeyInterval left in _polls.Assign(call, range.And(KeyInterval.Of(region.Start.Span, region.End.Span))))
+        {
+            Poll(left);
+        }
+    }
+
+    internal override void Fill(RegionCall call, Request request) => request.Changes = new ChangesRequest
+    {
+        Steps = { _cursor.Revisions.ToSteps(_polls[call]) },
+        EndKey = _polls[call].End,
+        WaitMs = (uint)call.ParkMs,
+        BytesMax = (uint)Math.Max(1, options.BufferBytes / _polls.Count),
+        Sync = _targets.Within(_polls[call]).Any(static span => span.Revision == Unknown),
+        FromNow = options is { FromNow: true, From: null },
+        KeysOnly = options.KeysOnly,
+    };
+
+    internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
+    {
+        KeyInterval keys = _polls[call];
+        if (response.Changes is not { } result || !RevisionMap.AreValid(result.Steps, keys.End))
+        {
+            return false;
+        }
+
+        bool wasCurrent = _targets.IsZero;
+        bool hasMoved = !_cursor.Revisions.ToSteps(keys).SequenceEqual(result.Steps);
+        _cursor = new KvCursor(_cursor.ClusterId, _cursor.Revisions.With(result.Steps, keys.End));
+        foreach ((KeyInterval span, ulong reached) in wasCurrent ? [] : _cursor.Revisions.Within(keys))
+        {
+            _targets = _targets.With(span, target => target == Unknown ? result.CurrentRevision : target)
+                .With(span, target => reached >= target ? 0 : target);
+        }
+
+        if (hasMoved || wasCurrent != _targets.IsZero)
+        {
+            var batch = new KvChanges(result, _cursor, _targets.IsZero);
+            Interlocked.Add(ref _bufferedBytes, CostOf(batch));
+            deliver(batch);
+        }
+
+        Poll(keys);
+        return true;
+    }
+
+    /// <summary>Older stores do not know the command.</summary>
+    internal override void OnCallFailed(ClientPump pump, RegionCall call, KvException error) => pump.Finish(
+        this,
+        error is not KvInvalidRequestException { Argument: "command" } ? error : new KvInvalidRequestException(
+            "command",
+            $"a watch needs protocol {ProtocolVersion.Watch}: upgrade every store to 0.3.0 and finalize the upgrade"));
+
+    internal override Exception DescribeEnd(string what, Exception? cause) =>
+        cause ?? new KvException($"the watch {what}");
+
+    internal override void DetachCalls() => _polls.DetachAll();
+
+    /// <summary>With the objects around the bytes.</summary>
+    private static long CostOf(KvChanges batch) => 512 + (128L * batch.Count) + batch.Response.CalculateSize();
+
+    private void Poll(KeyInterval keys)
+    {
+        var call = new RegionCall(_pump!, this, costBytes: 0);
+        _polls.Assign(call, keys);
+        _paused.Enqueue(call);
+        Resume();
+    }
+
+    private void Resume()
+    {
+        while (Interlocked.Read(ref _bufferedBytes) < options.BufferBytes && _paused.TryDequeue(out RegionCall? call))
+        {
+            _pump!.DispatchSoon(call);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using System.Collections;
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+
+namespace Kv.Client;
+
+/// <summary>A batch of changes, to be applied in order. An empty batch only moves the cursor.</summary>
+public sealed class KvChanges : IReadOnlyList<KvChange>
+{
+    private readonly KeyPrefix _prefix;
+
+    internal KvChanges(ChangesResponse response, KvCursor cursor, bool isCurrent, KeyPrefix prefix = default) =>
+        (Response, Cursor, IsCurrent, _prefix) = (response, cursor, isCurrent, prefix);
+
+    /// <summary>Gets the position after this batch.</summary>
+    public KvCursor Cursor { get; }
+
+    /// <summary>Gets whether everything that was acknowledged before the watch began has been delivered.</summary>
+    public bool IsCurrent { get; }
+
+    /// <summary>Gets whether the batch may hold only the last change of a key, or only a part of a write.</summary>
+    public bool IsFolded => Response.IsFolded;
+
+    /// <inheritdoc/>
+    public int Count => Response.Changes.Count;
+
+    internal ChangesResponse Response { get; }
+
+    /// <inheritdoc/>
+    public KvChange this[int index] => Convert(Response.Changes[index]);
+
+    /// <inheritdoc/>
+    public IEnumerator<KvChange> GetEnumerator() => Response.Changes.Select(Convert).GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    internal KvChanges Below(KeyPrefix prefix) => new(Response, Cursor, IsCurrent, _prefix.Then(prefix));
+
+    private KvChange Convert(Change change)
+    {
+        bool isRange = change.Kind is ChangeKind.RangeDeleted or ChangeKind.Reset;
+        return new KvChange
+        {
+            Kind = (KvChangeKind)change.Kind,
+            Key = isRange ? default : _prefix.Remove(change.Key.Memory),
+            Range = isRange ? _prefix.Remove(new KvRange(change.Key.Memory, change.EndKey.Memory)) : default,
+            Value = change.Value.Memory,
+            Revision = change.Revision,
+        };
+    }
+}

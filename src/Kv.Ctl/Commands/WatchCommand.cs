@@ -1,0 +1,71 @@
+using System.CommandLine;
+using Kv.Client;
+using Kv.Ctl.Data;
+using Kv.Ctl.Output;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Commands;
+
+internal static class WatchCommand
+{
+    public static Command Build(CommandRunner runner)
+    {
+        var range = new RangeOptions();
+        Option<byte[]?> key = CommandArguments.KeyOption("--key", "Selects one key.");
+        var fromNow = new Option<bool>("--from-now") { Description = "Leaves out the rows that exist already." };
+        var keysOnly = new Option<bool>("--keys-only") { Description = "Leaves out the values." };
+        var once = new Option<bool>("--once") { Description = "Exits when it has caught up." };
+        var cursorFile = new Option<string?>("--cursor-file")
+        {
+            Description = "Resumes from this file if it exists, and saves the position there after each batch.",
+            HelpName = "path",
+        };
+        var command = new Command("watch", "Prints the rows of a key range, and then each change, until Ctrl-C.")
+        {
+            key, fromNow, keysOnly, once, cursorFile,
+        };
+        range.AddTo(command);
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(key) is { Implicit: false } && range.IsGiven(result))
+            {
+                result.AddError("--key is a range of its own; leave out --prefix, --start and --end");
+            }
+        });
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            ParseResult parsed = context.Parsed;
+            ScanRange bounds = range.Range(parsed);
+            KvRange keys = parsed.GetValue(key) is { } one
+                ? KvRange.Key(one)
+                : new KvRange(bounds.Start, bounds.End);
+            CursorFile? file = parsed.GetValue(cursorFile) is { } path ? new CursorFile(path) : null;
+            var options = new KvWatchOptions
+            {
+                From = file?.Read(),
+                FromNow = parsed.GetValue(fromNow),
+                KeysOnly = parsed.GetValue(keysOnly),
+            };
+            await using IKvData data = await context.OpenDataAsync(cancellationToken);
+            await foreach (KvChanges batch in data.Client.WatchAsync(keys, options, cancellationToken))
+            {
+                foreach (KvChange change in batch)
+                {
+                    await context.Environment.Output.WriteLineAsync(
+                        ChangeLine.Of(change, context.Format, options.KeysOnly));
+                }
+
+                // The output first: after a crash a batch is repeated, and never lost.
+                await context.Environment.Output.FlushAsync(CancellationToken.None);
+                file?.Write(batch.Cursor);
+                if (batch.IsCurrent && parsed.GetValue(once))
+                {
+                    break;
+                }
+            }
+
+            return ExitCode.Success;
+        });
+        return command;
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text;
+using Kv.Base;
+using Kv.Client;
+
+namespace Kv.Ctl.Transfer;
+
+/// <summary>A watch cursor as one line of a file, which is replaced atomically.</summary>
+internal sealed class CursorFile(string path)
+{
+    /// <summary>Null = the file is missing or empty.</summary>
+    public KvCursor? Read()
+    {
+        if (!Path.Exists(path))
+        {
+            return null;
+        }
+
+        try
+        {
+            using FileStream file = File.OpenRead(path);
+            string text = string.Concat(TextInput.ReadLines(file, 2 * KvCursor.CharsMax)).Trim();
+            return !file.CanSeek || Path.GetFullPath(path).StartsWith("/dev/", StringComparison.Ordinal)
+                ? throw new FormatException("it is no regular file")
+                : text.Length == 0 ? null : KvCursor.Parse(text);
+        }
+        catch (Exception e) when (e is FormatException or InvalidDataException)
+        {
+            throw CtlException.Failure($"{path}: {e.Message}; name a new file to begin with all rows");
+        }
+    }
+
+    public void Write(KvCursor cursor)
+    {
+        string target = (File.Exists(path) ? File.ResolveLinkTarget(Path.GetFullPath(path), true)?.FullName : null)
+            ?? path;
+        File.WriteAllBytes(target + ".next", Encoding.ASCII.GetBytes(cursor + "\n"));
+        File.Move(target + ".next", target, overwrite: true);
+    }
+}

@@ -1,0 +1,58 @@
+using Grpc.Core;
+using Kv.Client;
+using Kv.Protocol.V1;
+using Kv.Server.Ports;
+
+namespace Kv.Server.Client;
+
+/// <summary>Watches of callers without a client library: the store's own client follows the regions.</summary>
+internal sealed partial class KvService
+{
+    private const int WatchBufferBytes = 128 << 10;
+    private const int BudgetBytesPerWatch = 4 << 20;
+
+    private int _watchCount;
+
+    public override async Task Watch(
+        WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context)
+    {
+        long countMax = options.Memory.Bytes / BudgetBytesPerWatch;
+        try
+        {
+            if (Interlocked.Increment(ref _watchCount) > countMax)
+            {
+                throw Refusal.Of(
+                    StatusCode.ResourceExhausted, $"the store serves {countMax} watches, its limit by memory.bytesMax");
+            }
+
+            var wanted = new KvWatchOptions
+            {
+                From = call.Cursor.Length == 0 ? null : KvCursor.Parse(call.Cursor),
+                FromNow = call.FromNow,
+                KeysOnly = call.KeysOnly,
+                BufferBytes = WatchBufferBytes,
+            };
+            var range = new KvRange(call.StartKey.Memory, call.EndKey.Memory);
+            await foreach (KvChanges batch in client.WatchAsync(range, wanted, context.CancellationToken))
+            {
+                var response = new WatchResponse
+                {
+                    Changes = { batch.Response.Changes },
+                    Cursor = batch.Cursor.ToString(),
+                    IsCurrent = batch.IsCurrent,
+                    IsFolded = batch.IsFolded,
+                };
+                await writer.WriteAsync(response, context.CancellationToken);
+            }
+        }
+        catch (Exception e) when (e is KvException or FormatException)
+        {
+            bool isInvalid = e is KvInvalidRequestException or FormatException;
+            throw Refusal.Of(isInvalid ? StatusCode.InvalidArgument : StatusCode.Unavailable, e.Message);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _watchCount);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using Kv.Base;
+using Kv.Protocol.Commands;
+using Kv.Protocol.Raft.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Apply;
+
+/// <summary>Finds out whether this version can apply an entry, and whether that reads keys.</summary>
+internal static class EntryCheck
+{
+    /// <summary>
+    /// Walks the entry once before anything of it takes effect, so that an unknown command stops it whole.
+    /// </summary>
+    public static string? FirstUnknown(
+        ReadOnlySpan<byte> data, bool deletesRead, out bool reads, out RegionCommand? change)
+    {
+        reads = false;
+        change = null;
+        try
+        {
+            if (RegionCommandCodec.IsOne(data))
+            {
+                change = RegionCommandCodec.Read(data);
+                return null;
+            }
+
+            var reader = new EntryReader(data);
+            while (reader.TryRead(out CommandReader command))
+            {
+                if (command.IsPlain)
+                {
+                    while (command.TryRead(out MutationKind kind, out _, out _))
+                    {
+                        reads |= deletesRead && kind == MutationKind.Delete;
+                    }
+                }
+                else
+                {
+                    reads = true;
+                    while (command.TryRead(out _))
+                    {
+                    }
+                }
+            }
+
+            return null;
+        }
+        catch (UnknownCommandException e)
+        {
+            return e.Message;
+        }
+        catch (MalformedDataException e)
+        {
+            return e.Message;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+// Owns what apply does for watchers in one region: it records the effects on keys, leaves a note for each delete, and
+// moves the floor (Change law). Notes and floor depend on state and entry alone (Apply law).
+using Google.Protobuf;
+using Kv.Engine;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+using Kv.Store.Meta;
+
+namespace Kv.Store.Watching;
+
+internal sealed class ChangeRecorder(RegionApplier owner)
+{
+    private readonly List<Change> _changes = [];
+
+    /// <summary>The revision before the first recorded entry of the batch; null = the region does not record.</summary>
+    private ulong? _from;
+    private bool _hasNews;
+
+    /// <summary>The deletes among so many changes have their notes.</summary>
+    private int _notedCount;
+
+    /// <summary>Before the effects of an entry, once its time counts.</summary>
+    public void BeginEntry(ulong revision)
+    {
+        if (owner.State.RegionTime < owner.Kept.Until)
+        {
+            _from ??= revision;
+            _hasNews = true;
+        }
+        else
+        {
+            Clear();
+        }
+    }
+
+    public void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
+    {
+        // A touch writes the row again with its old revision.
+        ReadOnlySpan<byte> value = StoredValue.Read(stored, out ulong revision, out _);
+        if (_from is not null && revision == owner.State.Revision)
+        {
+            Add(ChangeKind.Put, key).Value = ByteString.CopyFrom(value);
+        }
+    }
+
+    /// <summary>Before the delete enters the batch. An expired row that is still there counts as present.</summary>
+    public void OnDelete(ReadOnlySpan<byte> key, ApplyBatch batch)
+    {
+        if (_from is null)
+        {
+            owner.Kept = default;
+        }
+        else if (!TryRead(batch, ColumnFamily.Data, key.ToArray(), out byte[]? row) || row is not null)
+        {
+            Add(ChangeKind.Delete, key);
+        }
+    }
+
+    public void OnDeleteRange(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        Forget(owner.State.Revision);
+        if (_from is not null)
+        {
+            Add(ChangeKind.RangeDeleted, start).EndKey = ByteString.CopyFrom(KeySpace.EndToUser(end));
+        }
+    }
+
+    /// <summary>A delete of this revision has no note, or loses it in this batch.</summary>
+    public void Forget(ulong revision) =>
+        owner.Kept = owner.Kept.Exists ? owner.Kept with { Floor = Math.Max(owner.Kept.Floor, revision) } : default;
+
+    /// <summary>Notes come last: the command's other effects write back the aux records that they have read.</summary>
+    public void EndCommand(ApplyBatch batch)
+    {
+        for (; _notedCount < _changes.Count; _notedCount++)
+        {
+            if (_changes[_notedCount] is not { Kind: ChangeKind.Delete } delete)
+            {
+                continue;
+            }
+
+            byte[] key = KeySpace.ToInternal(delete.Key.Span);
+            if (TryRead(batch, ColumnFamily.Aux, key, out byte[]? beside))
+            {
+                batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(delete.Revision, owner.Kept.Until)));
+                owner.NoteExpiry(owner.Kept.Until);
+            }
+            else
+            {
+                Forget(delete.Revision);
+            }
+        }
+    }
+
+    /// <summary>After the batch was written. Null = there is no news, or an entry was applied by half.</summary>
+    public FeedUpdate? Take()
+    {
+        AppliedState state = owner.State;
+        RegionDescriptor region = owner.Record.Descriptor;
+        FeedUpdate? update = !_hasNews || owner.Handle.Damage is not null ? null : new FeedUpdate(owner)
+        {
+            Block = _from < state.Revision
+                ? new ChangeBlock(KeyInterval.Of(region), _from.Value, state.Revision, [.. _changes])
+                : null,
+        };
+        _hasNews = false;
+        Clear();
+        return update;
+    }
+
+    private void Clear()
+    {
+        _changes.Clear();
+        (_from, _notedCount) = (null, 0);
+    }
+
+    private Change Add(ChangeKind kind, ReadOnlySpan<byte> key)
+    {
+        _changes.Add(
+            new Change { Kind = kind, Key = ByteString.CopyFrom(key[1..]), Revision = owner.State.Revision });
+        return _changes[^1];
+    }
+
+    /// <summary>A region's only copy keeps serving around corrupt data; any other gives up (Damage law).</summary>
+    private bool TryRead(ApplyBatch batch, ColumnFamily family, byte[] key, out byte[]? value)
+    {
+        try
+        {
+            value = batch.Read(family, key);
+            return true;
+        }
+        catch (EngineDamagedException) when (DataDamage.IsOnlyCopy(owner.Handle.Descriptor))
+        {
+            value = null;
+            return false;
+        }
+    }
+}

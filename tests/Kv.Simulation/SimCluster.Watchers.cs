@@ -1,0 +1,46 @@
+using Kv.Protocol;
+using Kv.Simulation.Checks;
+using Kv.Simulation.Workload;
+
+namespace Kv.Simulation;
+
+public sealed partial class SimCluster
+{
+    private const int ConvergeSeconds = 40;
+
+    private readonly EffectBook _effects = new();
+    private readonly List<SimWatcher> _watchers = [];
+
+    private void BeginWatchers()
+    {
+        for (int i = 0; i < _options.Watchers; i++)
+        {
+            SimClient client = _clients[i % _clients.Count];
+            _watchers.Add(new SimWatcher(client.Pump, _events, _random.Fork(), _effects, _ledger, AddProblem)
+            {
+                ExpectsEveryChange = _options.ExpectsEveryChange,
+            });
+            _watchers[i].Begin();
+        }
+    }
+
+    /// <summary>Every copy catches up, unless the cluster is not fully upgraded.</summary>
+    private void CheckWatchers()
+    {
+        if (_stores.Exists(static store => store.Store?.Protocol.Current < ProtocolVersion.Watch))
+        {
+            return;
+        }
+
+        Func<string?>[] checks = [.. _watchers.Select(static watcher => watcher.ExpectAll())];
+        for (int i = 0; i < ConvergeSeconds && checks.Any(static whyNot => whyNot() is not null); i++)
+        {
+            RunFor(1_000);
+        }
+
+        foreach (string whyNot in checks.Select(static check => check()).OfType<string>())
+        {
+            AddProblem($"a watcher {whyNot}, {ConvergeSeconds} s after the last write");
+        }
+    }
+}
