@@ -5,7 +5,7 @@ using Kv.Client;
 
 namespace Kv.Tour;
 
-/// <summary>Conditions, sequences, multi-gets and a range delete, each checked.</summary>
+/// <summary>Conditions, a watch, sequences, multi-gets and a range delete, each checked.</summary>
 internal sealed class GuardedSteps(KvClient client, ApiReference reference, Checks checks)
 {
     /// <summary>Sorts behind every key of the reference, and goes at the end.</summary>
@@ -19,7 +19,11 @@ internal sealed class GuardedSteps(KvClient client, ApiReference reference, Chec
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        await using KvMirror mirror = await client.MirrorAsync(Prefix, cancellationToken: cancellationToken);
         await CountAsync(cancellationToken);
+        await mirror.SyncAsync(cancellationToken);
+        string mirrored = mirror.Rows[Prefix + "counter"].ValueText;
+        checks.Check(mirrored == $"{Callers * Rounds}", $"a watch has kept a local copy of that counter: {mirrored}");
         await NumberAsync(cancellationToken);
         await MultiGetAsync(cancellationToken);
         await DeleteRangeAsync(cancellationToken);

@@ -23,6 +23,12 @@ public sealed record KvLockOptions
     /// </summary>
     public bool WaitThroughOutages { get; init; }
 
+    /// <summary>
+    /// Gets whether fair callers get the lock in their order of arrival. Each waiter holds a key that begins with the
+    /// lock's name and <c>#waiting/</c>. <c>LeadAsync</c> is always fair.
+    /// </summary>
+    public bool Fair { get; init; }
+
     /// <summary>Null = the client's.</summary>
     internal TimeProvider? Clock { get; init; }
 }

@@ -1,9 +1,6 @@
 // Takes locks, over any client. A lock is an ordinary key under a lease; its value names who holds it, with a mark of
 // the call that took it, by which that call knows its own write when the answer was lost.
-using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
-using System.Text;
 using Kv.Client.Core;
 using Microsoft.Extensions.Logging;
 
@@ -12,17 +9,6 @@ namespace Kv.Client;
 /// <summary>Provides distributed locks and leader election. They require protocol 5 on every store.</summary>
 public static class KvLocks
 {
-    private const string MarkStart = " #";
-    private const int MarkDigits = 16;
-
-    /// <summary>Between two looks at a lock that another has: a read, which costs the cluster little.</summary>
-    private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(5);
-
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>For taking back what may have been taken, when the caller has given up.</summary>
-    private static readonly TimeSpan ForgetTime = TimeSpan.FromSeconds(1);
-
     /// <summary>Between two attempts while the cluster is unavailable.</summary>
     private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
 
@@ -54,17 +40,12 @@ public static class KvLocks
         this IKvClient client, string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var attempt = new Attempt(client, name, options ?? KvLockOptions.Default);
+        var attempt = new LockAttempt(client, name, options ?? KvLockOptions.Default);
         while (true)
         {
             try
             {
-                if (await attempt.TakeAsync(cancellationToken).ConfigureAwait(false) is { } taken)
-                {
-                    return taken;
-                }
-
-                await attempt.WaitAsync(cancellationToken).ConfigureAwait(false);
+                return await attempt.WaitAndTakeAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (KvException cause) when (options is { WaitThroughOutages: true } && IsOutage(cause))
             {
@@ -101,7 +82,7 @@ public static class KvLocks
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        new Attempt(client, name, options ?? KvLockOptions.Default).TakeAsync(cancellationToken);
+        new LockAttempt(client, name, options ?? KvLockOptions.Default).TryTakeAsync(cancellationToken);
 
     /// <summary>Gets the holder of a lock.</summary>
     /// <param name="client">The client.</param>
@@ -115,16 +96,7 @@ public static class KvLocks
         ArgumentNullException.ThrowIfNull(client);
         ValueWithRevision? held = await client.GetWithRevisionAsync(
             TextBytes.Of(name, nameof(name)), options: null, cancellationToken).ConfigureAwait(false);
-        if (held is not { } value)
-        {
-            return null;
-        }
-
-        string text = Encoding.UTF8.GetString(value.Value);
-        int mark = text.Length - MarkDigits - MarkStart.Length;
-        return mark >= 0 && string.CompareOrdinal(text, mark, MarkStart, 0, MarkStart.Length) == 0
-            ? text[..mark]
-            : text;
+        return held is { } value ? LockAttempt.OwnerOf(value.Value) : null;
     }
 
     /// <summary>
@@ -148,7 +120,7 @@ public static class KvLocks
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
-        options = (options ?? KvLockOptions.Default) with { WaitThroughOutages = true };
+        options = (options ?? KvLockOptions.Default) with { WaitThroughOutages = true, Fair = true };
         while (true)
         {
             KvLock leadership = await client.LockAsync(name, options, cancellationToken).ConfigureAwait(false);
@@ -192,6 +164,26 @@ public static class KvLocks
         CancellationToken cancellationToken = default) =>
         client.LeadAsync(name, options: null, lead, cancellationToken);
 
+    /// <summary>Follows the holder of a lock or the leader of an election. It requires protocol 7.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The name of the lock or election.</param>
+    /// <param name="cancellationToken">Ends the observation.</param>
+    /// <returns>The current <see cref="KvLockOptions.Owner"/>, and then each new one; null = there is none.</returns>
+    /// <exception cref="KvException">The request was invalid, or the client closed.</exception>
+    public static async IAsyncEnumerable<string?> ObserveLeaderAsync(
+        this IKvClient client, string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        await foreach (KvChanges batch in client.WatchAsync(KvRange.Key(name), null, cancellationToken)
+            .ConfigureAwait(false))
+        {
+            if (batch is [.., var last])
+            {
+                yield return last.Kind == KvChangeKind.Put ? LockAttempt.OwnerOf(last.Value.Span) : null;
+            }
+        }
+    }
+
     private static bool IsOutage(Exception? cause) =>
         cause is KvTimeoutException or KvUndeterminedException or KvDiskFullException
             or KvUnavailableException { IsClosed: false }
@@ -201,7 +193,7 @@ public static class KvLocks
     private static KvClientOptions? OptionsOf(IKvClient client) =>
         client is DelegatingKvClient decorator ? OptionsOf(decorator.Inner) : (client as KvClient)?.Options;
 
-    private static TimeProvider ClockOf(IKvClient client, KvLockOptions options) =>
+    internal static TimeProvider ClockOf(IKvClient client, KvLockOptions options) =>
         options.Clock ?? OptionsOf(client)?.Clock ?? TimeProvider.System;
 
     private static Task PauseAsync(
@@ -211,103 +203,5 @@ public static class KvLocks
         OptionsOf(client)?.LoggerFactory?.CreateLogger("Kv.Client")
             .LogWarning("will try again to take the lock {Name}: {Reason}", name, cause.Message);
         return Task.Delay(OutagePause, options.Clock ?? TimeProvider.System, cancellationToken);
-    }
-
-    /// <summary>One call that wants a lock.</summary>
-    private sealed class Attempt
-    {
-        private readonly IKvClient _client;
-        private readonly TimeProvider _clock;
-        private readonly TimeProvider _pollClock;
-        private readonly string _name;
-        private readonly byte[] _key;
-        private readonly byte[] _value;
-        private readonly TimeSpan _timeToLive;
-
-        public Attempt(IKvClient client, string name, KvLockOptions options)
-        {
-            ArgumentNullException.ThrowIfNull(client);
-            _client = client;
-            _clock = ClockOf(client, options);
-
-            // In real time, so that a waiter sees a release while a test's clock stands still.
-            _pollClock = options.Clock ?? TimeProvider.System;
-            _name = name;
-            _key = TextBytes.Of(name, nameof(name));
-            _timeToLive = options.TimeToLive;
-            string owner = options.Owner ?? string.Create(
-                CultureInfo.InvariantCulture, $"{Environment.MachineName}/{Environment.ProcessId}");
-            string mark = RandomNumberGenerator.GetHexString(MarkDigits, lowercase: true);
-            _value = TextBytes.Of(owner + MarkStart + mark, nameof(options));
-        }
-
-        /// <summary>Null = another has it.</summary>
-        public async ValueTask<KvLock?> TakeAsync(CancellationToken cancellationToken)
-        {
-            long sentAt = _clock.GetTimestamp();
-            try
-            {
-                ConditionalReceipt? receipt = await PutAsync(cancellationToken).ConfigureAwait(false);
-                if (receipt is { Applied: true })
-                {
-                    // After a slow write little of the time may be left: a renewal counts it from now.
-                    return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
-                        ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
-                        : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt);
-                }
-
-                ValueWithRevision? held = receipt is { CurrentDropped: false }
-                    ? receipt.Current
-                    : await _client.GetWithRevisionAsync(_key, options: null, cancellationToken).ConfigureAwait(false);
-                return held is { } value && value.Value.AsSpan().SequenceEqual(_value)
-                    ? await TakeOwnAsync(value.Revision, cancellationToken).ConfigureAwait(false)
-                    : null;
-            }
-            catch (Exception cause) when (cause is KvUndeterminedException or OperationCanceledException)
-            {
-                // It may have been taken: the caller's next call must not wait for this one.
-                using var late = new CancellationTokenSource(ForgetTime, _clock);
-                await KvLock.TryAsync(
-                    () => _client.CompareAndDeleteAsync(_key, KvExpectation.Value(_value), late.Token))
-                    .ConfigureAwait(false);
-                throw;
-            }
-        }
-
-        /// <summary>Until it looks as if nobody had it.</summary>
-        public async ValueTask WaitAsync(CancellationToken cancellationToken)
-        {
-            TimeSpan wait = WaitMin;
-            while (await _client.ExistsAsync(_key, cancellationToken).ConfigureAwait(false))
-            {
-                await Task.Delay(wait, _pollClock, cancellationToken).ConfigureAwait(false);
-                wait = wait * 2 < WaitMax ? wait * 2 : WaitMax;
-            }
-        }
-
-        /// <summary>Null = nobody knows what became of it.</summary>
-        private async ValueTask<ConditionalReceipt?> PutAsync(CancellationToken cancellationToken)
-        {
-            try
-            {
-                return await _client.PutIfAbsentAsync(
-                    _key, _value, new PutOptions { TimeToLive = _timeToLive }, cancellationToken).ConfigureAwait(false);
-            }
-            catch (KvUndeterminedException) when (!cancellationToken.IsCancellationRequested)
-            {
-                return null;
-            }
-        }
-
-        /// <summary>
-        /// This call has it already, from a write whose answer was lost. How much of its time has passed nobody knows.
-        /// </summary>
-        private async ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken)
-        {
-            long sentAt = _clock.GetTimestamp();
-            ConditionalReceipt renewed = await _client.TouchAsync(
-                _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
-            return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt) : null;
-        }
     }
 }

@@ -45,6 +45,7 @@ internal static class LockCommand
             var options = new KvLockOptions
             {
                 TimeToLive = context.Parsed.GetValue(ttl) ?? KvLockOptions.Default.TimeToLive,
+                Fair = true,
             };
             using var guarded = new GuardedCommand();
             int exitCode;

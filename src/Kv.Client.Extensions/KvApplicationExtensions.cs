@@ -1,0 +1,40 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace Kv.Client;
+
+/// <summary>Adds live configuration and service discovery to a .NET host.</summary>
+public static class KvApplicationExtensions
+{
+    /// <summary>
+    /// Adds the keys with a prefix as settings that reload when they change; <c>/</c> separates sections. Loading
+    /// fails if the cluster is unavailable. Later, an outage keeps the last values.
+    /// </summary>
+    /// <param name="builder">The configuration.</param>
+    /// <param name="client">The client, which must outlive the configuration.</param>
+    /// <param name="prefix">The key prefix, such as <c>config/shop/</c>.</param>
+    /// <returns>The configuration.</returns>
+    public static IConfigurationBuilder AddKv(this IConfigurationBuilder builder, IKvClient client, string prefix)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Add(new MirroredConfiguration.Source(client, prefix));
+    }
+
+    /// <summary>
+    /// Resolves a host name without dots, as in <c>http://cart</c>, to the instances that are registered for it. It
+    /// uses the host's <see cref="IKvClient"/>. HTTP clients opt in with <c>AddServiceDiscovery</c>.
+    /// </summary>
+    /// <param name="services">The services.</param>
+    /// <param name="prefix">What precedes the names of services in their keys.</param>
+    /// <returns>The services.</returns>
+    public static IServiceCollection AddKvServiceDiscovery(this IServiceCollection services, string prefix = "svc/")
+    {
+        ArgumentNullException.ThrowIfNull(services);
+
+        // First, because the fallback to DNS applies only while no provider has found an instance.
+        services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(
+            provider => new RegisteredEndpoints.Factory(provider.GetRequiredService<IKvClient>(), prefix)));
+        return services.AddServiceDiscovery();
+    }
+}

@@ -1,0 +1,142 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Kv.Client.Core;
+
+/// <summary>One call that wants a lock.</summary>
+internal sealed class LockAttempt
+{
+    private const string MarkStart = " #";
+    private const int MarkDigits = 16;
+
+    /// <summary>For taking back what may have been taken, when the caller has given up.</summary>
+    private static readonly TimeSpan ForgetTime = TimeSpan.FromSeconds(1);
+
+    private readonly IKvClient _client;
+    private readonly TimeProvider _clock;
+    private readonly LockQueue _queue;
+    private readonly bool _isFair;
+    private readonly string _name;
+    private readonly byte[] _key;
+    private readonly byte[] _value;
+    private readonly TimeSpan _timeToLive;
+
+    public LockAttempt(IKvClient client, string name, KvLockOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        _client = client;
+        _clock = KvLocks.ClockOf(client, options);
+        _queue = new LockQueue(client, name, options);
+        _isFair = options.Fair;
+        _name = name;
+        _key = TextBytes.Of(name, nameof(name));
+        _timeToLive = options.TimeToLive;
+        string owner = options.Owner ?? string.Create(
+            CultureInfo.InvariantCulture, $"{Environment.MachineName}/{Environment.ProcessId}");
+        string mark = RandomNumberGenerator.GetHexString(MarkDigits, lowercase: true);
+        _value = TextBytes.Of(owner + MarkStart + mark, nameof(options));
+    }
+
+    /// <summary>The holder's name in the value of a lock.</summary>
+    public static string OwnerOf(ReadOnlySpan<byte> value)
+    {
+        string text = Encoding.UTF8.GetString(value);
+        int mark = text.Length - MarkDigits - MarkStart.Length;
+        return mark >= 0 && string.CompareOrdinal(text, mark, MarkStart, 0, MarkStart.Length) == 0
+            ? text[..mark]
+            : text;
+    }
+
+    /// <summary>Null = another has it, or this call is fair and another waits for it.</summary>
+    public async ValueTask<KvLock?> TryTakeAsync(CancellationToken cancellationToken) =>
+        _isFair && await _queue.FindBeforeAsync(ticket: null, cancellationToken).ConfigureAwait(false) is not null
+            ? null
+            : await TakeAsync(cancellationToken).ConfigureAwait(false);
+
+    public async ValueTask<KvLock> WaitAndTakeAsync(CancellationToken cancellationToken)
+    {
+        KvLock? taken = await TryTakeAsync(cancellationToken).ConfigureAwait(false);
+        KvLock? ticket = taken is null && _isFair
+            ? await _queue.JoinAsync(cancellationToken).ConfigureAwait(false)
+            : null;
+        try
+        {
+            while (taken is null)
+            {
+                byte[]? before = ticket is null
+                    ? null
+                    : await _queue.FindBeforeAsync(ticket, cancellationToken).ConfigureAwait(false);
+                await _queue.WaitUntilAbsentAsync(before ?? _key, cancellationToken).ConfigureAwait(false);
+                taken = before is null ? await TakeAsync(cancellationToken).ConfigureAwait(false) : null;
+            }
+
+            return taken;
+        }
+        finally
+        {
+            if (ticket is not null)
+            {
+                await ticket.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Null = another has it.</summary>
+    public async ValueTask<KvLock?> TakeAsync(CancellationToken cancellationToken)
+    {
+        long sentAt = _clock.GetTimestamp();
+        try
+        {
+            ConditionalReceipt? receipt = await PutAsync(cancellationToken).ConfigureAwait(false);
+            if (receipt is { Applied: true })
+            {
+                // After a slow write little of the time may be left: a renewal counts it from now.
+                return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
+                    ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
+                    : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt);
+            }
+
+            ValueWithRevision? held = receipt is { CurrentDropped: false }
+                ? receipt.Current
+                : await _client.GetWithRevisionAsync(_key, options: null, cancellationToken).ConfigureAwait(false);
+            return held is { } value && value.Value.AsSpan().SequenceEqual(_value)
+                ? await TakeOwnAsync(value.Revision, cancellationToken).ConfigureAwait(false)
+                : null;
+        }
+        catch (Exception cause) when (cause is KvUndeterminedException or OperationCanceledException)
+        {
+            // It may have been taken: the caller's next call must not wait for this one.
+            using var late = new CancellationTokenSource(ForgetTime, _clock);
+            await KvLock.TryAsync(
+                () => _client.CompareAndDeleteAsync(_key, KvExpectation.Value(_value), late.Token))
+                .ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Null = nobody knows what became of it.</summary>
+    private async ValueTask<ConditionalReceipt?> PutAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _client.PutIfAbsentAsync(
+                _key, _value, new PutOptions { TimeToLive = _timeToLive }, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvUndeterminedException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// This call has it already, from a write whose answer was lost. How much of its time has passed nobody knows.
+    /// </summary>
+    private async ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken)
+    {
+        long sentAt = _clock.GetTimestamp();
+        ConditionalReceipt renewed = await _client.TouchAsync(
+            _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
+        return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt) : null;
+    }
+}

@@ -1,0 +1,98 @@
+// Owns the waiting for one lock. A fair waiter holds a ticket, which is a lock of its own, and watches only the ticket
+// before it. Exclusion never depends on tickets: a caller that ignores them only overtakes.
+using System.Globalization;
+using System.Text;
+
+namespace Kv.Client.Core;
+
+internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options)
+{
+    private const int NumberDigits = 16;
+
+    /// <summary>Between two reads, where there is no watch.</summary>
+    private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
+
+    private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A watch waits through an outage, which the caller is to hear of: so a read follows now and then.
+    /// </summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
+
+    private readonly string _prefix = name + "#waiting/";
+    private bool _polls;
+
+    /// <summary>Real time, so that a waiter sees a release while a test's clock stands still.</summary>
+    private TimeProvider Clock => options.Clock ?? TimeProvider.System;
+
+    /// <summary>The last ticket before this one, or of all; null = there is none.</summary>
+    public async ValueTask<byte[]?> FindBeforeAsync(KvLock? ticket, CancellationToken cancellationToken)
+    {
+        var last = new ScanOptions { Start = _prefix, End = ticket?.Name ?? _prefix + "g", Reverse = true, Limit = 1 };
+        try
+        {
+            return await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
+                .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvInvalidRequestException)
+        {
+            // The name leaves no room for tickets.
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Takes a ticket. Its number is a revision of the lock's own key, which rises through splits (Revision law).
+    /// </summary>
+    public async ValueTask<KvLock?> JoinAsync(CancellationToken cancellationToken)
+    {
+        // No key has this revision, so the write changes nothing.
+        ConditionalReceipt failed = await client.CompareAndDeleteAsync(
+            Encoding.UTF8.GetBytes(name), KvExpectation.Revision(ulong.MaxValue), cancellationToken)
+            .ConfigureAwait(false);
+        string ticket = _prefix + failed.Revision.ToString($"x{NumberDigits}", CultureInfo.InvariantCulture);
+        try
+        {
+            return await new LockAttempt(client, ticket, options).TakeAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvInvalidRequestException)
+        {
+            // The name leaves no room for tickets.
+            return null;
+        }
+    }
+
+    public async ValueTask WaitUntilAbsentAsync(byte[] key, CancellationToken cancellationToken)
+    {
+        TimeSpan wait = PollMin;
+        while (await client.ExistsAsync(key, cancellationToken).ConfigureAwait(false))
+        {
+            if (_polls)
+            {
+                await Task.Delay(wait, Clock, cancellationToken).ConfigureAwait(false);
+                wait = wait * 2 < PollMax ? wait * 2 : PollMax;
+            }
+            else if (await SeesDeleteAsync(key, cancellationToken).ConfigureAwait(false))
+            {
+                return;
+            }
+        }
+    }
+
+    private async ValueTask<bool> SeesDeleteAsync(byte[] key, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(WatchTime, Clock);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            return await client.WatchAsync(KvRange.Key(key), options: null, ending.Token)
+                .AnyAsync(static batch => batch is [.., { Kind: not KvChangeKind.Put }], ending.Token)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or KvException or NotSupportedException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            _polls = e is not OperationCanceledException;
+            return false;
+        }
+    }
+}
