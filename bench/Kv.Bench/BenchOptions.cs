@@ -8,7 +8,8 @@ internal sealed record BenchOptions
 {
     public const string Usage =
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
-        + "[--stores 3] [--trace PERCENT] [--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f] "
+        + "[--stores 3] [--trace PERCENT] "
+        + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
 

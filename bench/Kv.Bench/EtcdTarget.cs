@@ -23,9 +23,12 @@ internal sealed class EtcdTarget : ITarget
         _range = new(EtcdReflection.Descriptor.Services[0], "Range");
         _put = new(EtcdReflection.Descriptor.Services[0], "Put");
         _txn = new(EtcdReflection.Descriptor.Services[0], "Txn");
+        Coordination = new EtcdCoordination(() => Channel);
     }
 
     public string Name => "etcd";
+
+    public ICoordination Coordination { get; }
 
     private GrpcChannel Channel => _channels[(uint)Interlocked.Increment(ref _next) % _channels.Length];
 

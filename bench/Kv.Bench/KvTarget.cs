@@ -8,6 +8,8 @@ internal sealed class KvTarget(KvClient client) : ITarget
 {
     public string Name => "kvstore";
 
+    public ICoordination Coordination { get; } = new KvCoordination(client);
+
     public static async Task<KvTarget> ConnectAsync(IReadOnlyList<string> seeds) =>
         new(await KvClient.ConnectAsync(new KvClientOptions { Seeds = seeds }, CancellationToken.None));
 

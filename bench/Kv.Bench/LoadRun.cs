@@ -29,6 +29,12 @@ internal sealed class LoadRun(
         double syncsMade = await syncs.CountAsync() - sync;
         double allocatedBytes = await allocations.CountAsync() - allocated;
         written = workload.WrittenBytes - written;
+        if (kind == LoadKind.Lock)
+        {
+            int[] turns = [.. latencies.Select(static caller => caller.Count)];
+            Console.WriteLine($"# each caller had {turns.Min()} to {turns.Max()} turns");
+        }
+
         double[] all = [.. latencies.SelectMany(list => list)];
         Array.Sort(all);
         return new LoadResult(

@@ -131,6 +131,7 @@ try
         + "  write amp");
     foreach (LoadKind kind in options.Kinds)
     {
+        await workload.PrepareAsync(kind);
         foreach (int concurrency in options.Concurrency)
         {
             LoadResult result = await run.RunAsync(kind, concurrency, TimeSpan.FromSeconds(options.Seconds));

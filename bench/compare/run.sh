@@ -13,7 +13,7 @@
 #
 # Options and their defaults:
 #   --regions 1,8,1024  --callers 1,64,256  --kinds put,get,scan  --rounds 3  --seconds 5
-#   (other kinds: pair, apart, grow, and a to f for YCSB; README.md beside this script defines them)
+#   (README.md beside this script defines the other kinds: transactions, YCSB, watches and locks)
 #   Each kind gets a new cluster, unless it follows a plus: put+get reads right after the writes.
 #   --keys 100000  --value 256    the number of keys that are loaded first, and the bytes of a value
 #   --data FOLDER    where the targets keep their data (TMPDIR, otherwise /tmp)
@@ -64,8 +64,8 @@ check_numbers() {
 }
 check_numbers --regions "$regions" 10000
 check_numbers --callers "$callers" 10000
-[[ "$kinds," =~ ^((put|get|scan|pair|apart|grow|[a-f])[,+])+$ ]] ||
-  stop "--kinds: '$kinds' is no list of put, get, scan, pair, apart, grow and a to f"
+[[ "$kinds," =~ ^((put|get|scan|pair|apart|grow|[a-f]|event|crowd|fanout|watched|lock)[,+])+$ ]] ||
+  stop "--kinds: '$kinds' is no list of put, get, scan, pair, apart, grow, a to f, event, crowd, fanout, watched and lock"
 [[ "$keys" =~ ^([1-9][0-9]{3,7})?$ ]] || stop "--keys: '$keys' is no number from 1000 to 99999999"
 [[ "$value" =~ ^([1-9][0-9]{1,5})?$ && "${value:-28}" -ge 28 ]] ||
   stop "--value: '$value' is no number from 28 to 999999"

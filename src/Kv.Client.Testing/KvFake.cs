@@ -92,7 +92,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
             }
 
             PipelineResponse answer = fake._store.Answer(message);
-            if (message.Requests.Any(static one => one.Changes is not null) && Volatile.Read(ref _polls) is null)
+            if (fake._store.HasPolls && Volatile.Read(ref _polls) is null)
             {
                 _polls = clock.CreateTimer(EndPolls, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
                 _polls.Change(PollTime, Timeout.InfiniteTimeSpan);

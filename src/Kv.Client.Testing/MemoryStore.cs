@@ -31,6 +31,17 @@ internal sealed class MemoryStore
         _views = new MemoryViews(_writes, clock);
     }
 
+    public bool HasPolls
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _waiting.Exists(static waiting => waiting.Changes is not null);
+            }
+        }
+    }
+
     private SortedList<byte[], ValueWithRevision> Rows => _writes.Rows;
 
     public PipelineResponse Answer(PipelineRequest message)
@@ -51,7 +62,10 @@ internal sealed class MemoryStore
                 }
             }
 
-            _waiting.RemoveAll(waiting => waiting.Changes is not null && TryAnswer(waiting, answer));
+            if (HasPolls)
+            {
+                AnswerPolls(answer);
+            }
         }
 
         return answer;
@@ -113,6 +127,9 @@ internal sealed class MemoryStore
     }
 
     private void AnswerWaiting(PipelineResponse answer) => _waiting.RemoveAll(waiting => TryAnswer(waiting, answer));
+
+    private void AnswerPolls(PipelineResponse answer) =>
+        _waiting.RemoveAll(waiting => waiting.Changes is not null && TryAnswer(waiting, answer));
 
     private bool TryAnswer(Request request, PipelineResponse answer)
     {

@@ -73,6 +73,9 @@ public sealed class KvLock : IAsyncDisposable
         ? UnsafeByteOperations.UnsafeWrap(prefix.Add(TextBytes.Of(Name, nameof(Name))))
         : null;
 
+    /// <summary>A fair caller leaves the queue while it holds the lock already.</summary>
+    internal Task TicketRemoval { get; set; } = Task.CompletedTask;
+
     private TimeSpan Left => _timeToLive - (_timeToLive / ReserveParts)
         - _clock.GetElapsedTime(Volatile.Read(ref _renewedAt));
 
@@ -98,6 +101,7 @@ public sealed class KvLock : IAsyncDisposable
                 TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), late.Token)).ConfigureAwait(false);
         }
 
+        await TicketRemoval.ConfigureAwait(false);
         _lost.Dispose();
         _released.Dispose();
     }

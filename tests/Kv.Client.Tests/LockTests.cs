@@ -154,10 +154,15 @@ public sealed class LockTests
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
+            if (targetMethod!.Name is nameof(IKvClient.ScanAsync) or nameof(IKvClient.WatchAsync))
+            {
+                throw new NotSupportedException();
+            }
+
             string key = Encoding.UTF8.GetString(((ReadOnlyMemory<byte>)args![0]!).Span);
             ValueWithRevision? held =
                 Holds(key) ? new ValueWithRevision(_rows[key].Value, _rows[key].Revision) : null;
-            switch (targetMethod!.Name)
+            switch (targetMethod.Name)
             {
                 case nameof(IKvClient.ExistsAsync):
                     return Boxed(Answer(held is not null));

@@ -7,6 +7,8 @@ internal interface ITarget : IAsyncDisposable
 {
     string Name { get; }
 
+    ICoordination Coordination => throw new NotSupportedException($"{Name} has no watches and locks");
+
     Task PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken);
 
     /// <summary>Sets up to 100 keys in the quickest way, before a run.</summary>

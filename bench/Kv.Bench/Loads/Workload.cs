@@ -10,6 +10,7 @@ namespace Kv.Bench.Loads;
 internal sealed class Workload(ITarget target, Records records)
 {
     private const int ScanRows = 100;
+    private const int ManyWatchers = 10_000;
     private const int LoadBatchBytes = 48 << 10;
 
     /// <summary>Small data sets are loaded by single puts, which warm up a server with a JIT compiler.</summary>
@@ -24,6 +25,7 @@ internal sealed class Workload(ITarget target, Records records)
     private readonly List<int> _inserted = [];
     private int _lastNumber = records.LoadedCount - 1;
     private long _putCount;
+    private WatchedKeys? _watched;
 
     /// <summary>Key and value bytes of all puts so far.</summary>
     public long WrittenBytes => Interlocked.Read(ref _putCount) * (Records.KeyBytes + records.ValueBytes);
@@ -45,10 +47,27 @@ internal sealed class Workload(ITarget target, Records records)
         }));
     }
 
+    /// <summary>Starts the watchers that a kind needs.</summary>
+    public Task PrepareAsync(LoadKind kind)
+    {
+        _watched = new WatchedKeys(target, records);
+        return kind switch
+        {
+            LoadKind.Event => _watched.WatchAsync(keys: 1, watchersPerKey: 1),
+            LoadKind.Crowd => _watched.WatchAsync(keys: ManyWatchers, watchersPerKey: 1),
+            LoadKind.Fanout => _watched.WatchAsync(keys: 1, watchersPerKey: ManyWatchers),
+            LoadKind.Watched => target.Coordination.WatchAsync(
+                records.KeyOf(0), records.KeyOf(records.LoadedCount - 1), static () => { }),
+            _ => Task.CompletedTask,
+        };
+    }
+
     /// <summary>Runs one operation.</summary>
     public Task StepAsync(LoadKind kind, DeterministicRandom random) => kind switch
     {
-        LoadKind.Put => PutAsync(random.Next(records.LoadedCount), random.NextUInt64()),
+        LoadKind.Event or LoadKind.Crowd or LoadKind.Fanout => _watched!.StepAsync(random.NextUInt64()),
+        LoadKind.Lock => target.Coordination.TakeTurnAsync(),
+        LoadKind.Put or LoadKind.Watched => PutAsync(random.Next(records.LoadedCount), random.NextUInt64()),
         LoadKind.Get => GetAsync(random.Next(records.LoadedCount)),
         LoadKind.Scan => ScanAsync(random.Next(records.LoadedCount - ScanRows), ScanRows),
         LoadKind.Pair => PutBothAsync(random, distance: 1),

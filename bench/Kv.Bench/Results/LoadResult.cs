@@ -26,6 +26,13 @@ internal enum LoadKind
     D,
     E,
     F,
+
+    /// <summary>Watches and locks, as bench/compare/README.md lists them.</summary>
+    Event,
+    Crowd,
+    Fanout,
+    Watched,
+    Lock,
 }
 
 /// <summary>

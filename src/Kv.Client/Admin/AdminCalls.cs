@@ -295,8 +295,8 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
             StatusCode.DeadlineExceeded =>
                 new KvTimeoutException($"{call} got no response in time: {Describe(failures)}"),
             StatusCode.Unimplemented => new KvException(
-                $"{failure.Address} does not implement {call}: the address is not the client port of a KvStore of this "
-                    + "version",
+                $"{failure.Address} does not implement {call}: the store needs an upgrade, or the address is "
+                    + "not the client port of a KvStore of this version",
                 cause),
             _ => new KvException($"{cause.Detail} (said {failure.Address})", cause),
         };

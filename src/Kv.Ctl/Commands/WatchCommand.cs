@@ -11,7 +11,8 @@ internal static class WatchCommand
     public static Command Build(CommandRunner runner)
     {
         var range = new RangeOptions();
-        Option<byte[]?> key = CommandArguments.KeyOption("--key", "Selects one key.");
+        Argument<byte[]> key = CommandArguments.Key();
+        key.Arity = ArgumentArity.ZeroOrOne;
         var fromNow = new Option<bool>("--from-now") { Description = "Leaves out the rows that exist already." };
         var keysOnly = new Option<bool>("--keys-only") { Description = "Leaves out the values." };
         var once = new Option<bool>("--once") { Description = "Exits when it has caught up." };
@@ -27,17 +28,17 @@ internal static class WatchCommand
         range.AddTo(command);
         command.Validators.Add(result =>
         {
-            if (result.GetResult(key) is { Implicit: false } && range.IsGiven(result))
+            if (result.GetResult(key) is { Tokens.Count: > 0 } && range.IsGiven(result))
             {
-                result.AddError("--key is a range of its own; leave out --prefix, --start and --end");
+                result.AddError("a key is a range of its own; leave out --prefix, --start and --end");
             }
         });
         runner.Attach(command, async (context, cancellationToken) =>
         {
             ParseResult parsed = context.Parsed;
             ScanRange bounds = range.Range(parsed);
-            KvRange keys = parsed.GetValue(key) is { } one
-                ? KvRange.Key(one)
+            KvRange keys = parsed.GetResult(key) is { Tokens.Count: > 0 }
+                ? KvRange.Key(parsed.GetRequiredValue(key))
                 : new KvRange(bounds.Start, bounds.End);
             CursorFile? file = parsed.GetValue(cursorFile) is { } path ? new CursorFile(path) : null;
             var options = new KvWatchOptions

@@ -157,6 +157,7 @@ internal sealed class ServerMetrics
     {
         Gauge("kv.watch.polls", static s => s.Watches.ParkedCount, "Waiting polls: one for each watch and region.");
         Gauge("kv.watch.ring", static s => s.Watches.RingBytes, "Recent changes that are kept in memory.", "By");
+        Gauge("kv.watch.lag.revisions", static s => s.Watches.Lag, "Largest lag of a watcher in the last minute.");
         Counter("kv.watch.catchups", static s => s.Watches.CatchUpCount, "Pages read for watchers that lagged.");
         Counter("kv.watch.resets", static s => s.Watches.ResetCount, "Pages that reset a watcher that lagged.");
         Gauge("kv.views", static s => s.ViewCount, "Open views with regions on this store.");

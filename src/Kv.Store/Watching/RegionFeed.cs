@@ -54,7 +54,8 @@ internal sealed class RegionFeed
     }
 
     /// <summary>Moves the poll as far as the blocks reach and its response holds.</summary>
-    public void Advance(ChangePoll poll)
+    /// <returns>The revisions that it was behind.</returns>
+    public ulong Advance(ChangePoll poll)
     {
         ulong lowest = poll.Cursor.Within(poll.Keys).Min(span => span.Revision == 0 ? Revision : span.Revision);
         int first = _blocks.FindLastIndex(block => block.To <= lowest) + 1;
@@ -62,6 +63,8 @@ internal sealed class RegionFeed
         {
             poll.Take(_blocks[i]);
         }
+
+        return Revision - Math.Min(lowest, Revision);
     }
 
     /// <summary>Drops evicted blocks. False = the feed holds no block and no poll.</summary>

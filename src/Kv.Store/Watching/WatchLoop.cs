@@ -17,6 +17,7 @@ internal sealed class WatchLoop : Pump
     private const int TickMs = 250;
     private const int IntentLookMs = 5;
     private const int IntentWaitMs = 1_000;
+    private const int LagShownMs = 60_000;
 
     private readonly StoreContext _context;
     private readonly RegionClock _regionClock;
@@ -33,6 +34,8 @@ internal sealed class WatchLoop : Pump
     private long _ringBytes;
     private long _catchUpCount;
     private long _resetCount;
+    private ulong _lag;
+    private Instant _lagShownUntil;
 
     // Raised by the apply loop, lowered by this one.
     private long _postedBytes;
@@ -48,7 +51,9 @@ internal sealed class WatchLoop : Pump
     public override Instant NextDue =>
         _behindIntents.Count > 0 ? _now.PlusMs(IntentLookMs) : _parkedCount > 0 ? _nextTick : Instant.Never;
 
-    public WatchNumbers Numbers => new(_parkedCount, _ringBytes, _catchUpCount, _resetCount);
+    public WatchNumbers Numbers => new(
+        _parkedCount, _ringBytes, _catchUpCount, _resetCount,
+        Instant.Now(_context.Clock) < _lagShownUntil ? (long)_lag : 0);
 
     /// <summary>Apply never waits: while this loop is behind, updates lose their changes (Queue law).</summary>
     public void Post(FeedUpdate update)
@@ -207,7 +212,12 @@ internal sealed class WatchLoop : Pump
             poll.Cursor = poll.Cursor.With(poll.Keys, had => had == 0 && poll.Asked.FromNow ? feed.Revision : had);
         }
 
-        feed.Advance(poll);
+        ulong lag = feed.Advance(poll);
+        if (lag >= _lag || _now >= _lagShownUntil)
+        {
+            (_lag, _lagShownUntil) = (lag, _now.PlusMs(LagShownMs));
+        }
+
         bool needsEngine = poll.Cursor.Within(poll.Keys)
             .Any(span => span.Revision > feed.Revision || (span.Revision < feed.Revision && !poll.IsFull));
         if (needsEngine && !TryCatchUp(feed, poll))

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Kv.Client;
+using Kv.Client.Admin;
 
 namespace Kv.Cluster.Tests.Foreign;
 
@@ -9,8 +10,10 @@ namespace Kv.Cluster.Tests.Foreign;
 public sealed partial class ProtocolPageTests : IDisposable
 {
     private const string Follow = """
-        change = next(one for one in follow(sys.argv[1].split(",")[2], b"y", b"") if one.value)
-        print(kv_pb2.ChangeKind.Name(change.kind), change.key, change.value)
+        import sys, grpc
+        from kv.v1 import kv_pb2, kv_pb2_grpc
+        for change in follow(sys.argv[1], b"cfg/", b"cfg0"):
+            print(change.key.decode(), change.value.decode(), flush=True)
         """;
 
     private const string WithoutQuorum = """
@@ -26,6 +29,8 @@ public sealed partial class ProtocolPageTests : IDisposable
         print(kv_pb2.WriteOutcome.Name(stub.Put(kv_pb2.PutRequest(key=b"a")).outcome))
         """;
 
+    private static readonly string Page = File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md"));
+
     private readonly string _folder = Directory.CreateTempSubdirectory("kvpython-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -33,14 +38,8 @@ public sealed partial class ProtocolPageTests : IDisposable
     [Fact]
     public async Task Examples_AcrossSplits_AreRight_AndWithoutAQuorumFail()
     {
-        OptionalTool.Require(
-            PythonClientTests.Python.Value is not null && File.Exists("/usr/bin/grpc_python_plugin"),
-            "python's gRPC or protoc is missing (Debian: python3-grpcio, protobuf-compiler-grpc)");
         CancellationToken token = TestContext.Current.CancellationToken;
-        string page = await File.ReadAllTextAsync(Path.Combine(Programs.RepositoryRoot, "docs", "protocol.md"), token);
-        string[] examples = [.. Python().Matches(page).Select(static match => match.Groups[1].Value)];
-        Directory.CreateSymbolicLink(Path.Combine(_folder, "src"), Path.Combine(Programs.RepositoryRoot, "src"));
-        await RunAsync("bash", "-c", Protoc().Match(page).Value);
+        string[] examples = await PrepareAsync();
         await using TestCluster cluster = await TestCluster.StartAsync();
         await using KvClient client = await cluster.ConnectAsync();
         await Task.WhenAll(Enumerable.Range(100, 302).Select(i => client.PutAsync($"from/{i}", "v", token).AsTask()));
@@ -49,7 +48,7 @@ public sealed partial class ProtocolPageTests : IDisposable
         string seeds = string.Join(',', cluster.Seeds);
 
         string output = await RunAsync(
-            PythonClientTests.Python.Value, "-c",
+            PythonClientTests.Python.Value!, "-c",
             string.Concat(examples) + "print(transfer(cluster, b'a', b'z', 7), transfer(cluster, b'a', b'z', 7))",
             seeds);
 
@@ -58,30 +57,84 @@ public sealed partial class ProtocolPageTests : IDisposable
         Assert.EndsWith("row b'from/python' b'hello'\nTrue False\n", output, StringComparison.Ordinal);
         Assert.Equal(("3", "7"), (await client.GetTextAsync("a", token), await client.GetTextAsync("z", token)));
 
-        Assert.EndsWith("\nCHANGE_KIND_PUT b'z' b'7'\n", await RunAsync(
-            PythonClientTests.Python.Value, "-c", string.Concat(examples) + Follow, seeds));
-
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);
         string definitions =
             examples[0][..examples[0].IndexOf("cluster.call(", StringComparison.Ordinal)] + examples[1];
         Assert.Equal(
             "raised\nWRITE_OUTCOME_ERROR\nWRITE_OUTCOME_ERROR\n",
-            await RunAsync(PythonClientTests.Python.Value, "-c", definitions + WithoutQuorum, seeds));
+            await RunAsync(PythonClientTests.Python.Value!, "-c", definitions + WithoutQuorum, seeds));
     }
+
+    [Fact]
+    public async Task PythonAndNode_FollowAPrefix_ThroughAStoreWithoutAReplica()
+    {
+        Monitoring.Tools.Require("node");
+        CancellationToken token = TestContext.Current.CancellationToken;
+        string follow = (await PrepareAsync()).Single(example => example.StartsWith("def follow"));
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 5, regions: 1);
+        await using KvClient client = await cluster.ConnectAsync();
+        await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromMinutes(1));
+        var peers = (await admin.RegionsAsync(token)).Single(region => !region.System).Region.Peers;
+        var holds = (await admin.StoreListAsync(token)).Stores
+            .ToLookup(one => peers.Any(peer => peer.StoreId == one.Store.Id), one => one.Store.ClientAddress);
+        string outsider = holds[false].First();
+        using Process python = TestScope.Start(Start(PythonClientTests.Python.Value!, "-c", follow + Follow, outsider));
+        using Process node = TestScope.Start(Start("node", "-e", Node().Match(Page).Groups[1].Value, outsider));
+        async Task ExpectAsync(string line)
+        {
+            Assert.Equal(line, await python.StandardOutput.ReadLineAsync(token));
+            Assert.Equal(line, await node.StandardOutput.ReadLineAsync(token));
+        }
+
+        await ExpectAsync("cfg/ ");
+        await client.PutAsync("cfg/a", "1", token);
+        await ExpectAsync("cfg/a 1");
+        (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "cfg/m", "--timeout", "2m")).Succeeded();
+        await cluster.KillAsync(cluster.Seeds.ToList().IndexOf(holds[true].First()));
+        await client.PutAsync("cfg/z", "2", token);
+        await ExpectAsync("cfg/z 2");
+        await client.DeleteAsync("cfg/a", token);
+        await ExpectAsync("cfg/a ");
+        python.Kill();
+        node.Kill();
+    }
+
+    /// <summary>Generates the stubs, and returns the Python examples.</summary>
+    private async Task<string[]> PrepareAsync()
+    {
+        OptionalTool.Require(
+            PythonClientTests.Python.Value is not null && File.Exists("/usr/bin/grpc_python_plugin"),
+            "python's gRPC or protoc is missing (Debian: python3-grpcio, protobuf-compiler-grpc)");
+        Directory.CreateSymbolicLink(Path.Combine(_folder, "src"), Path.Combine(Programs.RepositoryRoot, "src"));
+        await RunAsync("bash", "-c", Protoc().Match(Page).Value);
+        return [.. Python().Matches(Page).Select(static match => match.Groups[1].Value)];
+    }
+
+    private ProcessStartInfo Start(string program, params string[] arguments) => new(program, arguments)
+    {
+        WorkingDirectory = _folder,
+        RedirectStandardOutput = true,
+        Environment =
+        {
+            ["no_proxy"] = "*",
+            ["GRPC_VERBOSITY"] = "NONE",
+            ["NODE_PATH"] = Path.Combine(Programs.RepositoryRoot, "artifacts", "js", "node_modules"),
+        },
+    };
 
     private async Task<string> RunAsync(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { WorkingDirectory = _folder };
-        start.Environment["no_proxy"] = "*";
-        start.Environment["GRPC_VERBOSITY"] = "NONE";
-        (int exitCode, string output) = await OwnProcess.RunAsync(start);
+        (int exitCode, string output) = await OwnProcess.RunAsync(Start(program, arguments));
         Assert.True(exitCode == 0, output);
         return output;
     }
 
     [GeneratedRegex("```python\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Python();
+
+    [GeneratedRegex("```js\n(.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Node();
 
     [GeneratedRegex(@"protoc -I .*\n.*")]
     private static partial Regex Protoc();

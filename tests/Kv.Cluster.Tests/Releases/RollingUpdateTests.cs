@@ -40,7 +40,9 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         (await Kvctl.RunAsync(old.Seeds, "upgrade", "hold")).Succeeded();
         await RollAsync(client, [(old, updated, 0)]);
         (await Kvctl.RunAsync(old.Seeds, "backup", backups["mixed"])).Succeeded();
+        await CheckWithoutWatchAsync(old, client);
         await RollAsync(client, [(old, updated, 1), (old, updated, 2)]);
+        await CheckWithoutWatchAsync(old, client);
         await client.TransactAsync(Write, cancellationToken: Token);
         string status = (await Kvctl.RunAsync(old.Seeds, "upgrade", "status")).Succeeded().Output;
         Assert.StartsWith("finalized\tfalse\nheld\ttrue\n", status, StringComparison.Ordinal);
@@ -59,6 +61,19 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             transaction.Put("1st", "held");
             transaction.Put("second", "held");
         }
+    }
+
+    private static async Task CheckWithoutWatchAsync(LocalCluster cluster, KvClient client)
+    {
+        (await Kvctl.RunAsync(cluster.Seeds, "watch")).FailedWith(1, "upgrade every store");
+        int holders = 0;
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(async i =>
+        {
+            await using KvLock held = await client.LockAsync("job", new KvLockOptions { Fair = i > 0 }, Token);
+            Assert.Equal(1, Interlocked.Increment(ref holders));
+            await Task.Delay(50, Token);
+            Interlocked.Decrement(ref holders);
+        }));
     }
 
     /// <summary>Returns the longest pause of a writer in milliseconds, less the machine's own stalls.</summary>

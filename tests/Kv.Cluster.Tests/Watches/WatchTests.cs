@@ -21,6 +21,7 @@ public sealed class WatchTests
             cluster.Seeds, ["watch", "--prefix=a", "--once", "--cursor-file", folder["c"], "--timeout=1m", .. more]);
         await kv.BatchAsync(new WriteBatch().Put("a1", "x").Put("a2", "y"), Token);
         Assert.Equal("reset\ta\tb\nput\ta1\tx\nput\ta2\ty\n", (await WatchAsync()).Succeeded().Output);
+        Assert.EndsWith("\nput\ta1\tx\n", (await Kvctl.RunAsync(cluster.Seeds, "watch", "a1", "--once")).Output);
 
         await kv.DeleteAsync("a1", Token);
         await cluster.KillAsync(0);
@@ -30,6 +31,10 @@ public sealed class WatchTests
         var line = JsonElement.Parse((await WatchAsync("-o", "json")).Succeeded().Output);
         Assert.Equal("delete a1", $"{line.GetProperty("kind")} {line.GetProperty("key")}");
         Assert.Empty((await WatchAsync()).Succeeded().Output);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await Wait.UntilAsync(async () =>
+            await http.GetStringAsync($"http://{cluster.Stores[0].Addresses.Http}/metrics", Token) is var page
+            && page.Contains("\nkv_watch_lag_revisions 1\n") ? null : "a lag of one write");
         File.WriteAllText(folder["c"], "my notes");
         (await WatchAsync()).FailedWith(1, "not a watch cursor");
         Assert.Equal("my notes", File.ReadAllText(folder["c"]));
@@ -55,20 +60,31 @@ public sealed class WatchTests
         }
 
         Copy[] copies = [.. Enumerable.Range(0, 10).Select(_ => new Copy(kv))];
+        KvMirror[] mirrors = await Task.WhenAll(copies.Select(async _ => await kv.MirrorAsync("")));
+        using var reader = new KilledReader(cluster.Seeds, random.Fork());
         await Task.WhenAll(
         [
             .. copies.Select(copy => copy.FollowAsync(untilCurrent: false, stop.Token)),
             .. Enumerable.Range(0, 32).Select(_ => random.Fork()).Select(own => RepeatAsync(() => WriteAsync(kv, own))),
             RepeatAsync(faults.NextAsync),
+            RepeatAsync(reader.RunAndKillAsync),
             RepeatAsync(() => regions.ChangeAsync(wanted: random.Next(2, 12))),
         ]);
 
         Dictionary<KvBytes, ulong> rows = (await kv.ScanAsync(options: null, Token).ToListAsync(Token))
             .ToDictionary(row => (KvBytes)row.Key, row => row.Revision);
         await Task.WhenAll(copies.Select(copy => copy.FollowAsync(untilCurrent: true, Token)));
-        TestContext.Current.TestOutputHelper!.WriteLine($"{faults.Kills} kills; {regions}; {rows.Count} rows");
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"{faults.Kills} kills; {faults.LongPauses} freezes; {reader.Kills} killed readers; {regions}");
         Assert.NotEmpty(rows);
         Assert.All(copies, copy => Assert.Equal(rows, copy.Rows));
+        Assert.Equal(rows, await reader.FinishAsync());
+        foreach (KvMirror mirror in mirrors)
+        {
+            await mirror.SyncAsync(Token);
+            Assert.Equal(rows, mirror.Rows.ToDictionary(row => row.Key, row => row.Value.Revision));
+            await mirror.DisposeAsync();
+        }
     }
 
     private static async Task WriteAsync(KvClient kv, DeterministicRandom random)

@@ -75,10 +75,9 @@ internal sealed class LockAttempt
         }
         finally
         {
-            if (ticket is not null)
-            {
-                await ticket.DisposeAsync().ConfigureAwait(false);
-            }
+            Task leaving = ticket?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+            taken?.TicketRemoval = leaving;
+            await (taken is null ? leaving : Task.CompletedTask).ConfigureAwait(false);
         }
     }
 

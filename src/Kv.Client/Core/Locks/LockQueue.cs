@@ -20,6 +20,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
 
     private readonly string _prefix = name + "#waiting/";
     private bool _polls;
+    private bool _hasNoTickets;
 
     /// <summary>Real time, so that a waiter sees a release while a test's clock stands still.</summary>
     private TimeProvider Clock => options.Clock ?? TimeProvider.System;
@@ -33,9 +34,10 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
             return await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
                 .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (KvInvalidRequestException)
+        catch (Exception e) when (e is KvInvalidRequestException or NotSupportedException or NotImplementedException)
         {
-            // The name leaves no room for tickets.
+            // The name leaves no room for tickets, or the client is a test double that cannot scan.
+            _hasNoTickets = true;
             return null;
         }
     }
@@ -45,6 +47,11 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     /// </summary>
     public async ValueTask<KvLock?> JoinAsync(CancellationToken cancellationToken)
     {
+        if (_hasNoTickets)
+        {
+            return null;
+        }
+
         // No key has this revision, so the write changes nothing.
         ConditionalReceipt failed = await client.CompareAndDeleteAsync(
             Encoding.UTF8.GetBytes(name), KvExpectation.Revision(ulong.MaxValue), cancellationToken)
