@@ -73,8 +73,8 @@ public sealed class KvLock : IAsyncDisposable
         ? UnsafeByteOperations.UnsafeWrap(prefix.Add(TextBytes.Of(Name, nameof(Name))))
         : null;
 
-    /// <summary>A fair caller leaves the queue while it holds the lock already.</summary>
-    internal Task TicketRemoval { get; set; } = Task.CompletedTask;
+    /// <summary>A fair caller's place in the queue, which ends with the lock: so the next waiter wakes once.</summary>
+    internal KvLock? Ticket { get; set; }
 
     private TimeSpan Left => _timeToLive - (_timeToLive / ReserveParts)
         - _clock.GetElapsedTime(Volatile.Read(ref _renewedAt));
@@ -90,6 +90,7 @@ public sealed class KvLock : IAsyncDisposable
             return;
         }
 
+        Task leaving = LeaveQueueAsync();
         await _released.CancelAsync().ConfigureAwait(false);
         await _renewing.ConfigureAwait(false);
         TimeSpan left = Left;
@@ -101,7 +102,7 @@ public sealed class KvLock : IAsyncDisposable
                 TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), late.Token)).ConfigureAwait(false);
         }
 
-        await TicketRemoval.ConfigureAwait(false);
+        await leaving.ConfigureAwait(false);
         _lost.Dispose();
         _released.Dispose();
     }
@@ -118,6 +119,8 @@ public sealed class KvLock : IAsyncDisposable
             return null;
         }
     }
+
+    private Task LeaveQueueAsync() => Ticket?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     private void Extend(long sentAt)
     {
@@ -136,6 +139,7 @@ public sealed class KvLock : IAsyncDisposable
             await Task.Delay(wait, _clock, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (ending.IsCancellationRequested)
             {
+                await LeaveQueueAsync().ConfigureAwait(false);
                 return;
             }
 
@@ -147,6 +151,7 @@ public sealed class KvLock : IAsyncDisposable
             {
                 // Another's, or nobody's: it was ended, or deleted by hand.
                 _lost.CancelAfter(TimeSpan.Zero);
+                await LeaveQueueAsync().ConfigureAwait(false);
                 return;
             }
 

@@ -264,7 +264,8 @@ public sealed class SimStore
         }
 
         store.ApplyObserver = command => Applied(this, command);
-        store.ObserveEffects(Effects is null ? null : Effects.OnEffect);
+        store.ObserveEffects(
+            Effects is null ? null : (at, key, end, row) => Effects.OnEffect(_events.Now, at, key, end, row));
         if (!_isOldCopy)
         {
             // What a copy has forgotten was durable here when others counted on it.
@@ -598,6 +599,11 @@ public sealed class SimStore
             if (loop == "raft")
             {
                 _checker.OnBroken(this, _store!.Regions());
+            }
+
+            if (loop == "apply")
+            {
+                Effects?.OnApplyFailed(_events.Now);
             }
 
             DiskFailed(this, failure);

@@ -133,8 +133,11 @@ public sealed partial class ClientPump
         }
 
         OnHeard(lane);
-        foreach (Response response in message.Responses)
+
+        // By index: the list's enumerator would be allocated.
+        for (int i = 0; i < message.Responses.Count; i++)
         {
+            Response response = message.Responses[i];
             Session.OnRegionTime(response.RegionTime);
             if (_inFlight.TryGetValue(response.Id, out Call? call) && call.Lane == lane)
             {

@@ -67,7 +67,7 @@ public sealed partial class ProtocolPageTests : IDisposable
     }
 
     [Fact]
-    public async Task PythonAndNode_FollowAPrefix_ThroughAStoreWithoutAReplica()
+    public async Task PythonAndJavaScript_FollowAPrefix_ThroughAStoreWithoutAPeer()
     {
         Monitoring.Tools.Require("node");
         CancellationToken token = TestContext.Current.CancellationToken;
@@ -75,16 +75,22 @@ public sealed partial class ProtocolPageTests : IDisposable
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 5, regions: 1);
         await using KvClient client = await cluster.ConnectAsync();
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromMinutes(1));
-        var peers = (await admin.RegionsAsync(token)).Single(region => !region.System).Region.Peers;
+        IList<Protocol.V1.Peer> peers = [];
+        await Wait.UntilAsync(async () =>
+        {
+            peers = [.. (await admin.RegionsAsync(token)).Where(one => !one.System).SelectMany(r => r.Region.Peers)];
+            return peers.Count == 3 ? null : "three replicas";
+        });
+        (await Kvctl.RunAsync(cluster.Seeds, "scheduler", "pause", "balance-peers")).Succeeded();
         var holds = (await admin.StoreListAsync(token)).Stores
             .ToLookup(one => peers.Any(peer => peer.StoreId == one.Store.Id), one => one.Store.ClientAddress);
         string outsider = holds[false].First();
         using Process python = TestScope.Start(Start(PythonClientTests.Python.Value!, "-c", follow + Follow, outsider));
-        using Process node = TestScope.Start(Start("node", "-e", Node().Match(Page).Groups[1].Value, outsider));
+        using Process js = TestScope.Start(Start("node", "-e", Script().Match(Page).Groups[1].Value, outsider));
         async Task ExpectAsync(string line)
         {
             Assert.Equal(line, await python.StandardOutput.ReadLineAsync(token));
-            Assert.Equal(line, await node.StandardOutput.ReadLineAsync(token));
+            Assert.Equal(line, await js.StandardOutput.ReadLineAsync(token));
         }
 
         await ExpectAsync("cfg/ ");
@@ -97,7 +103,7 @@ public sealed partial class ProtocolPageTests : IDisposable
         await client.DeleteAsync("cfg/a", token);
         await ExpectAsync("cfg/a ");
         python.Kill();
-        node.Kill();
+        js.Kill();
     }
 
     /// <summary>Generates the stubs, and returns the Python examples.</summary>
@@ -134,7 +140,7 @@ public sealed partial class ProtocolPageTests : IDisposable
     private static partial Regex Python();
 
     [GeneratedRegex("```js\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Node();
+    private static partial Regex Script();
 
     [GeneratedRegex(@"protoc -I .*\n.*")]
     private static partial Regex Protoc();

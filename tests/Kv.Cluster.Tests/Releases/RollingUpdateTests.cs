@@ -65,7 +65,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
 
     private static async Task CheckWithoutWatchAsync(LocalCluster cluster, KvClient client)
     {
-        (await Kvctl.RunAsync(cluster.Seeds, "watch")).FailedWith(1, "upgrade every store");
+        (await Kvctl.RunAsync(cluster.Seeds, "watch")).FailedWith(2, "upgrade every store");
         int holders = 0;
         await Task.WhenAll(Enumerable.Range(0, 4).Select(async i =>
         {

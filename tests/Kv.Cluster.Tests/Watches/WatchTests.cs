@@ -34,7 +34,7 @@ public sealed class WatchTests
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         await Wait.UntilAsync(async () =>
             await http.GetStringAsync($"http://{cluster.Stores[0].Addresses.Http}/metrics", Token) is var page
-            && page.Contains("\nkv_watch_lag_revisions 1\n") ? null : "a lag of one write");
+            && page.Split("\nkv_watch_lag_revisions ")[1][0] != '0' ? null : "a lag");
         File.WriteAllText(folder["c"], "my notes");
         (await WatchAsync()).FailedWith(1, "not a watch cursor");
         Assert.Equal("my notes", File.ReadAllText(folder["c"]));

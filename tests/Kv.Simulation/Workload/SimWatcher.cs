@@ -38,7 +38,7 @@ internal sealed class SimWatcher(
     public Func<string?> ExpectAll()
     {
         (ByteString Key, ulong Revision)[] last =
-            [.. effects.Keys.Where(_range.Contains).Select(key => (key, effects.Of(key)[^1].Revision))];
+            [.. effects.Keys.Where(_range.Contains).Select(key => (key, effects.LastReadable(key)))];
         return () => last.Where(one => _cursor.Revisions[one.Key] < one.Revision)
             .Select(one => $"lacks revision {one.Revision} of {Name(one.Key)}").FirstOrDefault();
     }

@@ -62,22 +62,28 @@ internal sealed class LockAttempt
             : null;
         try
         {
+            bool mayBeFree = false;
             while (taken is null)
             {
                 byte[]? before = ticket is null
                     ? null
                     : await _queue.FindBeforeAsync(ticket, cancellationToken).ConfigureAwait(false);
-                await _queue.WaitUntilAbsentAsync(before ?? _key, cancellationToken).ConfigureAwait(false);
+                if (before is not null || !mayBeFree)
+                {
+                    await _queue.WaitUntilAbsentAsync(before ?? _key, cancellationToken).ConfigureAwait(false);
+                }
+
+                mayBeFree = before is not null;
                 taken = before is null ? await TakeAsync(cancellationToken).ConfigureAwait(false) : null;
             }
 
+            taken.Ticket = ticket;
             return taken;
         }
-        finally
+        catch when (ticket is not null)
         {
-            Task leaving = ticket?.DisposeAsync().AsTask() ?? Task.CompletedTask;
-            taken?.TicketRemoval = leaving;
-            await (taken is null ? leaving : Task.CompletedTask).ConfigureAwait(false);
+            await ticket.DisposeAsync().ConfigureAwait(false);
+            throw;
         }
     }
 

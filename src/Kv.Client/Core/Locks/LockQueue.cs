@@ -1,13 +1,14 @@
 // Owns the waiting for one lock. A fair waiter holds a ticket, which is a lock of its own, and watches only the ticket
 // before it. Exclusion never depends on tickets: a caller that ignores them only overtakes.
-using System.Globalization;
+using System.Buffers.Text;
+using System.Security.Cryptography;
 using System.Text;
 
 namespace Kv.Client.Core;
 
 internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options)
 {
-    private const int NumberDigits = 16;
+    private const int LotDigits = 8;
 
     /// <summary>Between two reads, where there is no watch.</summary>
     private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
@@ -21,6 +22,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     private readonly string _prefix = name + "#waiting/";
     private bool _polls;
     private bool _hasNoTickets;
+    private byte[]? _lastFound;
 
     /// <summary>Real time, so that a waiter sees a release while a test's clock stands still.</summary>
     private TimeProvider Clock => options.Clock ?? TimeProvider.System;
@@ -31,7 +33,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         var last = new ScanOptions { Start = _prefix, End = ticket?.Name ?? _prefix + "g", Reverse = true, Limit = 1 };
         try
         {
-            return await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
+            return _lastFound = await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
                 .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is KvInvalidRequestException or NotSupportedException or NotImplementedException)
@@ -43,7 +45,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     }
 
     /// <summary>
-    /// Takes a ticket. Its number is a revision of the lock's own key, which rises through splits (Revision law).
+    /// Takes a ticket behind the last one found. Callers that arrive together draw lots, as their numbers are equal.
     /// </summary>
     public async ValueTask<KvLock?> JoinAsync(CancellationToken cancellationToken)
     {
@@ -52,11 +54,9 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
             return null;
         }
 
-        // No key has this revision, so the write changes nothing.
-        ConditionalReceipt failed = await client.CompareAndDeleteAsync(
-            Encoding.UTF8.GetBytes(name), KvExpectation.Revision(ulong.MaxValue), cancellationToken)
-            .ConfigureAwait(false);
-        string ticket = _prefix + failed.Revision.ToString($"x{NumberDigits}", CultureInfo.InvariantCulture);
+        ReadOnlySpan<byte> last = _lastFound.AsSpan(_lastFound is null ? 0 : Encoding.UTF8.GetByteCount(_prefix));
+        ulong number = Utf8Parser.TryParse(last, out ulong before, out _, 'x') ? before + 1 : 0;
+        string ticket = $"{_prefix}{number:x16}-{RandomNumberGenerator.GetHexString(LotDigits, lowercase: true)}";
         try
         {
             return await new LockAttempt(client, ticket, options).TakeAsync(cancellationToken).ConfigureAwait(false);
@@ -71,7 +71,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     public async ValueTask WaitUntilAbsentAsync(byte[] key, CancellationToken cancellationToken)
     {
         TimeSpan wait = PollMin;
-        while (await client.ExistsAsync(key, cancellationToken).ConfigureAwait(false))
+        do
         {
             if (_polls)
             {
@@ -83,6 +83,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
                 return;
             }
         }
+        while (await client.ExistsAsync(key, cancellationToken).ConfigureAwait(false));
     }
 
     private async ValueTask<bool> SeesDeleteAsync(byte[] key, CancellationToken cancellationToken)
