@@ -264,8 +264,7 @@ public sealed class SimStore
         }
 
         store.ApplyObserver = command => Applied(this, command);
-        store.ObserveEffects(
-            Effects is null ? null : (at, key, end, row) => Effects.OnEffect(_events.Now, at, key, end, row));
+        store.ObserveEffects(Effects is null ? null : OnEffect);
         if (!_isOldCopy)
         {
             // What a copy has forgotten was durable here when others counted on it.
@@ -285,6 +284,9 @@ public sealed class SimStore
         AddPump(_driver, "placement", LoopDelayNs, usesDisk: false);
         AddPump(ender.Pump, "ender", LoopDelayNs, usesDisk: false);
     }
+
+    private void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored) =>
+        Effects!.OnEffect(_events.Now, revision, key, end, stored);
 
     private HashSet<(ulong Region, ulong Peer)> LivePeers(MemoryEngine engine) =>
     [

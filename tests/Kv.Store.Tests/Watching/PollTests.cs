@@ -13,6 +13,9 @@ public sealed class PollTests : IDisposable
     public PollTests()
     {
         _leader = _group.AwaitLeader();
+
+        // The first poll wakes the region by a quorum round, which later polls rely on.
+        _group.Pass(15_000);
         _start = Await(Poll(0, sync: true)).Changes.CurrentRevision;
     }
 
