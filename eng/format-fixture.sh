@@ -6,7 +6,8 @@
 #
 # The archive holds expected.jsonl and pg/, a playground of three stores without their reserve files: regions that were
 # split and merged, tables and write-ahead logs, a sequence, deletes and a label, a value that has ended, a transaction
-# over three regions; one store was stopped, two were ended by SIGKILL.
+# over three regions, the deletes that a watch makes regions remember, a user;
+# one store was stopped, two were ended by SIGKILL.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 [[ $# == 1 ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz\n' >&2; exit 2; }
@@ -55,6 +56,8 @@ start
 rows 3500 5000 "the second" >"$folder/rows.jsonl"
 "$kvctl" import "$folder/rows.jsonl"
 "$kvctl" delete-range --start user/000100 --end user/000900 --yes >/dev/null
+"$kvctl" watch --once --from-now
+"$kvctl" user add reader --role backup --certificate reader
 "$kvctl" delete user/001001
 "$kvctl" put 0x00 first
 "$kvctl" put 0xff last
@@ -71,5 +74,6 @@ kill "$playground"
 wait "$playground" || true
 playground=
 
-tar -C "$folder" --exclude=RESERVE --sort=name --owner=root --group=root --numeric-owner -czf "$archive" expected.jsonl pg
+tar -C "$folder" --exclude=RESERVE --exclude='store?.log' --sort=name \
+  --owner=root --group=root --numeric-owner -czf "$archive" expected.jsonl pg
 ls -l "$archive"

@@ -8,7 +8,7 @@ internal sealed record BenchOptions
 {
     public const string Usage =
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
-        + "[--stores 3] [--trace PERCENT] "
+        + "[--stores 3] [--trace PERCENT] [--access FLOOD] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
@@ -19,6 +19,9 @@ internal sealed record BenchOptions
 
     /// <summary>The share of operations that are traced, in percent.</summary>
     public int TracePercent { get; private init; }
+
+    /// <summary>Mode on, while another user sends so many times their limit; null = mode off.</summary>
+    public int? AccessFlood { get; private init; }
 
     public int Keys { get; private init; } = 100_000;
 
@@ -81,6 +84,7 @@ internal sealed record BenchOptions
                 "--regions" => options with { Regions = Number(value, 1, 10_000) },
                 "--stores" => options with { Stores = Number(value, 1, 3) },
                 "--trace" => options with { TracePercent = Number(value, 0, 100) },
+                "--access" => options with { AccessFlood = Number(value, 0, 100) },
                 "--keys" => options with { Keys = Number(value, 1_000, 100_000_000) },
                 "--value" => options with { ValueBytes = Number(value, 1, 1 << 20) },
                 "--seconds" => options with { Seconds = Number(value, 1, 3_600) },

@@ -10,8 +10,8 @@ internal sealed class KvTarget(KvClient client) : ITarget
 
     public ICoordination Coordination { get; } = new KvCoordination(client);
 
-    public static async Task<KvTarget> ConnectAsync(IReadOnlyList<string> seeds) =>
-        new(await KvClient.ConnectAsync(new KvClientOptions { Seeds = seeds }, CancellationToken.None));
+    public static async Task<KvTarget> ConnectAsync(IReadOnlyList<string> seeds, string? token) =>
+        new(await KvClient.ConnectAsync(new KvClientOptions { Seeds = seeds, Token = token }, CancellationToken.None));
 
     public Task PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken) =>
         client.PutAsync(key, value, cancellationToken).AsTask();

@@ -61,6 +61,8 @@ using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(Posix
 try
 {
     ITarget target;
+    using var stop = new CancellationTokenSource();
+    Task floods = Task.CompletedTask;
     IReadOnlyList<int> processIds = options.ProcessIds;
     IReadOnlyList<string> metrics = [];
     if (options.Etcd.Count > 0)
@@ -107,7 +109,13 @@ try
             return 0;
         }
 
-        target = await KvTarget.ConnectAsync(cluster.Seeds);
+        if (options.AccessFlood is { } times)
+        {
+            await ClosedCluster.CloseAsync(cluster.Seeds);
+            floods = Task.WhenAll(cluster.Seeds.Select(store => ClosedCluster.FloodAsync(store, times, stop.Token)));
+        }
+
+        target = await KvTarget.ConnectAsync(cluster.Seeds, options.AccessFlood is null ? null : ClosedCluster.User);
     }
 
     string metric = options.Etcd.Count > 0 ? "etcd_disk_wal_fsync_duration_seconds_count" : "kv_log_syncs_total";
@@ -143,6 +151,8 @@ try
         }
     }
 
+    await stop.CancelAsync();
+    await floods;
     await target.DisposeAsync();
     return 0;
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Kv.Protocol;
 using Microsoft.Extensions.Logging;
 
@@ -32,6 +33,15 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// Gets or sets the TLS options for all stores; null = no TLS, unless a seed begins with https://.
     /// </summary>
     public KvTlsOptions? Tls { get; set; }
+
+    /// <summary>Gets or sets the user's access token; null = none.</summary>
+    public string? Token { get; set; }
+
+    /// <summary>Gets or sets a file that holds the access token. A change takes effect within a second.</summary>
+    public string? TokenFile { get; set; }
+
+    /// <summary>For the client inside a store.</summary>
+    internal Func<string>? TokenSource { get; init; }
 
     /// <summary>
     /// Gets or sets how long the client waits for a response before it tries another store. The time doubles with each
@@ -111,5 +121,14 @@ public sealed record KvClientOptions : KvClientOptionsBase
     {
         get => ClockHeld;
         set => ClockHeld = value;
+    }
+
+    /// <summary>Lists the options, without the token.</summary>
+    /// <returns>The text.</returns>
+    public override string ToString()
+    {
+        var text = new StringBuilder($"{nameof(KvClientOptions)} {{ ");
+        (this with { Token = Token is null ? null : "(hidden)" }).PrintMembers(text);
+        return text.Append(" }").ToString();
     }
 }

@@ -114,6 +114,9 @@ internal static class CtlCommandLine
         root.Add(SchedulerCommands.Build(runner));
         root.Add(PlacementRulesCommands.Build(runner));
         root.Add(ConfigCommands.Build(runner));
+        root.Add(Access.UserCommands.Build(runner));
+        root.Add(Access.RoleCommands.Build(runner));
+        root.Add(Access.AccessCommands.Build(runner));
         root.Add(UpgradeCommands.Build(runner));
         root.Add(UnsafeCommands.Build(runner));
         root.Add(PlaygroundCommand.Build(runner));

@@ -34,4 +34,7 @@ public interface IPlacementState
     /// changes nothing. From any thread.
     /// </summary>
     void RaiseProtocol(uint version);
+
+    /// <summary>The access policy of this store, which spreads it. Setting an older one changes nothing.</summary>
+    AccessPolicy Policy { get; set; }
 }

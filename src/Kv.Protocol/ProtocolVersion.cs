@@ -33,6 +33,9 @@ public static class ProtocolVersion
     /// <summary>Regions keep their changes for watchers (Change law).</summary>
     public const uint Watch = Forwarding;
 
+    /// <summary>Stores spread and enforce the access policy.</summary>
+    public const uint Access = 7;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = Forwarding;
 

@@ -56,6 +56,8 @@ public static class RequestNames
     {
         { ServerIsBusy.DiskFull: not null } => "disk_full",
         { NotReady.DataDamaged: not null } => "data_damaged",
+        { InvalidRequest.Denied: not Denial.None } => "denied",
+        { ServerIsBusy.UserLimit: true } => "user_limit",
         _ => Of(error.KindCase),
     };
 

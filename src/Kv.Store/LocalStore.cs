@@ -81,7 +81,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, _apply, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry, _views];
-        Pumps = [.. Pumps, _door.Queues, _watch];
+        Pumps = [.. Pumps, _door.Queues, _watch, new Access.PolicyWriter(context.Engine, context.Policy)];
         if (context.TransactionLeft is { } end)
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
@@ -120,6 +120,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     public IReadOnlyList<Pump> Pumps { get; }
 
     public IRequestDoor Door => _door;
+
+    public Access.LocalPolicy Policy => _context.Policy;
 
     /// <inheritdoc cref="ApplyBatch.Observer"/>
     internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) => _apply.ObserveEffects(observer);
@@ -173,6 +175,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         ulong mark = new DeterministicRandom(~context.Seed).NextUInt64();
         var store = new LocalStore(
             context, OwnLives.Begin(context.Engine, context.Log, context.Incarnation, mark, apart is not null));
+        context.Policy.Load(context.Engine);
         store.LoadKnownStores();
         int quarantined = store.LoadPeers();
         StoreLog.Opened(context.Logger, store.Parts.Peers.Count, quarantined);

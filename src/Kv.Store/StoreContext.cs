@@ -32,6 +32,9 @@ public sealed record StoreContext
     /// <summary>By what the store decides what it may write and say; loaded from <see cref="Engine"/>.</summary>
     public required ProtocolInForce Protocol { get; init; }
 
+    /// <summary>The access policy, which the store loads and keeps current.</summary>
+    public Access.LocalPolicy Policy { get; init; } = new();
+
     /// <summary>
     /// Receives, from the raft loop, each new reason why the store is not ready, and null when it is. Without it the
     /// store does not check.

@@ -144,6 +144,9 @@ public sealed record StoreOptions
     /// <summary>A watcher that returns within this time finds the deletes that it has missed.</summary>
     public long WatchKeepMs { get; init; } = 3_600_000;
 
+    /// <summary>In access mode on, no data is served after so long without placement; 0 = no limit.</summary>
+    public long PolicyStaleMsMax { get; init; }
+
     /// <summary>Recent changes of all watched regions that stay in memory.</summary>
     public long WatchRingBytes { get; init; } = 64L << 20;
 

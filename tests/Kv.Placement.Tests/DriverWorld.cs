@@ -295,6 +295,8 @@ internal sealed class DriverWorld : IPlacementState, IPlacementOutbox
         done(commit);
     }
 
+    public AccessPolicy Policy { get; set; } = new();
+
     public uint ProtocolInForce { get; private set; } = ProtocolVersion.Oldest;
 
     /// <summary>As on a store that has heard nothing of it.</summary>

@@ -34,7 +34,8 @@ public sealed class CallMemoryTests : IAsyncLifetime
         var port = new GrpcPort
         {
             EndPoint = new IPEndPoint(IPAddress.Loopback, 0),
-            Services = [new KvService(door, new ServerOptions(), _memory, _client, Observers.Idle, () => null).Bind()],
+            Services =
+                [new KvService(door, new(), _memory, _client, Observers.Idle, () => null, Observers.Anybody).Bind()],
             Memory = _memory,
             StreamWindowBytes = 128 * 1024,
         };

@@ -426,7 +426,8 @@ public sealed class KvServiceTests : IAsyncLifetime
     private GrpcPort PortOf(ServerOptions options) => new()
     {
         EndPoint = new IPEndPoint(IPAddress.Loopback, 0),
-        Services = [new KvService(_switch, options, _memory, _client, Observers.Idle, static () => null).Bind()],
+        Services =
+            [new KvService(_switch, options, _memory, _client, Observers.Idle, () => null, Observers.Anybody).Bind()],
         Memory = _memory,
     };
 

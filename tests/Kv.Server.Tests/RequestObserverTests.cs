@@ -21,7 +21,8 @@ public sealed class RequestObserverTests
     public RequestObserverTests()
     {
         _slow = new SlowLog(100, _ends, NullLogger.Instance);
-        _caller = new RequestCaller(new RequestObserver(_ends, _metrics, _slow, () => 7), _ends, "app");
+        Store.Access.Caller user = new(Observers.Anybody.Guard, "app", token: null, []);
+        _caller = new RequestCaller(new RequestObserver(_ends, _metrics, _slow, () => 7), _ends, "app", user);
     }
 
     [Theory]

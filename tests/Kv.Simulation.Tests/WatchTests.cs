@@ -3,6 +3,7 @@ using Kv.Simulation.Workload;
 
 namespace Kv.Simulation.Tests;
 
+[Long]
 public sealed class WatchTests
 {
     [Theory]

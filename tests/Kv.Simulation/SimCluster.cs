@@ -93,6 +93,8 @@ public sealed partial class SimCluster
         }
 
         BeginWatchers();
+        _clients.LastOrDefault()?.Token = "guest";
+        ChangePolicy();
         _driver!.Begin();
         _driver.BeginUpdates();
         _churn!.Begin();
@@ -126,6 +128,7 @@ public sealed partial class SimCluster
         _judged = HistoryJudge.Run(_book.Operations, _options.Canary, AddProblem);
         CheckStores();
         CheckProtocol();
+        CheckPolicy();
         CheckReadiness();
         CheckDamage();
         StateCheck.Run(_stores, AddProblem);
@@ -209,6 +212,7 @@ public sealed partial class SimCluster
         {
             Applied = _book.OnApplied,
             Effects = _options.Watchers > 0 ? _effects : null,
+            Access = Access,
             DiskFailed = OnDiskFailed,
             Problem = AddProblem,
         };
@@ -285,6 +289,7 @@ public sealed partial class SimCluster
     {
         _churn!.Stop();
         _watchers.ForEach(static watcher => watcher.IsSettling = true);
+        _clients.LastOrDefault()?.Token = "app";
         int leavers = _options.RegionChangeMs > 0 && _options.Stores > 3 ? 1 : 0;
         _driver!.Heal((without, cut) => _raft.HaveQuorums(without, cut, leavers));
         _buggifier.Stop();
@@ -442,6 +447,11 @@ public sealed partial class SimCluster
         foreach ((string kind, int count) in _watchers.SelectMany(one => one.Seen).CountBy(kind => kind))
         {
             counts[$"watch {kind}"] = count;
+        }
+
+        if (Access is not null)
+        {
+            counts["denials"] = Access.Denials;
         }
 
         return counts;

@@ -96,6 +96,9 @@ public sealed record SimOptions
     /// <summary>Stores check their readiness, and must be ready after the healing.</summary>
     public bool ChecksReadiness { get; init; }
 
+    /// <summary>Requests pass the guard, and the access policy changes.</summary>
+    public bool ChangesPolicy { get; init; }
+
     /// <summary>Readers that keep a copy of a key range.</summary>
     public int Watchers { get; init; }
 
@@ -168,6 +171,7 @@ public sealed record SimOptions
         };
 
         world = DrawWatchers(DrawLast(world, random));
+        world = world with { ChangesPolicy = world.Seed % 3 == 0 };
 
         // Few regions count as many, all the time or as they wake and sleep.
         return random.Chance(0.6) ? world

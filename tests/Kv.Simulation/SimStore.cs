@@ -16,6 +16,7 @@ using Kv.Raft;
 using Kv.Simulation.Checks;
 using Kv.Simulation.Faults;
 using Kv.Store;
+using Kv.Store.Access;
 using Kv.Store.Lives;
 using Kv.Store.Meta;
 using Kv.Store.Requests;
@@ -74,6 +75,8 @@ public sealed class SimStore
     private PlacementDriver? _driver;
     private MemoryEngine? _engine;
     private SharedLog? _log;
+    private AccessGuard? _guard;
+    private readonly Dictionary<string, Caller> _callers = [];
 
     public SimStore(
         StoreInfo info, IReadOnlyList<StoreInfo> founders, ClusterId cluster, PlacementSeed seed, SimOptions options,
@@ -138,6 +141,11 @@ public sealed class SimStore
 
     /// <summary>Null in a world without watchers.</summary>
     public EffectBook? Effects { get; init; }
+
+    /// <summary>Null in a world without access control.</summary>
+    public AccessBook? Access { get; init; }
+
+    public bool WasHarmed => _wasHarmed;
 
     public SimPromises Promises { get; }
 
@@ -273,15 +281,23 @@ public sealed class SimStore
 
         _driver = new PlacementDriver(_options.Placement, Clock, listener, listener, _seed, _logger);
         _store = store;
-        foreach (Pump pump in store.Pumps.Where(one => one.Name != "watch" || Effects is not null))
+        _guard = new AccessGuard(store.Policy, Clock, static _ => { }, ender.Pump.EndTransaction);
+        _callers.Clear();
+        AddPumps(store, ender);
+    }
+
+    private void AddPumps(LocalStore store, StoreEnder ender)
+    {
+        foreach (Pump pump in store.Pumps.Where(
+            one => (one.Name != "watch" || Effects is not null) && (one.Name != "access" || Access is not null)))
         {
-            bool usesDisk = pump.Name is "log" or "durable" or "snapshot";
+            bool usesDisk = pump.Name is "log" or "durable" or "snapshot" or "access";
             bool reads = pump.Name.StartsWith("read", StringComparison.Ordinal);
             int readDelayNs = reads ? _options.ReadDelayMs * 1_000_000 : 0;
             AddPump(pump, pump.Name, (usesDisk ? DiskDelayNs : LoopDelayNs) + readDelayNs, usesDisk);
         }
 
-        AddPump(_driver, "placement", LoopDelayNs, usesDisk: false);
+        AddPump(_driver!, "placement", LoopDelayNs, usesDisk: false);
         AddPump(ender.Pump, "ender", LoopDelayNs, usesDisk: false);
     }
 
@@ -558,7 +574,7 @@ public sealed class SimStore
     }
 
     /// <summary>A request from a client; nothing happens when the store is down.</summary>
-    public void Submit(Request request, Action<Response> answer)
+    public void Submit(string token, Request request, Action<Response> answer)
     {
         if (_store is null)
         {
@@ -567,11 +583,18 @@ public sealed class SimStore
 
         if (Machine.IsPaused)
         {
-            KeepMail(() => Submit(request, answer));
+            KeepMail(() => Submit(token, request, answer));
             return;
         }
 
-        _store.Door.Submit(request, new Sink(answer));
+        if (Access?.OnRequest(this, token, request) is not { } check)
+        {
+            _store.Door.Submit(request, new Sink(answer));
+            return;
+        }
+
+        _callers.TryAdd(token, new Caller(_guard!, "", token, []));
+        _callers[token].Submit(_store.Door, request, new Sink(_callers[token].Filter + check + answer));
     }
 
     private void KeepMail(Action mail)
@@ -690,6 +713,12 @@ public sealed class SimStore
         public bool IsLost(StoreId store) => owner._store!.IsLost(store);
 
         public uint ProtocolInForce => owner._store!.Protocol.Current;
+
+        public AccessPolicy Policy
+        {
+            get => owner._store!.Policy.Current.Message;
+            set => owner._store!.Policy.Offer(value);
+        }
 
         public void RaiseProtocol(uint version) => owner._store!.Protocol.Hear(version);
 

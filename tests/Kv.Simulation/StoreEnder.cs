@@ -31,6 +31,7 @@ internal sealed class StoreEnder : IClientTransport
     {
         SimStore target = _network.Find(address) ?? throw Invariant.Unreachable(address);
         byte[] bytes = message.ToByteArray();
+        string token = _store.Store?.Policy.Current.Message.StoreToken is { Length: > 0 } own ? own : "kvs_";
         int life = _store.Life;
         int from = SimNetwork.EndpointOf(_store.Id);
         int to = SimNetwork.EndpointOf(target.Id);
@@ -46,7 +47,7 @@ internal sealed class StoreEnder : IClientTransport
 
                 foreach (Request request in PipelineRequest.Parser.ParseFrom(bytes).Requests)
                 {
-                    target.Submit(request, response => _network.ClientMessage(
+                    target.Submit(token, request, response => _network.ClientMessage(
                         to, from, isReply: true, () => Answer(life, address, response), () => Lost(life, address)));
                 }
             },

@@ -41,6 +41,8 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
 
     private readonly ConcurrentDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
 
+    public Func<string>? Token { get; init; }
+
     public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
@@ -130,7 +132,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 TResponse answer = await ChannelTo(address).CallUnaryAsync(
                     method,
                     request,
-                    new CallOptions { Timeout = left > TimeSpan.Zero ? left : TimeSpan.FromMilliseconds(1) },
+                    Within(left > TimeSpan.Zero ? left : TimeSpan.FromMilliseconds(1)),
                     cancellationToken).ConfigureAwait(false);
                 return (answer, null);
             }
@@ -224,7 +226,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                     return await ChannelTo(address).CallUnaryAsync(
                         method,
                         request,
-                        new CallOptions { Timeout = attempt },
+                        Within(attempt),
                         cancellationToken).ConfigureAwait(false);
                 }
                 catch (RpcException cause)
@@ -267,9 +269,9 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         return cause.StatusCode switch
         {
             StatusCode.InvalidArgument => throw new KvInvalidRequestException("", cause.Detail),
-            StatusCode.NotFound or StatusCode.AlreadyExists
-                or StatusCode.PermissionDenied or StatusCode.Unauthenticated =>
-                    throw new KvException(cause.Detail, cause),
+            StatusCode.NotFound or StatusCode.AlreadyExists => throw new KvException(cause.Detail, cause),
+            StatusCode.PermissionDenied or StatusCode.Unauthenticated =>
+                throw new KvAccessDeniedException(cause.Detail),
             _ => null,
         };
     }
@@ -311,6 +313,8 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
 
     private static string Describe(List<AdminFailure> failures) =>
         string.Join(", ", failures.Select(failure => failure.Describe()).Distinct(StringComparer.Ordinal));
+
+    private CallOptions Within(TimeSpan timeout) => new() { Timeout = timeout, Token = Token?.Invoke() };
 
     private GrpcChannel ChannelTo(string address)
     {

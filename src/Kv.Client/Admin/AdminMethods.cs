@@ -87,6 +87,12 @@ internal static class AdminMethods
     public static readonly GrpcMethod<UnsafeRecoverRequest, UnsafeRecoverResponse> UnsafeRecover =
         new(Service, "UnsafeRecover");
 
+    public static readonly GrpcMethod<GetPolicyRequest, GetPolicyResponse> GetPolicy =
+        new(AccessReflection.Descriptor.Services[0], "GetPolicy");
+
+    public static readonly GrpcMethod<SetPolicyRequest, SetPolicyResponse> SetPolicy =
+        new(AccessReflection.Descriptor.Services[0], "SetPolicy");
+
     /// <summary>Whether the store answers that leads the region, and not the one that runs placement.</summary>
     public static bool AsksLeader(string call) => call is "RegionShow" or "HotKeys" or "RaiseRevision";
 }

@@ -56,7 +56,10 @@ public sealed partial class KvAdmin : IAsyncDisposable
     public KvAdmin(KvClientOptions options)
     {
         options = OptionChecks.Check(options);
-        _calls = new AdminCalls([.. options.Seeds], options.OperationTimeout, options.Clock, ClientTls.Open(options));
+        _calls = new AdminCalls([.. options.Seeds], options.OperationTimeout, options.Clock, ClientTls.Open(options))
+        {
+            Token = ClientToken.Open(options),
+        };
     }
 
     /// <summary>Owns <paramref name="calls"/>.</summary>

@@ -93,7 +93,7 @@ internal sealed class ClusterSurvey
         {
             return (await ask(address).ConfigureAwait(false), "another store responds at its address");
         }
-        catch (KvException e)
+        catch (KvException e) when (e is not KvAccessDeniedException)
         {
             return (null, e.InnerException is Grpc.Core.RpcException cause ? cause.Status.Detail : e.Message);
         }

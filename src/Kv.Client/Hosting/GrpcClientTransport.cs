@@ -23,7 +23,7 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
 
     public GrpcClientTransport(KvClientOptions options, IClientTransportSink sink)
     {
-        _options = options;
+        _options = options with { TokenSource = ClientToken.Open(options) };
         _tls = ClientTls.Open(options);
         _sink = sink;
         _log = options.LoggerFactory?.CreateLogger("Kv.Client");

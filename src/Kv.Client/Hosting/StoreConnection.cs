@@ -139,10 +139,16 @@ internal sealed class StoreConnection : IAsyncDisposable
     {
         try
         {
+            string? sent = null;
             while (await _outgoing.Reader.WaitToReadAsync(lost).ConfigureAwait(false))
             {
                 while (!lost.IsCancellationRequested && _outgoing.Reader.TryRead(out PipelineRequest? message))
                 {
+                    if (_options.TokenSource?.Invoke() is { } token && token != sent)
+                    {
+                        message.Token = sent = token;
+                    }
+
                     await call.WriteAsync(message).ConfigureAwait(false);
                 }
             }

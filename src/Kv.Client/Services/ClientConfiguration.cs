@@ -18,6 +18,8 @@ internal static class ClientConfiguration
             ["OperationsMax"] = Number(static (options, value) => options.OperationsMax = value),
             ["InFlightPerStoreMax"] = Number(static (options, value) => options.InFlightPerStoreMax = value),
             ["InFlightBytesPerStoreMax"] = Number(static (options, value) => options.InFlightBytesPerStoreMax = value),
+            ["Token"] = Text(static (options, value) => options.Token = value),
+            ["TokenFile"] = Text(static (options, value) => options.TokenFile = value),
         };
 
     /// <summary>Sets what the configuration says about the client called <paramref name="name"/>.</summary>
@@ -83,6 +85,9 @@ internal static class ClientConfiguration
     private static (string Form, Func<KvClientOptions, string, bool> Set) Time(Action<KvClientOptions, TimeSpan> set) =>
         ("a time as 00:00:10", (options, text) =>
             Take(TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan value), options, value, set));
+
+    private static (string Form, Func<KvClientOptions, string, bool> Set) Text(Action<KvClientOptions, string?> set) =>
+        ("text", (options, text) => Take(true, options, text.Length > 0 ? text : null, set));
 
     private static (string Form, Func<KvClientOptions, string, bool> Set) Flag(Action<KvClientOptions, bool> set) =>
         ("true or false", (options, text) => Take(bool.TryParse(text, out bool value), options, value, set));

@@ -26,6 +26,12 @@ internal sealed record BackupManifest
     /// <summary>In the order of keys; of a whole backup they cover every key once.</summary>
     public required IReadOnlyList<BackupRegion> Regions { get; init; }
 
+    /// <summary>Users and roles as a policy file; null = the cluster had none.</summary>
+    public string? Access { get; init; }
+
+    /// <summary>The cluster was in access mode on.</summary>
+    public bool IsClosed { get; init; }
+
     public long RowCount => Regions.Sum(static region => region.RowCount);
 
     public long Bytes => Regions.Sum(static region => region.Bytes);

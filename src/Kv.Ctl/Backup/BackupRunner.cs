@@ -77,10 +77,15 @@ internal sealed class BackupRunner(
         ConfigShowResponse settings = await admin.ConfigShowAsync(history: false, cancellationToken);
         counters.SetEnd((long)(await admin.RegionsAsync(cancellationToken))
             .Where(static region => !region.System).Aggregate(0UL, static (sum, region) => sum + region.Bytes));
+        ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+        AccessPolicy? policy =
+            status.PolicyVersion == 0 ? null : (await admin.GetPolicyAsync(new(), cancellationToken)).Policy;
         return new BackupManifest
         {
             Id = Guid.NewGuid(),
-            ClusterId = (await admin.ClusterStatusAsync(cancellationToken)).ClusterId,
+            ClusterId = status.ClusterId,
+            Access = policy is null ? null : Access.PolicyFile.Write(policy),
+            IsClosed = policy?.Mode == AccessMode.On,
             Time = _clock.GetUtcNow(),
             IsOneMoment = !options.IsPerRegion,
             Settings = settings.Values.Where(static value => value.Set)

@@ -51,6 +51,13 @@ internal static class ManifestJson
             WriteTexts(json, "required", manifest.Rules.Required);
             WriteTexts(json, "leaders_prefer", manifest.Rules.LeadersPrefer);
             json.WriteEndObject();
+            if (manifest.Access is { } access)
+            {
+                json.WriteBoolean("closed", manifest.IsClosed);
+                json.WritePropertyName("access");
+                JsonElement.Parse(access).WriteTo(json);
+            }
+
             json.WriteStartArray("regions");
             foreach (BackupRegion region in manifest.Regions)
             {
@@ -156,6 +163,8 @@ internal static class ManifestJson
                 Required = { ReadTexts(rules.GetProperty("required"), new MapField<string, string>()) },
                 LeadersPrefer = { ReadTexts(rules.GetProperty("leaders_prefer"), new MapField<string, string>()) },
             },
+            Access = root.TryGetProperty("access", out JsonElement access) ? access.GetRawText() : null,
+            IsClosed = root.TryGetProperty("closed", out JsonElement closed) && closed.GetBoolean(),
             Regions = [.. root.GetProperty("regions").EnumerateArray().Select(ReadRegion)],
         };
     }

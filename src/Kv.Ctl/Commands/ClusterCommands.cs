@@ -7,6 +7,7 @@ using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
+using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
@@ -39,9 +40,15 @@ internal static class ClusterCommands
         };
         Option<bool> dryRun = CommandArguments.DryRun(
             "Checks that the initial stores can be bootstrapped, and changes nothing.");
+        var first = new Option<string?>("--admin")
+        {
+            Description = "Begins in access mode on, with this administrator. Prints a new token, unless --token-file "
+                + "holds one of 32 or more random characters.",
+            HelpName = "user",
+        };
         var command = new Command("init", "Bootstraps the cluster. Repeating the command returns the same cluster.")
         {
-            founders, splitKeys, splitKeysFile, dryRun,
+            founders, splitKeys, splitKeysFile, first, dryRun,
         };
         runner.Attach(command, async (context, cancellationToken) =>
         {
@@ -57,12 +64,40 @@ internal static class ClusterCommands
                 request.InitialSplitKeys.AddRange(ReadKeys(path, context.Environment.Error));
             }
 
+            if (context.Parsed.GetValue(first) is { } user)
+            {
+                return await InitClosedAsync(context, request, user, cancellationToken);
+            }
+
             await using KvAdmin admin = context.OpenAdministration(InitPatience);
             context.Print(AdminReports.Founded(
                 await admin.InitAsync(request, cancellationToken), isDone: !request.DryRun));
             return ExitCode.Success;
         });
         return command;
+    }
+
+    private static async Task<int> InitClosedAsync(
+        CommandContext context, InitRequest request, string user, CancellationToken cancellationToken)
+    {
+        string? given = context.Connection.Token?.Invoke();
+        string token = user.Length == 0 || given?.Length < 32
+            ? throw CtlException.Usage("--admin needs a name, and a token of 32 or more characters")
+            : given ?? Tokens.New();
+        (request.Admin, request.AdminTokenSha256) = (user, Tokens.Hash(token));
+        context = context with { Connection = context.Connection with { Token = () => token } };
+        await using KvAdmin admin = context.OpenAdministration(InitPatience);
+        InitResponse founded = await admin.InitAsync(request, cancellationToken);
+
+        // A store of an earlier release ignores the administrator.
+        if (!request.DryRun && (await admin.ClusterStatusAsync(cancellationToken)).PolicyVersion == 0)
+        {
+            throw CtlException.Failure("the cluster is bootstrapped, but open: --admin needs 0.3.0 on every store");
+        }
+
+        Access.PolicyEdit.Print(
+            context, given is null && !request.DryRun ? token : null, AdminReports.Founded(founded, !request.DryRun));
+        return ExitCode.Success;
     }
 
     private static Option<string[]> Founders() => new Option<string[]>("--founders")

@@ -52,12 +52,21 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
         }
     }
 
-    private async Task<CtlException> ExplainAsync(Exception cause, ParseResult parsed) =>
-        cause is KvUnavailableException { IsPlacementMissing: true } or KvTimeoutException
-            ? CtlFailures.Explain(cause, await new CommandContext(
-                environment,
-                parsed,
-                globals.Connection(parsed) with { Timeout = SurveyPatience, IsTimeoutGiven = true },
-                globals.Format(parsed)).SurveyAsync(CancellationToken.None))
-            : CtlFailures.Explain(cause);
+    private async Task<CtlException> ExplainAsync(Exception cause, ParseResult parsed)
+    {
+        try
+        {
+            return cause is KvUnavailableException { IsPlacementMissing: true } or KvTimeoutException
+                ? CtlFailures.Explain(cause, await new CommandContext(
+                    environment,
+                    parsed,
+                    globals.Connection(parsed) with { Timeout = SurveyPatience, IsTimeoutGiven = true },
+                    globals.Format(parsed)).SurveyAsync(CancellationToken.None))
+                : CtlFailures.Explain(cause);
+        }
+        catch (KvAccessDeniedException)
+        {
+            return CtlFailures.Explain(cause);
+        }
+    }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
+using Kv.Client.Hosting;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
@@ -21,8 +22,12 @@ internal sealed class GlobalOptions
     private readonly Option<string?> _ca;
     private readonly Option<string?> _certificate;
     private readonly Option<string?> _key;
+    private readonly Option<string?> _tokenFile;
     private readonly Option<OutputFormat> _output;
     private readonly Option<TimeSpan> _timeout;
+
+    // Opened once, since the file may be a pipe.
+    private Func<string>? _token;
 
     public GlobalOptions(CtlEnvironment environment)
     {
@@ -41,6 +46,7 @@ internal sealed class GlobalOptions
         _certificate = File(
             environment, "--cert", "KVCTL_CERT", "TLS: the client certificate, for stores that require one");
         _key = File(environment, "--key", "KVCTL_KEY", "TLS: the client's key, if it is not in the certificate file");
+        _tokenFile = File(environment, "--token-file", "KVCTL_TOKEN_FILE", "The file with the user's access token");
         _output = new Option<OutputFormat>("--output", "-o")
         {
             Description = "The output format: table, json or plain (default: table on a terminal, else plain).",
@@ -66,6 +72,7 @@ internal sealed class GlobalOptions
         root.Options.Add(_ca);
         root.Options.Add(_certificate);
         root.Options.Add(_key);
+        root.Options.Add(_tokenFile);
         root.Options.Add(_output);
         root.Options.Add(_timeout);
     }
@@ -85,7 +92,10 @@ internal sealed class GlobalOptions
             isTls ? [.. seeds.Select(AddressOf)] : seeds,
             parsed.GetValue(_timeout),
             IsTimeoutGiven: parsed.GetResult(_timeout) is { Implicit: false },
-            isTls ? tls : null);
+            isTls ? tls : null)
+        {
+            Token = _token ??= ClientToken.Open(new KvClientOptions { TokenFile = parsed.GetValue(_tokenFile) }),
+        };
     }
 
     public OutputFormat Format(ParseResult parsed) => parsed.GetValue(_output);

@@ -20,29 +20,43 @@ internal static class RestoreCommand
             preset: 4, max: 64, "Regions restored at a time, and writes in flight for each");
         Option<bool> dryRun = CommandArguments.DryRun(
             "Verifies the backup and checks that the cluster is empty, and writes nothing.");
+        var allowOpen = new Option<bool>("--allow-open")
+        {
+            Description = "Restores the data of a cluster in access mode on into one that is not.",
+        };
         var command = new Command(
             "restore",
             "Restores a backup into an empty cluster. Repeat the command to resume an interrupted restore.")
         {
-            folder, concurrency, dryRun,
+            folder, concurrency, allowOpen, dryRun,
         };
         runner.Attach(command, (context, cancellationToken) => RunAsync(
             context,
             context.Parsed.GetRequiredValue(folder),
             context.Parsed.GetValue(concurrency),
             context.Parsed.GetValue(dryRun),
+            context.Parsed.GetValue(allowOpen),
             cancellationToken));
         return command;
     }
 
     private static async Task<int> RunAsync(
-        CommandContext context, string folder, int concurrency, bool isDryRun, CancellationToken cancellationToken)
+        CommandContext context, string folder, int concurrency, bool isDryRun, bool allowsOpen,
+        CancellationToken cancellationToken)
     {
         CtlEnvironment environment = context.Environment;
         var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
         await BackupCommands.RequireWholeAsync(context, backup, cancellationToken);
         await using IKvData data = await context.OpenDataAsync(Patience, cancellationToken);
         await using KvAdmin admin = context.OpenAdministration(Patience);
+        if (backup.Manifest.IsClosed && !allowsOpen
+            && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode != Protocol.V1.AccessMode.On)
+        {
+            throw CtlException.Failure(
+                "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "
+                + "give --allow-open");
+        }
+
         var counters = new TransferCounters();
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();

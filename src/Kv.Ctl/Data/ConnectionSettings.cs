@@ -10,5 +10,9 @@ namespace Kv.Ctl.Data;
 internal sealed record ConnectionSettings(
     IReadOnlyList<string> Seeds, TimeSpan Timeout, bool IsTimeoutGiven = false, KvTlsOptions? Tls = null)
 {
-    public KvClientOptions ToOptions() => new() { Seeds = Seeds, OperationTimeout = Timeout, Tls = Tls };
+    /// <summary>Gives the current token; null = there is none.</summary>
+    public Func<string>? Token { get; init; }
+
+    public KvClientOptions ToOptions() =>
+        new() { Seeds = Seeds, OperationTimeout = Timeout, Tls = Tls, TokenSource = Token };
 }

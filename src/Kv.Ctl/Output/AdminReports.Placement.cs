@@ -26,11 +26,13 @@ internal static partial class AdminReports
 
     public static Report ConfigHistory(ConfigShowResponse answer)
     {
+        // Scripts of clusters without users keep their columns.
+        Column[] who = answer.Changes.Any(static change => change.User.Length > 0) ? [new("user", "user")] : [];
         var list = new ReportList(
             "changes",
             [
                 new("when", "unix_ms"), new("setting", "name", IsWhole: true), new("before", "before"),
-                new("after", "after"),
+                new("after", "after"), .. who,
             ]);
         foreach (ConfigChange change in answer.Changes)
         {
@@ -38,6 +40,7 @@ internal static partial class AdminReports
                 [
                     Cell.Time(change.UnixMs), Cell.Of(change.Name), Cell.OfOrNone(change.Before),
                     change.After.Length > 0 ? Cell.Of(change.After) : Cell.None with { Table = "taken back" },
+                    .. who.Select(_ => Cell.OfOrNone(change.User)),
                 ]);
         }
 

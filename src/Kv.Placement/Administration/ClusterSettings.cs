@@ -86,7 +86,8 @@ internal sealed class ClusterSettings(Leadership lead)
     }
 
     /// <summary>Changes a setting; null = the value that the stores were started with.</summary>
-    public void Set(string name, long? value, bool dryRun, Action<Answer<ConfigSetResponse>> done) => Change(done, () =>
+    public void Set(string name, long? value, bool dryRun, string user,
+        Action<Answer<ConfigSetResponse>> done) => Change(done, () =>
     {
         PlacementSetting? setting = PlacementSetting.Find(name);
         string? refusal =
@@ -109,6 +110,7 @@ internal sealed class ClusterSettings(Leadership lead)
         settings.Changes.Add(new ConfigChange
         {
             Name = name,
+            User = user,
             Before = Text(setting!.Get(Options)),
             After = value is { } after ? Text(after) : "",
             UnixMs = (ulong)lead.Driver.Clock.GetUtcNow().ToUnixTimeMilliseconds(),

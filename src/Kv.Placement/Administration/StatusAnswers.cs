@@ -24,6 +24,7 @@ internal sealed class StatusAnswers(Leadership lead)
             RegionsWithoutLeader = (uint)lead.Liveness.LeaderlessCount,
             Complete = lead.Liveness.CheckComplete(),
             ProtocolVersion = lead.Driver.State.ProtocolInForce,
+            PolicyVersion = lead.Driver.State.Policy.Version,
             NewestProtocol = ProtocolVersion.Newest,
         };
         response.Stores.AddRange(lead.Stores.All.Select(Of));

@@ -102,6 +102,7 @@ internal sealed class Joins(Leadership lead)
             LeaseMs = lead.Cluster.LeaseMs,
             LeaseDriftMs = lead.Cluster.LeaseDriftMs,
             ProtocolVersion = lead.Protocol.InForce,
+            Policy = lead.Driver.State.Policy is { Version: > 0 } policy ? policy : null,
         };
         response.Stores.AddRange(lead.Stores.All.Select(static entry => entry.Info));
         return response;

@@ -31,6 +31,7 @@ internal sealed class Leadership
         Records = new RecordWriter(Propose);
         Ids = new IdAllocator(this);
         Settings = new ClusterSettings(this);
+        Access = new ClusterPolicy(driver.State, Records, driver.Clock, () => IsOver);
         Stores = new StoreTable(this);
         Liveness = new Liveness(this);
         Links = new StoreLinks(Stores, Liveness, driver);
@@ -83,6 +84,8 @@ internal sealed class Leadership
     public IdAllocator Ids { get; }
 
     public ClusterSettings Settings { get; }
+
+    public ClusterPolicy Access { get; }
 
     public PlacementOptions Options => Settings.Options;
 
@@ -155,6 +158,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.SettingsKey))
         {
             Settings.Load(SettingsRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.AccessKey))
+        {
+            Access.Load(AccessRecord.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().StartsWith(PlacementRecords.OperatorPrefix))
         {

@@ -291,8 +291,18 @@ public sealed class PlacementDriver : Pump
     /// <param name="value">Null = the value that the stores were started with.</param>
     /// <param name="dryRun">Only check.</param>
     /// <param name="done">Called once.</param>
-    public void Set(string name, long? value, bool dryRun, Action<Answer<ConfigSetResponse>> done) =>
-        Post(done, lead => lead.Settings.Set(name, value, dryRun, done));
+    /// <param name="user">Who asks, for the history.</param>
+    public void Set(string name, long? value, bool dryRun, Action<Answer<ConfigSetResponse>> done, string user = "") =>
+        Post(done, lead => lead.Settings.Set(name, value, dryRun, user, done));
+
+    /// <summary>The access policy, without its secrets.</summary>
+    public void Ask(GetPolicyRequest request, Action<Answer<GetPolicyResponse>> done) =>
+        Post(done, lead => done(new(lead.Access.Get(request))));
+
+    /// <summary>Replaces the access policy for a user. The store token is used if a new one is needed.</summary>
+    public void Ask(SetPolicyRequest request, string user, string storeToken, Action<Answer<SetPolicyResponse>> done) =>
+        Post(done, lead => lead.AfterRecord(
+            PlacementRecords.AccessKey, done, () => lead.Access.Set(request, user, storeToken, done)));
 
     private void Post<T>(Action<Answer<T>> done, Action<Leadership> ask)
         where T : class => Post(() => done(Answer<T>.Busy), ask, () => done(default));

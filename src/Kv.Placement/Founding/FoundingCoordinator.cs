@@ -325,6 +325,12 @@ internal sealed class FoundingCoordinator(
         FoundingPlan plan =
             _wish!.Plan(clusterId, [.. _inspected.Select(static i => i.Store)], options.LeaseMs, options.LeaseDriftMs);
         plan.ProtocolVersion = _inspected.Min(static founder => founder.NewestProtocol);
+        if (plan is { Policy: not null, ProtocolVersion: < ProtocolVersion.Access })
+        {
+            End(FoundingReply<InitResponse>.Refused("a first administrator needs 0.3.0 on every initial store"));
+            return;
+        }
+
         if (!IsMeant(plan))
         {
             return;

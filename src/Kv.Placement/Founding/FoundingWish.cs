@@ -6,6 +6,7 @@ using System.Text;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
@@ -23,11 +24,12 @@ public sealed class FoundingWish
     /// <summary>Most bytes of all first boundaries, so that a plan stays one message.</summary>
     public const int SplitKeyBytesMax = 2 * 1024 * 1024;
 
-    private FoundingWish(IReadOnlyList<string> founders, IReadOnlyList<byte[]> splitKeys)
+    private FoundingWish(IReadOnlyList<string> founders, IReadOnlyList<byte[]> splitKeys, AccessPolicy? policy)
     {
+        Policy = policy;
         Founders = founders;
         SplitKeys = splitKeys;
-        Hash = HashOf(founders, splitKeys);
+        Hash = HashOf(founders, policy is null ? splitKeys : [.. splitKeys, policy.ToByteArray()]);
     }
 
     /// <summary>Peer addresses in ordinal order; the first one coordinates.</summary>
@@ -35,6 +37,9 @@ public sealed class FoundingWish
 
     /// <summary>First boundaries in the caller's keys, rising.</summary>
     public IReadOnlyList<byte[]> SplitKeys { get; }
+
+    /// <summary>Null = the cluster begins in access mode off.</summary>
+    public AccessPolicy? Policy { get; }
 
     /// <summary>Same wish, same hash.</summary>
     public ulong Hash { get; }
@@ -65,7 +70,13 @@ public sealed class FoundingWish
             }
         }
 
-        return ReadSplitKeys(request, out error) is List<byte[]> keys ? new FoundingWish([.. founders], keys) : null;
+        var admin = new AccessUser { Name = request.Admin, Roles = { "admin" } };
+        admin.Tokens.Add(Tokens.Of(request.AdminTokenSha256));
+        AccessPolicy? policy = admin.Name == "" ? null : new() { Version = 1, Mode = AccessMode.On, Users = { admin } };
+        error = (policy is null ? null : Administration.PolicyChecks.WhyInvalid(policy)) ?? "";
+        return error == "" && ReadSplitKeys(request, out error) is List<byte[]> keys
+            ? new FoundingWish([.. founders], keys, policy)
+            : null;
     }
 
     /// <summary>The plan: ids from one counter, a peer of every region on every founder.</summary>
@@ -78,6 +89,7 @@ public sealed class FoundingWish
             LeaseMs = leaseMs,
             LeaseDriftMs = leaseDriftMs,
             PlanHash = Hash,
+            Policy = Policy is null ? null : new AccessPolicy(Policy) { StoreToken = Tokens.New(Tokens.StorePrefix) },
         };
         for (int i = 0; i < stores.Count; i++)
         {

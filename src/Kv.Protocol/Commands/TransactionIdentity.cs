@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Google.Protobuf;
 using Kv.Protocol.V1;
 
@@ -13,6 +14,10 @@ public readonly record struct TransactionIdentity(SessionId Session, ulong Seque
         message is { Session.Length: SessionId.Bytes, Sequence: > 0 }
             ? new TransactionIdentity(SessionId.Read(message.Session.Span), message.Sequence, message.Stamp)
             : null;
+
+    /// <summary>The name that views give it, which does not reveal the session (Access law).</summary>
+    public TransactionIdentity Hashed() =>
+        this with { Session = SessionId.Read(SHA256.HashData(ToMessage().Session.Span).AsSpan(0, SessionId.Bytes)) };
 
     public TransactionId ToMessage()
     {

@@ -112,6 +112,7 @@ public sealed class GrpcChannel : IDisposable
             deadline = timeout < DateTime.MaxValue - now ? now + timeout : DateTime.MaxValue;
         }
 
-        return new Grpc.Core.CallOptions(deadline: deadline, cancellationToken: cancellationToken);
+        Metadata? headers = options?.Token is { } token ? new() { { "authorization", "Bearer " + token } } : null;
+        return new Grpc.Core.CallOptions(headers, deadline, cancellationToken);
     }
 }

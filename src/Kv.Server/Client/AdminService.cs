@@ -8,24 +8,23 @@ using Kv.Placement.Driver;
 using Kv.Placement.Founding;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Hosting;
 using Kv.Server.Options;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Client;
 
 internal sealed class AdminService(
     ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness,
-    StoreDiagnostics diagnostics)
+    StoreDiagnostics diagnostics, bool isExposed)
     : Protocol.V1.Admin.AdminBase
 {
     public const string LeaderTrailer = "kv-leader-address";
 
-    public GrpcService Bind(ILogger log) => new(
-        AdminReflection.Descriptor.Services[0],
-        binder => Protocol.V1.Admin.BindService(new AdminLog(binder, log), this));
+    public GrpcService Bind() =>
+        new(AdminReflection.Descriptor.Services[0], binder => Protocol.V1.Admin.BindService(binder, this));
 
     public override Task<DrainStoreResponse> DrainStore(DrainStoreRequest request, ServerCallContext context) =>
         AskAsync<DrainStoreResponse>((placement, done) => placement.Ask(request, done), context);
@@ -84,6 +83,11 @@ internal sealed class AdminService(
 
     public override Task<InitResponse> Init(InitRequest request, ServerCallContext context)
     {
+        if (request.Admin.Length > 0 && isExposed)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, AccessService.Exposed);
+        }
+
         if (request.InitialSplitKeys.Count == 0)
         {
             request.InitialSplitKeys.AddRange(
@@ -126,8 +130,9 @@ internal sealed class AdminService(
             }
         }
 
+        string user = CallGuard.UserOf(context) is { Credential.Length: > 0 } who ? who.User.Name : "";
         return await AskAsync<ConfigSetResponse>(
-            (placement, done) => placement.Set(request.Name, value, request.DryRun, done), context);
+            (placement, done) => placement.Set(request.Name, value, request.DryRun, done, user), context);
     }
 
     public override async Task<HotKeysResponse> HotKeys(HotKeysRequest request, ServerCallContext context)
@@ -272,7 +277,7 @@ internal sealed class AdminService(
     }
 
     /// <summary>A store that starts knows nobody to ask yet, and has begun nothing: callers come again.</summary>
-    private ServingStore Serving()
+    public ServingStore Serving()
     {
         bool isStarting = readiness.WhyNotServing == Readiness.Starting;
         return serving() ?? throw (isStarting
@@ -327,7 +332,7 @@ internal sealed class AdminService(
             $"region {id} has no known leader now, ask again");
     }
 
-    private async Task<T> AskAsync<T>(Action<PlacementDriver, Action<Answer<T>>> ask, ServerCallContext context)
+    public async Task<T> AskAsync<T>(Action<PlacementDriver, Action<Answer<T>>> ask, ServerCallContext context)
         where T : class
     {
         ServingStore store = Serving();

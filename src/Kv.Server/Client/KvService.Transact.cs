@@ -14,6 +14,14 @@ internal sealed partial class KvService
 {
     public override async Task<TransactResponse> Transact(TransactRequest call, ServerCallContext context)
     {
+        // The store's client has every right, so the caller's are checked first (Access law).
+        var step = new TransactionStep { Kind = StepKind.Decide, Mutations = { call.Mutations } };
+        if (UserOf(context).Admit(new Request { Step = step }) is { } error)
+        {
+            CheckInput(error);
+            return new TransactResponse { Outcome = WriteOutcome.Error, RegionError = error };
+        }
+
         TimeSpan left = context.Deadline == DateTime.MaxValue ? TimeSpan.Zero : context.Deadline - DateTime.UtcNow;
         string? traceParent = context.GetHttpContext().Request.Headers.TraceParent;
         using Activity? span = StoreSpans.IsSampled(traceParent, out ActivityContext parent)

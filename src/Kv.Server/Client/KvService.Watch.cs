@@ -1,7 +1,10 @@
 using Grpc.Core;
 using Kv.Client;
+using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Ports;
+using Kv.Store.Access;
 
 namespace Kv.Server.Client;
 
@@ -10,12 +13,18 @@ internal sealed partial class KvService
 {
     private const int WatchBufferBytes = 128 << 10;
     private const int BudgetBytesPerWatch = 4 << 20;
+    private const int LimitedMsMax = 500;
 
     private int _watchCount;
 
     public override async Task Watch(
         WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context)
     {
+        Caller user = UserOf(context);
+        var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = call.StartKey } } } };
+        asked.Changes.EndKey = call.EndKey;
+        CallGuard.Require(user.Admit(asked));
+        Action? ended = user.BeginWatch(out RegionError? limited);
         long countMax = options.Memory.Bytes / BudgetBytesPerWatch;
         try
         {
@@ -25,6 +34,7 @@ internal sealed partial class KvService
                     StatusCode.ResourceExhausted, $"the store serves {countMax} watches, its limit by memory.bytesMax");
             }
 
+            CallGuard.Require(limited);
             var wanted = new KvWatchOptions
             {
                 From = call.Cursor.Length == 0 ? null : KvCursor.Parse(call.Cursor),
@@ -33,7 +43,8 @@ internal sealed partial class KvService
                 BufferBytes = WatchBufferBytes,
             };
             var range = new KvRange(call.StartKey.Memory, call.EndKey.Memory);
-            await foreach (KvChanges batch in client.WatchAsync(range, wanted, context.CancellationToken))
+            await foreach (KvChanges batch in client.WatchAsync(range, wanted, context.CancellationToken)
+                .WhileAllowedAsync(user, "watch", RequestNeeds.At(asked, 0)!.Value))
             {
                 var response = new WatchResponse
                 {
@@ -43,6 +54,13 @@ internal sealed partial class KvService
                     IsFolded = batch.IsFolded,
                 };
                 await writer.WriteAsync(response, context.CancellationToken);
+
+                // Each batch counts as a poll of the user's own would.
+                user.Charge(response);
+                while (user.Admit(asked)?.ServerIsBusy is { } busy)
+                {
+                    await Task.Delay((int)Math.Min(busy.RetryAfterMs, LimitedMsMax), context.CancellationToken);
+                }
             }
         }
         catch (Exception e) when (e is KvException or FormatException)
@@ -53,6 +71,7 @@ internal sealed partial class KvService
         finally
         {
             Interlocked.Decrement(ref _watchCount);
+            ended?.Invoke();
         }
     }
 }

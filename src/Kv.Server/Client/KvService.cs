@@ -2,16 +2,19 @@
 // with one line; everything else a store can answer is data (region_error), because clients repair it.
 using Grpc.Core;
 using Kv.Placement.Driver;
+using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
+using Kv.Store.Access;
 
 namespace Kv.Server.Client;
 
 internal sealed partial class KvService(
     DoorSwitch door, ServerOptions options, CallMemory memory, StoreClient client, RequestObserver observer,
-    Func<PlacementDriver?> placement)
+    Func<PlacementDriver?> placement, Callers callers)
     : Protocol.V1.Kv.KvBase
 {
     /// <summary>Pages of routes waiting for one watcher before it counts as too slow.</summary>
@@ -129,6 +132,8 @@ internal sealed partial class KvService(
     public override async Task WatchRoutes(
         RoutesRequest call, IServerStreamWriter<RoutesResponse> writer, ServerCallContext context)
     {
+        Caller user = UserOf(context);
+        CallGuard.Require(user.Admit(new Request { Routes = call }));
         if (placement() is not { } driver)
         {
             var error = new RegionError { Message = "the store is starting", NotReady = new NotReady() };
@@ -140,7 +145,8 @@ internal sealed partial class KvService(
         long watch = driver.Watch(call, page => pages.Writer.TryWrite(page) || !pages.Writer.TryComplete());
         try
         {
-            await foreach (RoutesResponse page in pages.Reader.ReadAllAsync(context.CancellationToken))
+            await foreach (RoutesResponse page in pages.Reader.ReadAllAsync(context.CancellationToken)
+                .WhileAllowedAsync(user, "routes", new Need(AccessRight.Any)))
             {
                 CheckInput(page.RegionError);
                 await writer.WriteAsync(page, context.CancellationToken);
@@ -172,7 +178,8 @@ internal sealed partial class KvService(
             options.Store.Limits,
             options.PipelineInFlightMax,
             options.PipelineWaitingBytesMax,
-            (StreamContext)context);
+            (StreamContext)context,
+            UserOf(context));
         await stream.RunAsync(requests, responses);
     }
 
@@ -189,7 +196,7 @@ internal sealed partial class KvService(
 
         var wait = new ResponseWait();
         request.Traceparent = context.GetHttpContext().Request.Headers.TraceParent.ToString();
-        new RequestCaller(observer, wait, context.Peer).Submit(door, request);
+        new RequestCaller(observer, wait, context.Peer, UserOf(context)).Submit(door, request);
         Response response = await wait.Response.WaitAsync(context.CancellationToken);
         if (response.ResultCase == Response.ResultOneofCase.Error)
         {
@@ -205,11 +212,9 @@ internal sealed partial class KvService(
         return response;
     }
 
-    private static void CheckInput(RegionError? error)
-    {
-        if (error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
-        {
-            throw Refusal.Of(StatusCode.InvalidArgument, error.Message);
-        }
-    }
+    private Caller UserOf(ServerCallContext context) =>
+        callers.Of(context is StreamContext stream ? stream.Http : context.GetHttpContext());
+
+    private static void CheckInput(RegionError? error) =>
+        CallGuard.Require(error?.InvalidRequest is null ? null : error);
 }

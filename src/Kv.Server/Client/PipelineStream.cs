@@ -8,6 +8,7 @@ using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
+using Kv.Store.Access;
 using Kv.Store.Requests;
 
 namespace Kv.Server.Client;
@@ -19,6 +20,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     private const int ResponsesPerMessageMax = 1_024;
     private const int SmallResponseBytes = 64;
+    private const int TokenCharsMax = 1_024;
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(5);
 
     private readonly Channel<(Response Response, IDisposable? Reservation)> _ready =
@@ -46,10 +48,10 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     public PipelineStream(
         DoorSwitch door, RequestObserver observer, CallMemory memory, Limits limits, int inFlightMax,
-        long waitingBytesMax, StreamContext context)
+        long waitingBytesMax, StreamContext context, Caller user)
     {
         _door = door;
-        _caller = new RequestCaller(observer, this, context.Peer);
+        _caller = new RequestCaller(observer, this, context.Peer, user);
         _memory = memory;
         _limits = limits;
         _inFlightMax = inFlightMax;
@@ -157,6 +159,11 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
                     StatusCode.InvalidArgument,
                     $"the message holds {batch.Requests.Count} requests, at most {_limits.PipelineCountMax} are "
                     + $"allowed");
+            }
+
+            if (batch.Token.Length > 0)
+            {
+                _caller.User.UseToken(batch.Token[..Math.Min(batch.Token.Length, TokenCharsMax)]);
             }
 
             foreach (Request request in batch.Requests)

@@ -10,15 +10,17 @@ namespace Kv.Server.Client;
 /// The store's own client: ends transactions that were left, and does those of callers who have no client library. It
 /// is made when it is needed first.
 /// </summary>
-internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers) : IAsyncDisposable
+internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers, Func<string>? token = null)
+    : IAsyncDisposable
 {
     private readonly Lazy<KvClient> _client =
-        new(() => new KvClient(OptionsOf(options) with { LoggerFactory = loggers }));
+        new(() => new KvClient(OptionsOf(options, token) with { LoggerFactory = loggers }));
 
     /// <summary>How this store calls its own cluster.</summary>
-    public static KvClientOptions OptionsOf(ServerOptions options) => new()
+    public static KvClientOptions OptionsOf(ServerOptions options, Func<string>? token) => new()
     {
         Seeds = [options.ClientAddress],
+        TokenSource = token,
         Limits = options.Store.Limits,
         Tls = options.Tls is null ? null : new KvTlsOptions
         {

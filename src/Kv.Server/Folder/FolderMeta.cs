@@ -7,6 +7,7 @@ using Kv.Placement.Founding;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Store;
+using Kv.Store.Access;
 using Kv.Store.Meta;
 
 namespace Kv.Server.Folder;
@@ -67,12 +68,13 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
     }
 
     /// <summary>A cluster has taken the store in, with this protocol version in force; 0 = it did not say.</summary>
-    public void SaveJoined(IdentityRecord identity, uint protocol)
+    public void SaveJoined(IdentityRecord identity, uint protocol, Protocol.V1.AccessPolicy? policy)
     {
         identity.FormatVersion = FormatVersion;
         using IEngineBatch batch = engine.NewBatch();
         batch.Put(ColumnFamily.Meta, IdentityKey, identity.ToByteArray());
         ProtocolInForce.Add(batch, protocol);
+        LocalPolicy.Add(batch, policy);
         engine.Write(batch, sync: true);
     }
 
@@ -102,6 +104,7 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
         batch.Put(ColumnFamily.Meta, FoundingKey, record.ToByteArray());
         StoreMeta.AddBirths(
             batch, record.Plan.Regions.Select(RegionDescriptor.FromMessage), record.Plan.ProtocolVersion);
+        LocalPolicy.Add(batch, record.Plan.Policy);
         engine.Write(batch, sync: true);
     }
 
@@ -111,6 +114,7 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
         var identity = new IdentityRecord { FormatVersion = FormatVersion };
         using IEngineBatch batch = engine.NewBatch();
         batch.DeleteRange(ColumnFamily.Meta, BirthsStart, BirthsEnd);
+        LocalPolicy.Add(batch, policy: null);
         batch.Put(ColumnFamily.Meta, IdentityKey, identity.ToByteArray());
         batch.Put(ColumnFamily.Meta, FoundingKey, record.ToByteArray());
         engine.Write(batch, sync: true);

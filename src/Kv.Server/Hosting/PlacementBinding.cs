@@ -33,6 +33,12 @@ internal sealed class PlacementBinding : IPlacementState, IPlacementOutbox, ISys
 
     public uint ProtocolInForce => _store!.Protocol.Current;
 
+    public AccessPolicy Policy
+    {
+        get => _store!.Policy.Current.Message;
+        set => _store!.Policy.Offer(value);
+    }
+
     public void RaiseProtocol(uint version) => _store!.Protocol.Hear(version);
 
     public void Send(StoreId store, PlacementOrders orders) => _store!.SendOrders(store, orders);

@@ -10,6 +10,7 @@ using Kv.Placement.Founding;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Client;
 using Kv.Server.Dashboard;
 using Kv.Server.Folder;
@@ -20,6 +21,7 @@ using Kv.Server.Options;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
+using Kv.Store.Access;
 using Kv.Store.Lives;
 using Microsoft.Extensions.Logging;
 
@@ -46,6 +48,7 @@ internal sealed class ServerProcess : IDisposable
     private readonly StoreTls? _tls;
     private readonly FoundingCalls _calls;
     private readonly StoreClient _client;
+    private readonly StoreAccess _access;
     private readonly PumpGroup _beforeServing;
     private readonly FoundingPump _founding;
     private readonly ExchangeService _exchange;
@@ -73,7 +76,8 @@ internal sealed class ServerProcess : IDisposable
         _options = options;
         _readiness = new Readiness { OnState = options.OnState };
         _memory = new CallMemory(options.Memory.RequestBytesMax, options.Memory.ResponseBytesMax);
-        _client = new StoreClient(options, loggers);
+        _access = new StoreAccess(options, folder, loggers.CreateLogger("access"));
+        _client = new StoreClient(options, loggers, _access.Token);
         _loggers = loggers;
         _log = loggers.CreateLogger("server");
         _folder = folder;
@@ -169,7 +173,8 @@ internal sealed class ServerProcess : IDisposable
         metrics.AddMemory(_options.Memory.Bytes, _memory);
         var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
         var diagnostics = new StoreDiagnostics(_options, status, metrics, collector, _loggers);
-        await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options));
+        await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
+        await using StoreAccess access = _access;
         var listeners = new Listeners(_tls, collector);
         int? code = null;
         try
@@ -195,28 +200,36 @@ internal sealed class ServerProcess : IDisposable
 
     private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, DashboardPages dashboard)
     {
-        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard);
+        var callers = new Callers(
+            new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End),
+            certificate => StoreTls.WhyNotStore(certificate, StoreNames()) is null);
+        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard, callers);
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _loggers);
         var observer = new RequestObserver(
             BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
-        var kv = new KvService(_door, _options, _memory, _client, observer, () => _serving?.Placement);
-        var admin = new AdminService(_options, _founding, () => _serving, _readiness, diagnostics);
+        var kv = new KvService(_door, _options, _memory, _client, observer, () => _serving?.Placement, callers);
+        var admin = new AdminService(
+            _options, _founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
-        GrpcService[] services = [kv.Bind(), admin.Bind(_loggers.CreateLogger("admin")), health];
+        ILogger log = _loggers.CreateLogger("admin");
+        GrpcService[] services = Array.ConvertAll(
+            [kv.Bind(), admin.Bind(), new AccessService(admin).Bind(), health],
+            service => service with { Bind = binder => service.Bind(new CallGuard(binder, callers, log)) });
         await listeners.ListenClientAsync(_options, services, _memory, _loggers);
     }
 
     /// <summary>A store that does not serve yet knows no other store, and gives no data to a caller.</summary>
-    private string? WhyNotStore(X509Certificate2 caller) => _serving is not { } serving
-        ? null
-        : StoreTls.WhyNotStore(caller, serving.Store.OtherStores()
-            .Where(store => !serving.Store.IsLost(new StoreId(store.Id)))
-            .Select(static store => store.PeerAddress)
-            .Concat([_options.PeerAddress, .. _options.Join])
-            .Select(StoreTls.HostOf)
-            .Concat(_options.TlsPeerHosts));
+    private string? WhyNotStore(X509Certificate2 caller) =>
+        _serving is null ? null : StoreTls.WhyNotStore(caller, StoreNames());
+
+    private IEnumerable<string> StoreNames() => (_serving?.Store.OtherStores() ?? [])
+        .Where(store => !_serving!.Store.IsLost(new StoreId(store.Id)))
+        .Select(static store => store.PeerAddress)
+        .Concat([_options.PeerAddress, .. _options.Join])
+        .Select(StoreTls.HostOf)
+        .Concat(_options.TlsPeerHosts);
 
     private async Task<int> RunUntilEndAsync(CancellationToken stop)
     {
@@ -391,7 +404,7 @@ internal sealed class ServerProcess : IDisposable
         identity.StoreId = joined.StoreId;
         identity.LeaseMs = joined.LeaseMs;
         identity.LeaseDriftMs = joined.LeaseDriftMs;
-        _folder.Meta.SaveJoined(identity, joined.ProtocolVersion);
+        _folder.Meta.SaveJoined(identity, joined.ProtocolVersion, joined.Policy);
         _mayServe.TrySetResult([.. joined.Stores]);
     }
 
@@ -403,7 +416,8 @@ internal sealed class ServerProcess : IDisposable
         try
         {
             store = ServingStore.Start(
-                _options, _folder, _self, known, _calls, _tls, _client, _readiness, OnPumpFailed, _loggers);
+                _options, _folder, _self, known, _calls, _tls, _client, _access.Policy, _readiness, OnPumpFailed,
+                _loggers);
         }
         catch (StoreLostException e)
         {

@@ -76,6 +76,7 @@ internal sealed class ServingStore : IAsyncDisposable
         FoundingCalls calls,
         StoreTls? tls,
         StoreClient client,
+        Kv.Store.Access.LocalPolicy policy,
         Readiness readiness,
         Action<Pump, Exception> onFailure,
         ILoggerFactory loggers)
@@ -105,6 +106,7 @@ internal sealed class ServingStore : IAsyncDisposable
             SnapshotFolder = folder.SnapshotFolder,
             Transport = transport,
             Protocol = identity.Protocol,
+            Policy = policy,
             Clock = BootTimeProvider.Instance,
             Seed = RandomSeed.Next(),
             Logger = loggers.CreateLogger("store"),

@@ -2,15 +2,19 @@
 // foreign host are refused, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
 using System.Net;
 using System.Text;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Dashboard;
 using Kv.Server.Hosting;
 using Kv.Server.Options;
+using Kv.Server.Ports;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http;
 
 internal sealed class HttpEndpoints(
-    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard)
+    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard, Callers callers)
 {
     private const string Plain = "text/plain; charset=utf-8";
 
@@ -27,12 +31,23 @@ internal sealed class HttpEndpoints(
             return WriteAsync(http, StatusCodes.Status405MethodNotAllowed, Plain, "only GET\n");
         }
 
-        if (options.Tls is { ClientsShowCertificates: true }
-            && http.Request.Path.Value is not ("/healthz" or "/readyz" or "/")
-            && http.Connection.ClientCertificate is null)
+        bool isOpen = http.Request.Path.Value is "/healthz" or "/readyz" or "/";
+        if (options.TlsOfClients == CallerCertificate.Client && !isOpen && http.Connection.ClientCertificate is null)
         {
             return WriteAsync(http, StatusCodes.Status403Forbidden, Plain,
                 "tls.clients asks for a client's certificate here; /healthz and /readyz do without\n");
+        }
+
+        if (!isOpen && callers.Of(http).Admit("http", new Need(AccessRight.Monitor)) is { } error)
+        {
+            http.Response.Headers.WWWAuthenticate = "Basic realm=\"KvStore: the password is your token\"";
+            int code = error.InvalidRequest?.Denied switch
+            {
+                null => StatusCodes.Status503ServiceUnavailable,
+                Denial.NoRight => StatusCodes.Status403Forbidden,
+                _ => StatusCodes.Status401Unauthorized,
+            };
+            return WriteAsync(http, code, Plain, error.Message + "\n");
         }
 
         return http.Request.Path.Value switch

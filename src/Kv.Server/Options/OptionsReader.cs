@@ -156,7 +156,7 @@ internal static partial class OptionsReader
                     + $"{(options.TlsCertificate is null ? "tls.certificate" : "tls.ca")} is missing");
         }
 
-        if (options.Tls is null && options.TlsOfClients)
+        if (options.Tls is null && options.TlsOfClients == Ports.CallerCertificate.Client)
         {
             throw new StartException(
                 ExitCode.Configuration, "tls.clients is certificate, and without tls.certificate there is no TLS");

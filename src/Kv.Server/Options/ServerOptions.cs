@@ -30,7 +30,10 @@ public sealed record ServerOptions
 
     internal string? TlsAuthorities { get; init; }
 
-    internal bool TlsOfClients { get; init; }
+    internal Ports.CallerCertificate TlsOfClients { get; init; }
+
+    /// <summary>Null = audit.log in the data directory.</summary>
+    internal string? AuditFile { get; init; }
 
     /// <summary>Hosts of stores that are not members yet, for certificates without an extended key usage.</summary>
     internal IReadOnlyList<string> TlsPeerHosts { get; init; } = [];

@@ -32,8 +32,19 @@ internal static class SettingTable
             (o, v) => o with { TlsKey = NotEmpty(v, "a file") }),
         One("tls.ca", "PEM file with the CAs of stores and clients",
             (o, v) => o with { TlsAuthorities = NotEmpty(v, "a file") }),
-        One("tls.clients", "open: clients need no certificate; certificate: clients need one from tls.ca",
-            (o, v) => o with { TlsOfClients = SettingText.OneOf(v, "open", "certificate") == "certificate" }),
+        One("tls.clients", "open: clients show no certificate; optional: they may; certificate: they must",
+            (o, v) => o with
+            {
+                TlsOfClients = SettingText.OneOf(v, "open", "optional", "certificate") switch
+                {
+                    "open" => Ports.CallerCertificate.None,
+                    "optional" => Ports.CallerCertificate.Optional,
+                    _ => Ports.CallerCertificate.Client,
+                },
+            }),
+        One("access.auditFile", "the audit log", (o, v) => o with { AuditFile = NotEmpty(v, "a file") }),
+        One("access.staleMaxMs", "in mode on, serve no data after so long without placement; 0 = no limit",
+            (o, v) => o with { Store = o.Store with { PolicyStaleMsMax = SettingText.Ms(v, 0, int.MaxValue) } }),
         Many("tls.peerHosts", "hosts of joining or moved stores whose certificates have no extended key usage",
             (o, v) => o with { TlsPeerHosts = [.. v.Select(Host)] }),
         One("advertise.client", "address advertised to clients", (o, v) =>

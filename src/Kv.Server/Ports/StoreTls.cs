@@ -11,19 +11,13 @@ internal sealed class StoreTls
 {
     private readonly CertificateFiles _files;
 
-    private StoreTls(CertificateFiles files, bool clientsShowCertificates)
+    private StoreTls(CertificateFiles files, CallerCertificate clients)
     {
         _files = files;
         var plain = new PortTls { Certificate = () => files.Context!, Authorities = () => files.Authorities! };
-        ClientPort = plain with
-        {
-            Callers = clientsShowCertificates ? CallerCertificate.Client : CallerCertificate.None,
-        };
+        ClientPort = plain with { Callers = clients };
         PeerPort = plain with { Callers = CallerCertificate.Store };
-        HttpPort = plain with
-        {
-            Callers = clientsShowCertificates ? CallerCertificate.Optional : CallerCertificate.None,
-        };
+        HttpPort = plain with { Callers = clients == CallerCertificate.Client ? CallerCertificate.Optional : clients };
         Calls = GrpcChannelTls.From(files);
     }
 
@@ -57,7 +51,7 @@ internal sealed class StoreTls
                 log,
                 (own, authorities) => WhyNotUsable(own.TargetCertificate, [.. own.IntermediateCertificates],
                     authorities!, options));
-            return new StoreTls(files, settings.ClientsShowCertificates);
+            return new StoreTls(files, settings.Clients);
         }
         catch (InvalidDataException e)
         {

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Ports;
 
@@ -12,6 +13,8 @@ internal sealed class StreamContext(ServerCallContext inner, CancellationToken s
 {
     private readonly CancellationTokenSource _ended =
         CancellationTokenSource.CreateLinkedTokenSource(inner.CancellationToken, stopping);
+
+    public HttpContext Http => inner.GetHttpContext();
 
     /// <summary>The bytes of the requests.</summary>
     public PipeReader Body => inner.GetHttpContext().Request.BodyReader;

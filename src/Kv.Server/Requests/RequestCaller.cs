@@ -1,10 +1,11 @@
 using Kv.Protocol.V1;
+using Kv.Store.Access;
 using Kv.Store.Requests;
 
 namespace Kv.Server.Requests;
 
 /// <summary>A stream or a unary call. One thread at a time submits its requests, and any thread responds.</summary>
-internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink, string address)
+internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink, string address, Caller user)
 {
     /// <summary>Further requests in flight get objects that are not kept.</summary>
     private const int PooledMax = 1_024;
@@ -19,6 +20,8 @@ internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink
 
     public IResponseSink Sink => sink;
 
+    public Caller User => user;
+
     public string Address => address;
 
     public void Submit(IRequestDoor door, Request request)
@@ -32,7 +35,7 @@ internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink
 
         _free = timed.NextFree;
         observer.OnRequest(timed, request);
-        door.Submit(request, timed);
+        user.Submit(door, request, timed);
     }
 
     public void Return(TimedRequest timed)

@@ -38,6 +38,7 @@ internal sealed class TimedRequest(RequestCaller caller) : RequestTimes, IRespon
         Span = null;
         Clear();
         caller.Return(this);
+        caller.User.Filter(response);
         caller.Sink.OnResponse(response);
     }
 

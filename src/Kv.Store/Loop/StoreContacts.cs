@@ -24,6 +24,7 @@ internal sealed class StoreContacts(LoopParts loop)
 
     private readonly SortedDictionary<StoreId, StoreContact> _contacts = [];
     private readonly Queue<StorePeer> _toWake = new();
+    private readonly Access.PolicyGossip _policy = new(loop.Context.Policy, loop.Options.PolicyStaleMsMax);
     private Instant _lastTick;
     private long _heartbeatsWithheld;
 
@@ -82,6 +83,7 @@ internal sealed class StoreContacts(LoopParts loop)
 
         CompareClock(from, heartbeat.WallTime);
         loop.Stores.LearnSystemLeader(new StoreId(heartbeat.SystemLeaderStore), heartbeat.SystemTerm);
+        _policy.OnNews(from, heartbeat.Access, runsPlacement: from == loop.Stores.SystemLeader.Store, loop.Now);
         if (wasSilent)
         {
             Generation++;
@@ -171,6 +173,10 @@ internal sealed class StoreContacts(LoopParts loop)
         _lastTick = loop.Now;
         loop.Progress.Check();
         loop.Progress.MaybePing();
+        _policy.Judge(
+            mayBeCurrent: loop.Stores.Others().Count == 0,
+            hearsPlacement: loop.Peers.Find(RegionId.System) is { Core.IsLeader: true },
+            loop.Now);
 
         SendHeartbeats();
 
@@ -296,6 +302,8 @@ internal sealed class StoreContacts(LoopParts loop)
             SystemTerm = system.Term,
             ProtocolVersion = loop.Context.Protocol.Current,
             SystemRegion = loop.Peers.Find(RegionId.System)?.Handle.Descriptor.ToMessage(),
+            Access = loop.Context.Protocol.Current < ProtocolVersion.Access || loop.Stores.IsLost(to) ? null
+                : _policy.NewsFor(to, Hears(to), runsPlacement: system.Store == loop.Context.Id, loop.Now),
         };
         loop.Room.Tell(envelope.Heartbeat);
 

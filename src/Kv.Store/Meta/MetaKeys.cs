@@ -74,6 +74,9 @@ internal static class MetaKeys
     /// <summary>'X': why this folder must never serve again, for people.</summary>
     public static byte[] Refusal => [(byte)'X'];
 
+    /// <summary>'U': the access policy, as this store knows it (Access law).</summary>
+    public static byte[] Policy => [(byte)'U'];
+
     /// <summary>'V': the protocol version in force, as this store knows it.</summary>
     public static byte[] Protocol => [(byte)'V'];
 

@@ -54,8 +54,10 @@ internal sealed partial class Door : IRequestDoor
         Queues = new Transactions.KeyQueues(_clock, regionClock, table, Admit);
 
         // Callers that bring no identity get one of this store's life: their write is sent once, by this store, and
-        // never again.
-        _ownSession = new SessionId(context.Cluster.Value ^ (context.Self.Id << 32), context.Self.Incarnation);
+        // never again. No caller can guess it (Access law).
+        var secret = new DeterministicRandom(context.Seed ^ 0x5345_5353_494F_4E53);
+        _ownSession = new SessionId(
+            secret.NextUInt64() ^ (context.Self.Id << 32), secret.NextUInt64() ^ context.Self.Incarnation);
     }
 
     public WatchDoor Watches { get; }

@@ -103,7 +103,8 @@ internal sealed class ViewPages
         {
             foreach (Hold hold in KeyMarks.Decode(marks).Holds)
             {
-                if (hold.Kind is HoldKind.Put or HoldKind.Delete && _committed.Contains(hold.Transaction))
+                if (hold.Kind is HoldKind.Put or HoldKind.Delete
+                    && (_committed.Contains(hold.Transaction) || _committed.Contains(hold.Transaction.Hashed())))
                 {
                     found = hold.Kind == HoldKind.Put;
                     stored = hold.Stored;

@@ -28,6 +28,7 @@ internal sealed class WatchLoop : Pump
     private readonly List<ChangePoll> _behindIntents = [];
     private Instant _now;
     private Instant _nextTick;
+    private ulong _policyVersion;
 
     // Written by this loop, read by metrics.
     private int _parkedCount;
@@ -95,7 +96,11 @@ internal sealed class WatchLoop : Pump
         if (_now >= _nextTick)
         {
             _nextTick = _now.PlusMs(TickMs);
-            _active.RemoveWhere(region => !Tick(region));
+
+            // Responses pass the guard again, so a revoked watcher hears of it now.
+            ulong version = _context.Policy.Current.Version;
+            _active.RemoveWhere(region => !Tick(region, releasesAll: version != _policyVersion));
+            _policyVersion = version;
         }
 
         return mail.Count > 0;
@@ -121,12 +126,12 @@ internal sealed class WatchLoop : Pump
     }
 
     /// <summary>False = the region needs no further ticks.</summary>
-    private bool Tick(RegionHandle region)
+    private bool Tick(RegionHandle region, bool releasesAll)
     {
         RegionFeed feed = region.Feed!;
         int parked = feed.Parked.Count;
         bool leads = region.Leader.Peer == region.Self && !region.IsGone;
-        feed.Release(poll => !leads || poll.Deadline <= _now);
+        feed.Release(poll => releasesAll || !leads || poll.Deadline <= _now);
         _parkedCount -= parked - feed.Parked.Count;
         return feed.Trim() && !region.IsGone;
     }

@@ -141,6 +141,8 @@ internal sealed class PlacementWorld : IPlacementState, IPlacementOutbox
             done(true);
         });
 
+    public AccessPolicy Policy { get; set; } = new();
+
     public uint ProtocolInForce { get; private set; } = ProtocolVersion.Oldest;
 
     public void RaiseProtocol(uint version) => ProtocolInForce = Math.Max(ProtocolInForce, version);

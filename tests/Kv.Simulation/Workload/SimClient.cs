@@ -56,6 +56,8 @@ public sealed partial class SimClient : IClientTransport
 
     public SessionId Session { get; }
 
+    public string Token { get; set; } = "app";
+
     internal ClientPump Pump => _pump;
 
     /// <summary>Operations begun and not ended.</summary>
@@ -141,7 +143,7 @@ public sealed partial class SimClient : IClientTransport
         foreach (Request request in PipelineRequest.Parser.ParseFrom(bytes).Requests)
         {
             SimStore asked = ChooseStore(store, request);
-            asked.Submit(request, response => Answer(asked, address, request, response));
+            asked.Submit(Token, request, response => Answer(asked, address, request, response));
         }
     }
 

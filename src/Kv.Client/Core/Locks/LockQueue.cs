@@ -36,9 +36,11 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
             return _lastFound = await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
                 .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is KvInvalidRequestException or NotSupportedException or NotImplementedException)
+        catch (Exception e) when (
+            e is KvInvalidRequestException or KvAccessDeniedException
+                or NotSupportedException or NotImplementedException)
         {
-            // The name leaves no room for tickets, or the client is a test double that cannot scan.
+            // The name or the grant leaves no room for tickets, or the client is a test double that cannot scan.
             _hasNoTickets = true;
             return null;
         }
@@ -61,9 +63,9 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         {
             return await new LockAttempt(client, ticket, options).TakeAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (KvInvalidRequestException)
+        catch (KvException e) when (e is KvInvalidRequestException or KvAccessDeniedException)
         {
-            // The name leaves no room for tickets.
+            // The name or the grant leaves no room for tickets.
             return null;
         }
     }

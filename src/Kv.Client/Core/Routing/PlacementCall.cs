@@ -80,7 +80,8 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
             $"routes at {lane.Address}: {error?.KindCase}: {error?.Message ?? "a response of the wrong kind"}");
         if (error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
         {
-            asker.OnRefused(pump, new KvInvalidRequestException(error.InvalidRequest.Field, error.Message));
+            asker.OnRefused(pump, KvAccessDeniedException.Of(error)
+                ?? new KvInvalidRequestException(error.InvalidRequest.Field, error.Message));
         }
         else if (isElsewhere
             && error!.NotPlacementLeader.LeaderStore is { } named

@@ -286,8 +286,8 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         {
             string field = error.InvalidRequest.Field;
             string message = error.Message.Length > 0 ? error.Message : "the store rejected the request as invalid";
-            call.Operation.OnCallFailed(
-                pump, call, new KvInvalidRequestException(field, field.Length > 0 ? $"{field}: {message}" : message));
+            call.Operation.OnCallFailed(pump, call, KvAccessDeniedException.Of(error)
+                ?? new KvInvalidRequestException(field, field.Length > 0 ? $"{field}: {message}" : message));
         }
     }
 

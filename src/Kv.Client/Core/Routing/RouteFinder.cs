@@ -80,7 +80,8 @@ internal sealed class RouteFinder(ClientPump pump, RegionCache cache) : IRoutesA
     void IRoutesAsker.OnRefused(ClientPump owner, KvException error)
     {
         _running = false;
-        Release(call => call.Operation.OnCallFailed(pump, call, error));
+        Release(call => call.Operation.OnCallFailed(pump, call, !call.MaybeExecuted ? error
+            : new KvUndeterminedException($"a write was sent and may have been executed: {error.Message}")));
     }
 
     /// <summary>

@@ -296,6 +296,11 @@ public sealed class CommitOperation : RegionOperation
 
     internal override void OnCallFailed(ClientPump pump, RegionCall call, KvException error)
     {
+        if (call == _ask && !error.MaybeApplied)
+        {
+            error = new KvUndeterminedException($"{Describe()} was sent and may have been executed: {error.Message}");
+        }
+
         bool hasLeft = _decide is { AttemptCount: > 0 };
         EndInDoubt(pump);
         pump.Finish(

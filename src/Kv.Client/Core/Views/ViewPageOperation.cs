@@ -107,7 +107,8 @@ public sealed class ViewPageOperation : ClientOperation
         _lastError = $"{lane.Address}: {response?.Error?.Message ?? lane.LastFailure}";
         if (response?.Error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
         {
-            pump.Finish(this, new KvInvalidRequestException(response.Error.InvalidRequest.Field, _lastError));
+            pump.Finish(this, KvAccessDeniedException.Of(response.Error)
+                ?? new KvInvalidRequestException(response.Error.InvalidRequest.Field, _lastError));
             return;
         }
 

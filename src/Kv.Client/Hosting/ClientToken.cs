@@ -1,0 +1,64 @@
+using Kv.Base;
+
+namespace Kv.Client.Hosting;
+
+/// <summary>A token file, which is read again each second while it is used. Thread-safe.</summary>
+internal sealed class ClientToken(string path, TimeProvider clock)
+{
+    private const int CharsMax = 256;
+
+    private volatile string _token = Read(path);
+    private long _readAt = clock.GetTimestamp();
+
+    /// <summary>The source of the current token; null = the client has none.</summary>
+    public static Func<string>? Open(KvClientOptions options) => options switch
+    {
+        { Token: not null, TokenFile: not null } =>
+            throw new KvInvalidRequestException("Token", "Token: set Token or TokenFile, not both"),
+        { TokenFile: { } file } => new ClientToken(file, options.Clock).Current,
+        { Token: { } given } when Check(given, "Token") is var token => () => token,
+        _ => options.TokenSource,
+    };
+
+    public static string Read(string path)
+    {
+        try
+        {
+            using FileStream file = File.OpenRead(path);
+            return Check(string.Join('\n', TextInput.ReadLines(file, 16 * CharsMax)), $"the token file {path}");
+        }
+        catch (Exception e) when (
+            e is IOException or UnauthorizedAccessException or InvalidDataException or ArgumentException)
+        {
+            throw new KvInvalidRequestException(
+                "TokenFile",
+                path.StartsWith("kv_", StringComparison.Ordinal) && path.Length > 64
+                    ? "a token was given as the name of the token file"
+                    : $"the token file {path} cannot be read: {(Directory.Exists(path) ? "a directory" : e.Message)}");
+        }
+    }
+
+    private static string Check(string text, string source) =>
+        text.Trim() is { Length: > 0 and <= CharsMax } token && token.All(static one => one is > ' ' and <= '~')
+            ? token
+            : throw new KvInvalidRequestException(
+                "Token", $"{source} must hold one word of 1 to {CharsMax} ASCII characters");
+
+    private string Current()
+    {
+        if (clock.GetElapsedTime(_readAt).TotalSeconds >= 1)
+        {
+            _readAt = clock.GetTimestamp();
+            try
+            {
+                _token = Read(path);
+            }
+            catch (KvInvalidRequestException)
+            {
+                // The file is being replaced, or was a pipe.
+            }
+        }
+
+        return _token;
+    }
+}

@@ -1,0 +1,49 @@
+using Google.Protobuf;
+using Kv.Protocol.V1;
+
+namespace Kv.Protocol.Access;
+
+/// <summary>The rights that each kind of request needs (Access law).</summary>
+public static class RequestNeeds
+{
+    /// <summary>A request's needs by index, without allocating; null = there are no more.</summary>
+    public static Need? At(Request request, int index) => (request.CommandCase, index) switch
+    {
+        (Request.CommandOneofCase.Get, 0) => new Need(AccessRight.Read, request.Get.Key),
+        (Request.CommandOneofCase.MultiGet, _) when index < request.MultiGet.Keys.Count =>
+            new Need(AccessRight.Read, request.MultiGet.Keys[index]),
+        (Request.CommandOneofCase.Scan, 0) => new Need(AccessRight.Read, request.Scan.StartKey, request.Scan.EndKey),
+        (Request.CommandOneofCase.Changes, 0) => new Need(
+            AccessRight.Read,
+            request.Changes.Steps is [var first, ..] ? first.StartKey : ByteString.Empty,
+            request.Changes.EndKey),
+        (Request.CommandOneofCase.Write, _) when index < request.Write.Mutations.Count =>
+            Of(request.Write.Mutations[index]),
+        (Request.CommandOneofCase.Step, _) when index < request.Step.Mutations.Count =>
+            Of(request.Step.Mutations[index]),
+        (Request.CommandOneofCase.Step, _) when index == request.Step.Mutations.Count => Of(request.Step),
+        (Request.CommandOneofCase.View or Request.CommandOneofCase.ViewPage, 0) => new Need(AccessRight.View),
+        (Request.CommandOneofCase.ViewPage, 1) =>
+            new Need(AccessRight.Read, request.ViewPage.StartKey, request.ViewPage.EndKey),
+        (Request.CommandOneofCase.Routes or Request.CommandOneofCase.MultiGet or Request.CommandOneofCase.Write, 0) =>
+            new Need(AccessRight.Any),
+        (_, 0) => new Need(Need.NoRule),
+        _ => null,
+    };
+
+    /// <summary>Only its owner knows a transaction's id, and resolves it by keys that may be region bounds.</summary>
+    private static Need Of(TransactionStep step) => step.Kind switch
+    {
+        StepKind.Hold or StepKind.Ask => new Need(AccessRight.Read, step.Key),
+        StepKind.Decide or StepKind.Settle or StepKind.Forget => new Need(AccessRight.Any),
+        _ => new Need(Need.NoRule),
+    };
+
+    private static Need Of(Mutation mutation) => mutation.Kind switch
+    {
+        MutationKind.Check => new Need(AccessRight.Read, mutation.Key),
+        MutationKind.DeleteRange => new Need(AccessRight.DeleteRange, mutation.Key, mutation.EndKey),
+        >= MutationKind.Put and <= MutationKind.PutKeepingTtl => new Need(AccessRight.Write, mutation.Key),
+        _ => new Need(Need.NoRule),
+    };
+}

@@ -1,0 +1,56 @@
+using Grpc.Core;
+using Kv.Base;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Client;
+using Kv.Server.Ports;
+using Kv.Store;
+
+namespace Kv.Server.Access;
+
+/// <summary>kv.v1.Access, on the client port.</summary>
+internal sealed class AccessService(AdminService admin) : Protocol.V1.Access.AccessBase
+{
+    public const string Exposed = "mode on needs TLS: a store listens beyond loopback without it, so anybody could "
+        + "read tokens or join as a store";
+
+    private const int ConfirmMs = 5_000;
+    private const int LookMs = 20;
+
+    public GrpcService Bind() =>
+        new(AccessReflection.Descriptor.Services[0], binder => Protocol.V1.Access.BindService(binder, this));
+
+    public override Task<GetPolicyResponse> GetPolicy(GetPolicyRequest request, ServerCallContext context) =>
+        admin.AskAsync<GetPolicyResponse>((placement, done) => placement.Ask(request, done), context);
+
+    public override async Task<SetPolicyResponse> SetPolicy(SetPolicyRequest request, ServerCallContext context)
+    {
+        LocalStore store = admin.Serving().Store;
+        if (request.Policy?.Mode == AccessMode.On && store.Policy.Current.Mode != AccessMode.On
+            && (store.Policy.IsExposed || OthersOf(store).Any(id => store.Policy.NewsOf(id).IsExposed)))
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, Exposed);
+        }
+
+        string user = CallGuard.UserOf(context).User.Name;
+        SetPolicyResponse response = await admin.AskAsync<SetPolicyResponse>(
+            (placement, done) => placement.Ask(request, user, Tokens.New(Tokens.StorePrefix), done), context);
+        ulong version = request.DryRun ? 0 : response.Change?.Version ?? 0;
+        ulong[] self = [admin.Serving().Identity.Self.Id];
+        IEnumerable<ulong> unconfirmed = self.Where(_ => store.Policy.Confirmed < version)
+            .Concat(OthersOf(store).Where(id => store.Policy.NewsOf(id).Confirmed < version));
+
+        // The caller has to hear of the change before its deadline.
+        double waitMs = Math.Min(ConfirmMs, (context.Deadline - DateTime.UtcNow).TotalMilliseconds / 2);
+        for (int waited = 0; waited < waitMs && unconfirmed.Any(); waited += LookMs)
+        {
+            await Task.Delay(LookMs, CancellationToken.None);
+        }
+
+        response.UnconfirmedStores.Add(unconfirmed);
+        return response;
+    }
+
+    private static IEnumerable<ulong> OthersOf(LocalStore store) =>
+        store.OtherStores().Select(static other => other.Id).Where(id => !store.IsLost(new StoreId(id)));
+}

@@ -1,0 +1,99 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Client;
+using Kv.Server.Ports;
+using Kv.Store.Access;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Access;
+
+/// <summary>Binds each call behind its right, and logs those that change something, with their caller.</summary>
+internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers, ILogger log) : ServiceBinderBase
+{
+    private const int RequestCharsMax = 1_000;
+
+    /// <summary>The user of a call that needs a right on the cluster.</summary>
+    public static Identity UserOf(ServerCallContext context) => (Identity)context.UserState[typeof(Identity)];
+
+    /// <summary>Ends a call that the guard has not admitted.</summary>
+    public static void Require(RegionError? error)
+    {
+        if (error is not null)
+        {
+            throw error switch
+            {
+                { InvalidRequest.Denied: Denial.NoRight } => Refusal.Of(StatusCode.PermissionDenied, error.Message),
+                { InvalidRequest.Denied: Denial.None } => Refusal.Of(StatusCode.InvalidArgument, error.Message),
+                { InvalidRequest: not null } => Refusal.Of(StatusCode.Unauthenticated, error.Message),
+                { ServerIsBusy: not null } => Refusal.Of(StatusCode.ResourceExhausted, error.Message),
+                _ => Refusal.Of(StatusCode.Unavailable, error.Message, new() { { AdminService.LeaderTrailer, "" } }),
+            };
+        }
+    }
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+        inner.AddMethod(method, RightOf(method) is not { } right ? handler : (request, context) =>
+        {
+            Caller caller = callers.Of(context.GetHttpContext());
+            Require(caller.Admit(method.Name, new Need(right)));
+            context.UserState[typeof(Identity)] = caller.Identity;
+            var act = new AuditEvent(UserOf(context), caller.Address, method.Name, AuditOutcome.Failed, new(right));
+            return right == AccessRight.Monitor || request is HotKeysRequest
+                ? handler!(request, context)
+                : RunLoggedAsync(act, request, context, () => handler!(request, context));
+        });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+        inner.AddMethod(method, RightOf(method) is null ? handler : (_, _, _) => throw NoRule());
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+        inner.AddMethod(method, RightOf(method) is null ? handler : (_, _, _) => throw NoRule());
+
+    private static AccessRight? RightOf(IMethod method) => CallRights.Of(method.ServiceName, method.Name);
+
+    private static RpcException NoRule() => Refusal.Of(StatusCode.PermissionDenied, "the call has no access rule");
+
+    [LoggerMessage(7010, LogLevel.Information, "{Call} {Request} from {Caller}: {Outcome}")]
+    private static partial void Called(ILogger logger, string call, string request, string caller, string outcome);
+
+    private async Task<T> RunLoggedAsync<T>(
+        AuditEvent act, object request, ServerCallContext context, Func<Task<T>> run)
+    {
+        string outcome = "no response";
+        string? change = null;
+        try
+        {
+            T response = await run();
+            change = response is SetPolicyResponse set ? set.Change?.Summary ?? "no change: another came first" : null;
+            (outcome, act) = ("done", act with { Outcome = AuditOutcome.Done });
+            return response;
+        }
+        catch (RpcException e)
+        {
+            outcome = e.Trailers.Get(AdminService.LeaderTrailer) is null ? e.Status.Detail : "";
+            throw;
+        }
+        finally
+        {
+            // The store that a redirect names logs the call.
+            if (outcome.Length > 0 && request is not SetPolicyRequest { DryRun: true })
+            {
+                string text = request switch
+                {
+                    SetPolicyRequest => change ?? "{ }",
+                    InitRequest init => $"{new InitRequest(init) { AdminTokenSha256 = ByteString.Empty }}",
+                    _ => $"{request}",
+                };
+                text = text[..Math.Min(text.Length, RequestCharsMax)];
+                string from = act.Who.Credential.Length > 0 ? $"{act.Who.User.Name} at {context.Peer}" : context.Peer;
+                Called(log, act.Call, text, from, outcome);
+                callers.Guard.Audit(act with { Detail = outcome == "done" ? text : $"{text}: {outcome}" });
+            }
+        }
+    }
+}

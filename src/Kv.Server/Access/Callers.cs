@@ -1,0 +1,65 @@
+using System.Formats.Asn1;
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Kv.Store.Access;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Server.Access;
+
+/// <summary>Reads the credentials of a gRPC call or an HTTP request. Thread-safe.</summary>
+/// <param name="guard">Checks the callers.</param>
+/// <param name="isOfStore">A store's certificate is never a user's identity (Access law).</param>
+internal sealed class Callers(AccessGuard guard, Func<X509Certificate2, bool> isOfStore)
+{
+    private const string CommonName = "2.5.4.3";
+    private const string AlternativeNames = "2.5.29.17";
+
+    private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
+
+    private readonly ConditionalWeakTable<X509Certificate2, string[]> _names = [];
+
+    public AccessGuard Guard => guard;
+
+    public Caller Of(HttpContext http) => new(
+        guard,
+        new IPEndPoint(http.Connection.RemoteIpAddress ?? IPAddress.None, http.Connection.RemotePort).ToString(),
+        TokenOf(http.Request.Headers.Authorization),
+        http.Connection.ClientCertificate is { } certificate ? _names.GetValue(certificate, NamesOf) : []);
+
+    /// <summary>With Basic the password is the token. A malformed header is a wrong token.</summary>
+    private static string? TokenOf(string? header) => header?.Split(' ', 2, StringSplitOptions.TrimEntries) switch
+    {
+        null => null,
+        [var scheme, var token] when scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase) => token,
+        [var scheme, var pair] when scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)
+            && System.Buffers.Text.Base64.IsValid(pair) =>
+            Encoding.UTF8.GetString(Convert.FromBase64String(pair)).Split(':', 2)[^1],
+        _ => "",
+    };
+
+    private static IEnumerable<string> UrisOf(X509Certificate2 certificate)
+    {
+        AsnReader? names = certificate.Extensions[AlternativeNames] is { } extension
+            ? new AsnReader(extension.RawData, AsnEncodingRules.BER).ReadSequence()
+            : null;
+        while (names is { HasData: true })
+        {
+            if (names.PeekTag() == UriTag)
+            {
+                yield return Encoding.UTF8.GetString(names.PeekContentBytes().Span);
+            }
+
+            names.ReadEncodedValue();
+        }
+    }
+
+    private string[] NamesOf(X509Certificate2 certificate) => isOfStore(certificate) ? [] :
+    [
+        .. UrisOf(certificate),
+        .. certificate.SubjectName.EnumerateRelativeDistinguishedNames()
+            .Where(static part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName)
+            .Select(static part => part.GetSingleElementValue() ?? ""),
+    ];
+}

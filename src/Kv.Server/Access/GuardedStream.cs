@@ -1,0 +1,40 @@
+using Kv.Protocol.Access;
+using Kv.Store.Access;
+
+namespace Kv.Server.Access;
+
+internal static class GuardedStream
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Yields the items while the caller has the right. A revocation also ends a quiet stream.</summary>
+    public static async IAsyncEnumerable<T> WhileAllowedAsync<T>(
+        this IAsyncEnumerable<T> source, Caller caller, string call, Need need)
+    {
+        using var ending = new CancellationTokenSource();
+        await using IAsyncEnumerator<T> items = source.GetAsyncEnumerator(ending.Token);
+        while (true)
+        {
+            Task<bool> next = items.MoveNextAsync().AsTask();
+            for (bool isDone = false; !isDone;)
+            {
+                await ((Task)next).WaitAsync(CheckInterval, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                isDone = next.IsCompleted;
+                if (caller.Admit(call, need) is { } error)
+                {
+                    await ending.CancelAsync();
+                    await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    CallGuard.Require(error);
+                }
+            }
+
+            if (!await next)
+            {
+                yield break;
+            }
+
+            yield return items.Current;
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using System.Net;
+using System.Text;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Folder;
+using Kv.Server.Options;
+using Kv.Store.Access;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Access;
+
+/// <summary>The access policy of one process, with its files: the store token and the audit log.</summary>
+internal sealed class StoreAccess : IAsyncDisposable
+{
+    private readonly string? _tokenPath;
+    private readonly ILogger _log;
+    private readonly AuditLog? _audit;
+    private readonly Lazy<(PeriodicTimer Timer, Task Done)> _flushing;
+
+    public StoreAccess(ServerOptions options, DataFolder folder, ILogger log)
+    {
+        _log = log;
+        _tokenPath = folder.IsOnDisk ? Path.Combine(options.Data, Tokens.StoreFile) : null;
+        string? auditPath = options.AuditFile ?? (folder.IsOnDisk ? Path.Combine(options.Data, "audit.log") : null);
+        _audit = auditPath is null ? null : new AuditLog(auditPath, TimeProvider.System, log);
+        _flushing = new(() =>
+        {
+            var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
+            return (timer, FlushAsync(timer));
+        });
+        IPEndPoint[] ports = [options.ListenClient, options.ListenPeer, options.ListenHttp];
+        Policy = new LocalPolicy
+        {
+            IsExposed = options.Tls is null && !ports.All(static port => IPAddress.IsLoopback(port.Address)),
+            OnDurable = SaveToken,
+        };
+        Policy.Load(folder.Engine, ReadToken());
+        if (Policy is { IsExposed: true, Current.Mode: AccessMode.On })
+        {
+            log.LogWarning(AccessService.Exposed);
+        }
+    }
+
+    public LocalPolicy Policy { get; }
+
+    /// <summary>Before the first policy it only says that a store calls.</summary>
+    public string Token() => Policy.Current.Message.StoreToken is { Length: > 0 } token ? token : Tokens.StorePrefix;
+
+    /// <summary>A cluster that never had a policy has no audit log.</summary>
+    public void Audit(AuditEvent one)
+    {
+        if (_audit is not null && Policy.Current is not { Version: 0, Mode: AccessMode.Off })
+        {
+            _audit.Add(one);
+            _ = _flushing.Value;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_flushing.IsValueCreated)
+        {
+            _flushing.Value.Timer.Dispose();
+            await _flushing.Value.Done;
+        }
+    }
+
+    private async Task FlushAsync(PeriodicTimer timer)
+    {
+        while (await timer.WaitForNextTickAsync())
+        {
+            _audit!.Flush(isLast: false);
+        }
+
+        _audit!.Flush(isLast: true);
+    }
+
+    private string? ReadToken() => File.Exists(_tokenPath) ? File.ReadAllText(_tokenPath).Trim() : null;
+
+    private void SaveToken(AccessPolicy policy)
+    {
+        try
+        {
+            if (_tokenPath is not null && ReadToken() != policy.StoreToken)
+            {
+                using FileStream file = PrivateFile.Open(_tokenPath, FileMode.Create);
+                file.Write(Encoding.ASCII.GetBytes(policy.StoreToken + "\n"));
+                file.Flush(flushToDisk: true);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.LogError("the store token for 'kvctl access recover' cannot be written: {Why}", e.Message);
+        }
+    }
+}

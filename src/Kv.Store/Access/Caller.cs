@@ -1,0 +1,173 @@
+// Owns the guard of one stream or call. Invariant: nothing is done for the caller before Admit has found every right
+// that it needs in the current policy (Access law).
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Access;
+
+/// <summary>Safe from any thread.</summary>
+public sealed class Caller(AccessGuard guard, string address, string? token, IReadOnlyList<string> certificateNames)
+{
+    private volatile string? _token = token;
+    private volatile Resolved? _resolved;
+
+    public string Address => address;
+
+    public Identity Identity => Resolve().Identity;
+
+    public void UseToken(string next) => _token = next;
+
+    /// <summary>Submits an admitted request, or responds. The sink has to call <see cref="Filter"/>.</summary>
+    public void Submit(IRequestDoor door, Request request, IResponseSink sink)
+    {
+        RegionError? error = Admit(request);
+        if (error is null && request.Changes is not null)
+        {
+            sink = new PollSink(this, RequestNeeds.At(request, 0)!.Value, sink, BeginWatch(out error));
+        }
+
+        if (error is null)
+        {
+            door.Submit(request, sink);
+        }
+        else
+        {
+            sink.OnResponse(new Response { Id = request.Id, Error = error });
+        }
+    }
+
+    /// <summary>Checks a data request's rights, and charges it to the user's limits. Null = admitted.</summary>
+    public RegionError? Admit(Request request)
+    {
+        if (guard.Local.WhyUnsure is { } why && request.Routes is null)
+        {
+            return NotReady(why);
+        }
+
+        if (guard.Local.Current.Mode == AccessMode.Off)
+        {
+            return null;
+        }
+
+        (_, Identity who, UserLimits? limits) = Resolve();
+        if (who.Rights.FindMissing(request) is { } missing)
+        {
+            // A transaction asks for its status when its commit is in doubt, and stays so.
+            RegionError? denial = Deny(who, NameOf(request), missing);
+            denial?.MaybeApplied = request.Step is { Kind: StepKind.Ask };
+            return denial;
+        }
+
+        if (limits?.Take(who.User, request, Instant.Now(guard.Clock)) is { } limited)
+        {
+            guard.Audit(new(who, address, NameOf(request), AuditOutcome.Limited, default));
+            return limited;
+        }
+
+        bool mayLog = who.Rights.IsAudited || request.Write is not null;
+        for (int i = 0; mayLog && RequestNeeds.At(request, i) is { } need; i++)
+        {
+            if (who.Rights.IsAudited ? need.Key is not null : need.Right == AccessRight.DeleteRange)
+            {
+                guard.Audit(new(who, address, NameOf(request), AuditOutcome.Allowed, need));
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Checks one right, of a call or of a stream that is open already. Null = admitted.</summary>
+    public RegionError? Admit(string call, Need need) =>
+        need.Key is not null && guard.Local.WhyUnsure is { } why ? NotReady(why)
+        : guard.Local.Current.Mode != AccessMode.Off && Identity is var who && !who.Rights.Allows(need)
+            ? Deny(who, call, need)
+        : null;
+
+    /// <summary>Counts a watch until the returned action is called, which it must be after an error too.</summary>
+    public Action? BeginWatch(out RegionError? error)
+    {
+        (_, Identity who, UserLimits? limits) = Resolve();
+        error = limits?.BeginWatch(who.User);
+        return limits is null ? null : limits.EndWatch;
+    }
+
+    /// <summary>Charges a response to the user's limit of bytes.</summary>
+    public void Charge(IMessage response)
+    {
+        if (_resolved is { Limits: { } limits, Identity.User: { BytesPerSecond: > 0 } user })
+        {
+            limits.Charge(user, response.CalculateSize(), Instant.Now(guard.Clock));
+        }
+    }
+
+    /// <summary>Charges a response, and takes the write sessions of others out of it.</summary>
+    public void Filter(Response response)
+    {
+        Charge(response);
+        if (response is { Error.KeyHeld: not null } or { View: not null })
+        {
+            bool maySee = Identity is { Policy.Mode: not AccessMode.On } or { Rights.IsAdmin: true };
+            SessionSecrets.Hide(response, maySee, guard.EndTransaction);
+        }
+    }
+
+    private static string NameOf(Request request) => RequestNames.Of(RequestNames.KindOf(request));
+
+    private static RegionError NotReady(string why) => new() { Message = why, NotReady = new NotReady() };
+
+    private Resolved Resolve()
+    {
+        (Policy policy, string? shown) = (guard.Local.Current, _token);
+        if (_resolved is { } known && known.Identity.Policy == policy && ReferenceEquals(known.Token, shown)
+            && (known.Identity.ExpiresUnixMs == 0 || UnixMs() < known.Identity.ExpiresUnixMs))
+        {
+            return known;
+        }
+
+        Identity who = policy.Identify(shown is null ? null : Tokens.Hash(shown), certificateNames, UnixMs());
+        return _resolved = new Resolved(shown, who, guard.LimitsOf(who));
+    }
+
+    private long UnixMs() => guard.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+
+    private RegionError? Deny(Identity who, string call, Need need)
+    {
+        bool isOn = who.Policy.Mode == AccessMode.On;
+        bool isKnown = who.Credential.Length > 0;
+        guard.Audit(new(who, address, call, isOn ? AuditOutcome.Denied : AuditOutcome.WouldDeny, need));
+
+        // Two stores differ in their token for a moment after it was rotated.
+        bool isOtherStore = !isKnown && _token?.StartsWith(Tokens.StorePrefix, StringComparison.Ordinal) == true;
+        return !isOn ? null
+            : guard.Local.WhyUnsure is { } why ? NotReady(why)
+            : isOtherStore ? NotReady("the store token is not the current one of this store")
+            : new RegionError
+            {
+                Message = "access denied: " + (
+                    need.Right == Need.NoRule ? "this store knows no such request"
+                    : isKnown ? $"user {who.User.Name} lacks {need}"
+                    : _token is not null ? "the token is unknown or has expired"
+                    : $"the caller has no token and no user's certificate, and the user anonymous lacks {need}"),
+                InvalidRequest = new InvalidRequest { Denied = isKnown ? Denial.NoRight : Denial.Unauthenticated },
+            };
+    }
+
+    private sealed record Resolved(string? Token, Identity Identity, UserLimits? Limits);
+
+    /// <summary>A poll may have waited through a revocation.</summary>
+    private sealed class PollSink(Caller caller, Need need, IResponseSink inner, Action? ended) : IResponseSink
+    {
+        public IResponseSink Caller => inner.Caller;
+
+        public void OnResponse(Response response)
+        {
+            ended?.Invoke();
+            inner.OnResponse(response.Changes is not null && caller.Admit("watch", need) is { } error
+                ? new Response { Id = response.Id, Error = error }
+                : response);
+        }
+    }
+}

@@ -1,0 +1,222 @@
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Grpc.Core;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Tests;
+
+/// <summary>Every call, request and mutation of the .proto files on a real store, against a naive model.</summary>
+public sealed class AccessMatrixTests(ITestOutputHelper output)
+{
+    private static readonly string[] Keys = ["A", "a", "a\0", "ab", "b", "c", "d", "\xff", "\xff\xff"];
+
+    /// <summary>Each user's token is its name.</summary>
+    private static readonly Dictionary<string, (AccessRight Right, string Start, string End)[]> Users = new()
+    {
+        ["anonymous"] = [(AccessRight.Read, "a", "a\0")],
+        ["wrong"] = [],
+        ["nothing"] = [],
+        ["reader"] = [(AccessRight.Read, "a", "b"), (AccessRight.Read, "c", "d"), (AccessRight.View, "", "")],
+        ["writer"] = [(AccessRight.Write, "a", "b"), (AccessRight.Read, "b", "c"), (AccessRight.Write, "\xff", "")],
+        ["sweeper"] = [(AccessRight.DeleteRange, "", "ab"), (AccessRight.Monitor, "", "")],
+        ["operator"] = [(AccessRight.Operate, "", "")],
+        ["ann"] = [(AccessRight.Admin, "", "")],
+    };
+
+    private static IEnumerable<(string A, string B)> Ranges =>
+        from a in Keys.Prepend("") from b in Keys.Append("") where b == "" || Below(a, b) select (a, b);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public Task EveryWayIn_ForOneUser_AgreesWithTheModel() => CheckAsync(["reader"]);
+
+    [Long]
+    [Fact]
+    public Task EveryWayIn_ForAllUsers_AgreesWithTheModel() => CheckAsync(Users.Keys);
+
+    private async Task CheckAsync(IEnumerable<string> users)
+    {
+        await using var server = new RunningServer("unused", TestPorts.Addresses(3), "--engine", "memory");
+        await CloseAsync(server);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        int cells = 0;
+        foreach (string user in users)
+        {
+            foreach (MethodDescriptor method in new[] { KvReflection.Descriptor, AdminReflection.Descriptor }
+                .Append(AccessReflection.Descriptor).SelectMany(file => file.Services[0].Methods))
+            {
+                foreach ((IMessage request, bool allowed) in CasesOf(method, user))
+                {
+                    bool isDenied = await CallAsync(server, method, user, request) is null;
+                    Assert.True(isDenied != allowed, $"{user} {method.Name} {request}");
+                    cells++;
+                }
+            }
+
+            cells += await CheckPipelineAsync(server, user);
+            http.DefaultRequestHeaders.Authorization = user == "anonymous" ? null : new("Bearer", user);
+            foreach (string path in (await server.HttpAsync("/")).Body.Trim().Split(' ')
+                .Concat(["/dashboard/cluster.json", "/dashboard/region.json", "/dashboard/main.js"]))
+            {
+                using var page = await http.GetAsync($"http://{server.Options.HttpAddress}{path}", Token);
+                bool allowed = path is "/healthz" or "/readyz" || Has(user, AccessRight.Monitor);
+                Assert.Equal(!allowed, (int)page.StatusCode == (user is "anonymous" or "wrong" ? 401 : 403));
+                cells++;
+            }
+        }
+
+        output.WriteLine($"{cells} cells");
+    }
+
+    private static ByteString B(string key) => ByteString.CopyFrom(key, System.Text.Encoding.Latin1);
+
+    private static bool Below(string key, string end) => end == "" || string.CompareOrdinal(key, end) < 0;
+
+    private static bool Has(string user, AccessRight right, string key = "") => Users[user].Any(grant =>
+        grant.Right == AccessRight.Admin || right == AccessRight.Any
+        || ((grant.Right == right || (right is AccessRight.Read or AccessRight.Monitor && grant.Right == right + 1))
+            && string.CompareOrdinal(key, grant.Start) >= 0 && Below(key, grant.End)));
+
+    /// <summary>All bounds are among the keys, so these stand for all others.</summary>
+    private static bool Has(string user, AccessRight right, (string A, string B) range) => Keys.Prepend("")
+        .Where(key => string.CompareOrdinal(key, range.A) >= 0 && Below(key, range.B)).All(k => Has(user, right, k));
+
+    /// <summary>Each kind alone, and behind a check that most users may do.</summary>
+    private static IEnumerable<(Mutation[] All, bool Allowed)> Writes(string user) =>
+        from kind in Enum.GetValues<MutationKind>()
+        from at in kind == MutationKind.DeleteRange ? Ranges : Keys.Select(key => (A: key, B: ""))
+        from isSecond in (bool[])[false, true]
+        let last = new Mutation { Kind = kind, Key = B(at.A), EndKey = B(at.B) }
+        select (isSecond ? [new() { Kind = MutationKind.Check, Key = B("a") }, last] : new[] { last },
+            (!isSecond || Has(user, AccessRight.Read, "a")) && (kind == MutationKind.DeleteRange
+                ? Has(user, AccessRight.DeleteRange, at)
+                : Has(user, kind == MutationKind.Check ? AccessRight.Read : AccessRight.Write, at.A)));
+
+    private static IEnumerable<(IMessage, bool)> CasesOf(MethodDescriptor method, string user) =>
+        method.Name == "Pipeline" ? [] : CasesOf(method.InputType, user);
+
+    private static IEnumerable<(IMessage Message, bool Allowed)> CasesOf(MessageDescriptor type, string user)
+    {
+        IMessage With(params (string Field, object Value)[] fields)
+        {
+            IMessage message = type.Parser.ParseFrom(ByteString.Empty);
+            foreach ((string field, object value) in fields)
+            {
+                IFieldAccessor place = type.Fields[field].Accessor;
+                if (place.GetValue(message) is System.Collections.IList list)
+                {
+                    Array.ForEach((object[])value, one => list.Add(one));
+                }
+                else
+                {
+                    place.SetValue(message, value);
+                }
+            }
+
+            return message;
+        }
+
+        bool Reads(string key) => Has(user, AccessRight.Read, key);
+        return type.Name.Replace("Request", "").Replace("Command", "") switch
+        {
+            "Get" => Keys.Select(key => (With(("key", B(key))), Reads(key))),
+            "Put" or "Delete" => Keys.Select(key => (With(("key", B(key))), Has(user, AccessRight.Write, key))),
+            "MultiGet" => Keys.Select(key => (With(("keys", new[] { B("a"), B(key) })), Reads("a") && Reads(key))),
+            "Write" or "Transact" => Writes(user).Select(one => (With(("mutations", one.All)), one.Allowed)),
+            "Scan" or "Watch" or "ViewPage" => Ranges.Select(at => (With(("start_key", B(at.A)), ("end_key", B(at.B))),
+                Has(user, AccessRight.Read, at) && (type.Name[0] != 'V' || Has(user, AccessRight.View)))),
+            "Changes" => Ranges.Select(at => (
+                With(("steps", new[] { new RevisionStep { StartKey = B(at.A) } }), ("end_key", B(at.B))),
+                Has(user, AccessRight.Read, at))),
+            "TransactionStep" =>
+                from kind in Enum.GetValues<StepKind>()
+                from write in kind <= StepKind.Decide ? Writes(user) : [([], Has(user, AccessRight.Any))]
+                from anchor in (string[])["a", "d"]
+                select (With(("kind", kind), ("key", B(anchor)), ("mutations", write.All)),
+                    write.Allowed && (kind is not (StepKind.Hold or StepKind.Ask) || Reads(anchor))),
+            "ViewStep" => [(With(), Has(user, AccessRight.View))],
+            "Routes" => [(With(), Has(user, AccessRight.Any))],
+            "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" => [(With(), user == "ann")],
+            var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')
+                .Any(name.Contains) ? AccessRight.Monitor : AccessRight.Operate))],
+        };
+    }
+
+    private static async Task<int> CheckPipelineAsync(RunningServer server, string user)
+    {
+        var cases = Request.Descriptor.Oneofs[0].Fields.SelectMany(
+            field => CasesOf(field.MessageType, user).Select(one => (Field: field, one.Message, one.Allowed))).ToList();
+        using var stream = server.Channel.OpenDuplex(
+            new Rpc.GrpcMethod<PipelineRequest, PipelineResponse>(KvReflection.Descriptor.Services[0], "Pipeline"));
+        foreach (int[] ids in Enumerable.Range(0, cases.Count).Chunk(500))
+        {
+            var message = new PipelineRequest { Token = user == "anonymous" ? "" : user };
+            foreach (int id in ids)
+            {
+                message.Requests.Add(new Request { Id = (ulong)id });
+                cases[id].Field.Accessor.SetValue(message.Requests[^1], cases[id].Message);
+            }
+
+            await stream.WriteAsync(message);
+        }
+
+        for (int seen = 0; seen < cases.Count;)
+        {
+            foreach (Response response in (await stream.ReadAsync())!.Responses)
+            {
+                bool isDenied = response.Error is { InvalidRequest.Denied: not Denial.None };
+                Assert.True(isDenied != cases[(int)response.Id].Allowed, $"{user} {cases[(int)response.Id]}");
+                seen++;
+            }
+        }
+
+        return cases.Count;
+    }
+
+    /// <summary>The status after the first response; null = denied.</summary>
+    private static async Task<StatusCode?> CallAsync(
+        RunningServer server, MethodDescriptor method, string user, IMessage request)
+    {
+        var bytes = new Marshaller<byte[]>(data => data, data => data);
+        using var call = server.Channel.Invoker.AsyncServerStreamingCall(
+            new Method<byte[], byte[]>(MethodType.ServerStreaming, method.Service.FullName, method.Name, bytes, bytes),
+            null, new(user == "anonymous" ? [] : [new("authorization", "Bearer " + user)]), request.ToByteArray());
+        try
+        {
+            await call.ResponseStream.MoveNext(Token);
+            return StatusCode.OK;
+        }
+        catch (RpcException e)
+        {
+            var denial = user is "anonymous" or "wrong" ? StatusCode.Unauthenticated : StatusCode.PermissionDenied;
+            return e.StatusCode == denial ? null : e.StatusCode;
+        }
+    }
+
+    private static async Task CloseAsync(RunningServer server)
+    {
+        await server.PutAsync("a", "1");
+        var policy = new AccessPolicy();
+        foreach ((string name, var grants) in Users.Where(user => user.Key != "wrong"))
+        {
+            policy.Roles.Add(new AccessRole { Name = name });
+            policy.Roles[^1].Grants.Add(grants.Select(
+                one => new AccessGrant { Right = one.Right, StartKey = B(one.Start), EndKey = B(one.End) }));
+            policy.Users.Add(new AccessUser { Name = name, Roles = { name } });
+            policy.Users[^1].Tokens.Add(name == "anonymous" ? [] : [Tokens.Of(Tokens.Hash(name))]);
+        }
+
+        await using var admin = new KvAdmin(new KvClientOptions
+        {
+            Seeds = [server.Options.ClientAddress],
+            Token = "ann",
+            OperationTimeout = TimeSpan.FromMinutes(2),
+        });
+        await admin.SetPolicyAsync(new() { Policy = policy }, Token);
+        await admin.SetPolicyAsync(new() { Policy = new(policy) { Version = 1, Mode = AccessMode.On } }, Token);
+    }
+}

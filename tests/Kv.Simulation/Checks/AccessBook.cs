@@ -1,0 +1,88 @@
+// Owns the access policy of a simulated world, and judges each request by it (Access law). A policy follows from its
+// version alone, so a change in doubt needs no bookkeeping. The user app always has its rights, and guest now and then.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Store.Access;
+
+namespace Kv.Simulation.Checks;
+
+public sealed class AccessBook(ulong seed, Action<string> problem)
+{
+    private readonly Dictionary<StoreId, ulong> _confirmed = [];
+    private readonly HashSet<ByteString> _sessions = [];
+
+    /// <summary>The highest version that placement has acknowledged.</summary>
+    public ulong Acknowledged { get; private set; }
+
+    public int Denials { get; private set; }
+
+    /// <summary>Asks a store to change the policy, which it does if it runs placement.</summary>
+    public void Change(SimStore store)
+    {
+        ulong old = store.Store!.Policy.Current.Version;
+        var role = new AccessRole { Name = "all" };
+        role.Grants.Add(Enumerable.Range(1, 4).Select(right => new AccessGrant { Right = (AccessRight)right }));
+        var policy = new AccessPolicy
+        {
+            Version = old,
+            Mode = ModeOf(old + 1),
+            Roles = { role, new AccessRole { Name = $"of-{old + 1}" } },
+            Users = { User("ann", "admin"), User("app", "all"), User("guest", RolesOfGuest(old + 1)) },
+        };
+        store.Placement!.Ask(
+            new SetPolicyRequest { Policy = policy, RotateStoreToken = old % 3 == 0 }, "ann", $"kvs_{old}", answer =>
+            {
+                ulong version = answer.Value?.Change?.Version ?? 0;
+                Require(version == 0 || version != Acknowledged, $"version {version} was acknowledged twice");
+                Acknowledged = Math.Max(Acknowledged, version);
+            });
+    }
+
+    /// <summary>Returns the check of the response.</summary>
+    public Action<Response> OnRequest(SimStore store, string token, Request request)
+    {
+        LocalPolicy local = store.Store!.Policy;
+        ulong version = local.Current.Version;
+        ulong confirmed = _confirmed[store.Id] = Math.Max(_confirmed.GetValueOrDefault(store.Id), local.Confirmed);
+        Require(version >= confirmed || store.WasHarmed, $"store {store.Id} fell from {confirmed} to {version}");
+        _sessions.Add(request.Step?.Identity?.Session ?? ByteString.Empty);
+        bool Denies(ulong at) => token == "guest" && ModeOf(at) == AccessMode.On && RolesOfGuest(at) is not ["all"]
+            && !(RolesOfGuest(at) is ["monitor"]
+                && request is { Routes: not null } or { Step.Kind: StepKind.Settle or StepKind.Forget });
+        return response =>
+        {
+            bool mayNot = Denies(version) || (request.Changes is not null && Denies(local.Current.Version));
+            bool isDenied = response.Error is { InvalidRequest.Denied: not Denial.None };
+            Denials += isDenied ? 1 : 0;
+            Require(mayNot ? response.Error is not null : !isDenied, mayNot ? "a revoked user was served" : "a denial");
+            if (ModeOf(local.Current.Version) == AccessMode.On && token is "app" or "guest")
+            {
+                Require(
+                    response.Error?.KeyHeld?.Transaction is null
+                    && response.View?.Holds.Select(hold => hold.Transaction).Concat(response.View.Verdicts)
+                        .Any(id => _sessions.Contains(id.Session)) != true,
+                    "a response reveals a write session");
+            }
+        };
+    }
+
+    private static AccessUser User(string name, params string[] roles) =>
+        new() { Name = name, Roles = { roles }, Tokens = { Tokens.Of(Tokens.Hash(name)) } };
+
+    private int Draw(ulong version) => new DeterministicRandom(seed + (version << 32)).Next(32);
+
+    private AccessMode ModeOf(ulong version) => version < 2 ? 0 : (AccessMode)Math.Min(Draw(version) % 8, 2);
+
+    private string[] RolesOfGuest(ulong version) =>
+        Draw(version) switch { < 8 => [], < 16 => ["monitor"], _ => ["all"] };
+
+    private void Require(bool holds, string what)
+    {
+        if (!holds)
+        {
+            problem("against the access policy: " + what);
+        }
+    }
+}
