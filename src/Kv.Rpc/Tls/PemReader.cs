@@ -104,7 +104,7 @@ internal static class PemReader
             {
                 return Usable(X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key));
             }
-            catch (Exception e) when (e is CryptographicException or ArgumentException)
+            catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
             {
                 // Another certificate's key, or none at all.
             }

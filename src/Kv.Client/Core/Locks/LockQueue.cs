@@ -10,6 +10,12 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
 {
     private const int LotDigits = 8;
 
+    /// <summary>
+    /// When the ticket before its own is gone, a waiter looks back so many numbers from there: the engine has to step
+    /// over each deleted ticket. Behind a wider gap it competes with the head of the queue.
+    /// </summary>
+    private const ulong LookBackMax = 64;
+
     /// <summary>Between two reads, where there is no watch.</summary>
     private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
 
@@ -22,7 +28,9 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     private readonly string _prefix = name + "#waiting/";
     private bool _polls;
     private bool _hasNoTickets;
-    private byte[]? _lastFound;
+
+    /// <summary>The number of the ticket that was found last; 0 = none.</summary>
+    private ulong _found;
 
     /// <summary>Real time, so that a waiter sees a release while a test's clock stands still.</summary>
     private TimeProvider Clock => options.Clock ?? TimeProvider.System;
@@ -30,11 +38,15 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     /// <summary>The last ticket before this one, or of all; null = there is none.</summary>
     public async ValueTask<byte[]?> FindBeforeAsync(KvLock? ticket, CancellationToken cancellationToken)
     {
-        var last = new ScanOptions { Start = _prefix, End = ticket?.Name ?? _prefix + "g", Reverse = true, Limit = 1 };
+        string start = ticket is null || _found < LookBackMax ? _prefix : $"{_prefix}{_found - LookBackMax:x16}";
+        var last = new ScanOptions { Start = start, End = ticket?.Name ?? _prefix + "g", Reverse = true, Limit = 1 };
         try
         {
-            return _lastFound = await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
+            byte[]? key = await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
                 .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
+            ReadOnlySpan<byte> digits = key.AsSpan(key is null ? 0 : Encoding.UTF8.GetByteCount(_prefix));
+            _found = Utf8Parser.TryParse(digits, out ulong number, out _, 'x') ? number : 0;
+            return key;
         }
         catch (Exception e) when (
             e is KvInvalidRequestException or KvAccessDeniedException
@@ -56,8 +68,8 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
             return null;
         }
 
-        ReadOnlySpan<byte> last = _lastFound.AsSpan(_lastFound is null ? 0 : Encoding.UTF8.GetByteCount(_prefix));
-        ulong number = Utf8Parser.TryParse(last, out ulong before, out _, 'x') ? before + 1 : 0;
+        // Any number would do for a new queue. This one lies above the deleted tickets of earlier queues.
+        (ulong number, _found) = (_found > 0 ? _found + 1 : (ulong)Clock.GetUtcNow().Ticks, 0);
         string ticket = $"{_prefix}{number:x16}-{RandomNumberGenerator.GetHexString(LotDigits, lowercase: true)}";
         try
         {
