@@ -45,6 +45,10 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     public void Seeds_WithWallClocksFarApart_LeaveNoWriteUndeterminedAfterTheHealing(ulong seed) =>
         Assert.Empty(new SimCluster(new RunSettings().OptionsOf(seed)).Run().Problems);
 
+    [Fact]
+    public void CorruptPeer_WhoseLeaderJoinedAfterItStoppedApplying_IsRebuilt() =>
+        Assert.Empty(new SimCluster(new RunSettings().OptionsOf(6_356)).Run().Problems);
+
     /// <summary>One read of a good history is changed to a stale one: both checkers must name it.</summary>
     [Fact]
     public void Canary_AStaleReadIsTold_BothCheckersFindIt()

@@ -115,8 +115,11 @@ internal sealed class DataHealing(LoopParts loop)
     private void AskForData(StorePeer peer)
     {
         loop.Sleep.Wake(peer);
-        if (!peer.Core.IsLeader && peer.Handle.Descriptor.PeerOf(peer.Core.Leader) is { } leader)
+
+        // It applies nothing, so its membership may lack the leader.
+        if (!peer.Core.IsLeader && peer.StoreOf(peer.Core.Leader) is { IsNone: false } store)
         {
+            var leader = new Protocol.PeerDescriptor(peer.Core.Leader, store, default);
             loop.Outbox.Notify(peer, leader, NoticeKind.DataDamaged, peer.Handle.Applied);
         }
     }
