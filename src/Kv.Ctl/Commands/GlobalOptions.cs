@@ -26,7 +26,7 @@ internal sealed class GlobalOptions
     private readonly Option<OutputFormat> _output;
     private readonly Option<TimeSpan> _timeout;
 
-    // Opened once, since the file may be a pipe.
+    // Opened once, since the file may be a pipe, and only when needed, since it may be lost.
     private Func<string>? _token;
 
     public GlobalOptions(CtlEnvironment environment)
@@ -94,7 +94,8 @@ internal sealed class GlobalOptions
             IsTimeoutGiven: parsed.GetResult(_timeout) is { Implicit: false },
             isTls ? tls : null)
         {
-            Token = _token ??= ClientToken.Open(new KvClientOptions { TokenFile = parsed.GetValue(_tokenFile) }),
+            Token = parsed.GetValue(_tokenFile) is not { } path ? null
+                : () => (_token ??= ClientToken.Open(new KvClientOptions { TokenFile = path })!)(),
         };
     }
 

@@ -13,6 +13,10 @@ internal sealed record ConnectionSettings(
     /// <summary>Gives the current token; null = there is none.</summary>
     public Func<string>? Token { get; init; }
 
-    public KvClientOptions ToOptions() =>
-        new() { Seeds = Seeds, OperationTimeout = Timeout, Tls = Tls, TokenSource = Token };
+    public KvClientOptions ToOptions()
+    {
+        // A bad token file has to fail here, and not inside a connection.
+        Token?.Invoke();
+        return new() { Seeds = Seeds, OperationTimeout = Timeout, Tls = Tls, TokenSource = Token };
+    }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Kv.Protocol.Access;
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 using Kv.Server.Folder;
 using Kv.Server.Options;
@@ -34,7 +35,13 @@ internal sealed class StoreAccess : IAsyncDisposable
             IsExposed = options.Tls is null && !ports.All(static port => IPAddress.IsLoopback(port.Address)),
             OnDurable = SaveToken,
         };
-        Policy.Load(folder.Engine, ReadToken());
+
+        // An undecided bootstrap may still be given up, with its policy.
+        if (folder.Meta.Load().Step is FoundingStep.None or FoundingStep.Committed)
+        {
+            Policy.Load(folder.Engine, ReadToken());
+        }
+
         if (Policy is { IsExposed: true, Current.Mode: AccessMode.On })
         {
             log.LogWarning(AccessService.Exposed);

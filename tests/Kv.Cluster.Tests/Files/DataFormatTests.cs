@@ -58,6 +58,12 @@ public sealed partial class DataFormatTests : IDisposable
         }
     }
 
+    /// <summary>Format 3 with what protocol 7 adds: delete notes, kept changes and an access policy.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfProtocol7_OpensWithEveryKeyAndSequence() =>
+        AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-7.tar.gz", 100);
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Fact]
     public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence()
