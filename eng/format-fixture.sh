@@ -9,9 +9,9 @@
 # over three regions, the deletes that a watch makes regions remember, a user;
 # one store was stopped, two were ended by SIGKILL.
 set -euo pipefail
-# shellcheck source=eng/environment.sh
 [[ $# == 1 ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz\n' >&2; exit 2; }
 archive=$(realpath "$1")
+# shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
 folder=$(mktemp -d)
