@@ -12,6 +12,14 @@ public sealed class PollTests : IDisposable
 
     public PollTests()
     {
+        // In the first hour after 1970, sleeping regions sweep at once anyway.
+        for (ulong store = 1; store <= 3; store++)
+        {
+            _group[store].Kill();
+            _group[store].WallClockOffset = TimeSpan.FromDays(1);
+            _group[store].Start();
+        }
+
         _leader = _group.AwaitLeader();
 
         // The first poll wakes the region by a quorum round, which later polls rely on.
