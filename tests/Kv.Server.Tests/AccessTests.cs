@@ -48,6 +48,29 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
+    public void RejectedRetries_DoNotProlongTheWait()
+    {
+        Set(new AccessUser { Roles = { "admin" }, BytesPerSecond = 1_000 });
+        Assert.Null(_cart.Admit(Get(new string('k', 1_500))));
+
+        for (int i = 0; i < 100; i++)
+        {
+            _cart.Filter(new Response { Error = _cart.Admit(Get("a")) });
+        }
+
+        _clock.Seconds++;
+        Assert.Null(_cart.Admit(Get("a")));
+    }
+
+    [Fact]
+    public void Audit_TakesADetailThatWasTruncatedInsideACharacter()
+    {
+        _audit.Add(new AuditEvent(_cart.Identity, "", "SetRules", AuditOutcome.Done, default) { Detail = "a\ud83d" });
+
+        Assert.StartsWith("a", Assert.Single(Lines()).GetProperty("detail").GetString());
+    }
+
+    [Fact]
     public void Audit_KeepsAKeyInOneField_AndCountsRepeats()
     {
         const string Key = "a\",\"user\":\"ann\"}\r\n{\u2028";

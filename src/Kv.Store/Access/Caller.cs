@@ -106,7 +106,12 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// <summary>Charges a response, and takes the write sessions of others out of it.</summary>
     public void Filter(Response response)
     {
-        Charge(response);
+        // Charging rejections would keep a user who retries over the limit.
+        if (response.Error is null)
+        {
+            Charge(response);
+        }
+
         if (response is { Error.KeyHeld: not null } or { View: not null })
         {
             bool maySee = Identity is { Policy.Mode: not AccessMode.On } or { Rights.IsAdmin: true };

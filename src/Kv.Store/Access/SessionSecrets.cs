@@ -1,4 +1,4 @@
-// Owns what a response tells of other callers' transactions. Whoever knows a write session can resolve its intents and
+// Owns what a response tells of other callers' transactions. Anyone with a write session can resolve its intents and
 // void its writes (Access law).
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;

@@ -41,7 +41,7 @@ public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
         await RunAsync(shell, Example("mode on"));
         var no = await Assert.ThrowsAsync<KvAccessDeniedException>(async () => await stranger.PutAsync("a", Canary));
         string oldToken = File.ReadAllText(_folder["cart.token"]).Trim();
-        await RunAsync(shell, Example("--old-tokens") + Example("user limit") + Example("access export"));
+        await RunAsync(shell, Example("--old-tokens") + Example("user limit") + Example("access apply"));
         File.Delete(_folder["ann.token"]);
         await RunAsync(shell, Example("access recover") + "kvctl config set placement.votersPerRegion 3");
         await stop.CancelAsync();
