@@ -26,6 +26,9 @@ public sealed class KvChanges : IReadOnlyList<KvChange>
 
     internal ChangesResponse Response { get; }
 
+    /// <summary>Its memory, with the objects around the bytes.</summary>
+    internal long Bytes => field > 0 ? field : field = 512 + (128L * Count) + Response.CalculateSize();
+
     /// <inheritdoc/>
     public KvChange this[int index] => Convert(Response.Changes[index]);
 

@@ -105,6 +105,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal AbandonedTransactions Abandoned { get; }
 
+    internal Dictionary<(Protocol.Watching.KeyInterval, bool, int), WatchOperation> SharedWatches { get; } = [];
+
     internal List<StoreLane> Lanes => _stores.Lanes;
 
     internal ulong ClusterId => _clusterId;
@@ -212,10 +214,11 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     {
         ClientMetrics.OnWait(kind);
         call.HopCount = 0;
-        int ms = call.NextWaitMs(kind, _random, floorMs);
-        call.WaitNumber++;
-        _waits.Enqueue((call, call.WaitNumber), (Now.PlusMs(ms), ++_waitOrder));
+        DispatchAfter(call, call.NextWaitMs(kind, _random, floorMs));
     }
+
+    internal void DispatchAfter(Call call, int ms) =>
+        _waits.Enqueue((call, ++call.WaitNumber), (Now.PlusMs(ms), ++_waitOrder));
 
     internal void Learn(RegionRoute route)
     {

@@ -67,6 +67,45 @@ public abstract partial class ClientConformance
         Assert.Equal(["a0", "a1", "a2", "a3", "a4"], keys);
     }
 
+    [Fact]
+    public async Task Watches_OfOneRange_GetEveryChange_WhileOthersStallOrEnd()
+    {
+        var small = new KvWatchOptions { BufferBytes = 2_000 };
+        var reading = Enumerable.Range(0, 6).Select(_ => Watch(new("a", "b"), small)).ToList();
+        foreach (IAsyncEnumerator<KvChanges> watch in reading)
+        {
+            await NextAsync(watch);
+        }
+
+        await using IAsyncEnumerator<KvChanges> first = reading[0], last = reading[5];
+        reading = reading[1..5];
+        for (int i = 0; i < 20; i++)
+        {
+            await Kv.PutAsync("a", $"{i}", Ct);
+            foreach (IAsyncEnumerator<KvChanges> watch in reading)
+            {
+                Assert.Equal($"Put a={i}", await NextAsync(watch));
+            }
+
+            if (i % 5 == 4)
+            {
+                await reading[0].DisposeAsync();
+                reading.RemoveAt(0);
+            }
+        }
+
+        foreach (IAsyncEnumerator<KvChanges> stalled in new[] { first, last })
+        {
+            List<string> seen = [];
+            while (seen is not [.., "Put a=19"])
+            {
+                seen.AddRange((await NextAsync(stalled)).Split(", "));
+            }
+
+            Assert.Equal(Enumerable.Range(0, 20).Select(i => $"Put a={i}"), seen);
+        }
+    }
+
     private IAsyncEnumerator<KvChanges> Watch(KvRange range, KvWatchOptions? options = null) =>
         Kv.WatchAsync(range, options, Ct).GetAsyncEnumerator(Ct);
 

@@ -1,5 +1,6 @@
 // Owns one watch: its cursor, and one poll for each region of its range. It has no deadline, and waits through outages.
 // Invariant: every key belongs to exactly one poll, and only that poll's response moves its cursor (Change law).
+// Watches with the same range and cursor have the same future, so one of them polls for all.
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -18,8 +19,15 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
     private const ulong Unknown = ulong.MaxValue;
 
+    /// <summary>After a small response with so many changes, the next polls wait and fetch more at once.</summary>
+    private const int BusyChanges = 4;
+    private const int BusyBytesMax = 64 << 10;
+    private const int BusyPauseMs = 16;
+
     private readonly WatchPolls _polls = new();
     private readonly Queue<RegionCall> _paused = new();
+    private readonly List<WatchOperation> _sharers = [];
+    private bool _isResting;
     private ClientPump? _pump;
     private KvCursor _cursor = options.From ?? new KvCursor(0, RevisionMap.Zero);
 
@@ -35,11 +43,14 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
     internal override int ParkMs => 5_000;
 
+    private bool IsFull => Interlocked.Read(ref _bufferedBytes) >= options.BufferBytes;
+
+    private (KeyInterval, bool, int) Subject => (range, options.KeysOnly, options.BufferBytes);
+
     /// <summary>Safe from any thread.</summary>
     public void OnRead(KvChanges batch)
     {
-        long cost = CostOf(batch);
-        if (Interlocked.Add(ref _bufferedBytes, -cost) + cost >= options.BufferBytes)
+        if (Interlocked.Add(ref _bufferedBytes, -batch.Bytes) + batch.Bytes >= options.BufferBytes)
         {
             _pump!.Post(Resume);
         }
@@ -112,14 +123,25 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
                 .With(span, target => reached >= target ? 0 : target);
         }
 
+        _sharers.RemoveAll(static sharer => sharer.IsCompleted);
         if (hasMoved || wasCurrent != _targets.IsZero)
         {
             var batch = new KvChanges(result, _cursor, _targets.IsZero);
-            Interlocked.Add(ref _bufferedBytes, CostOf(batch));
-            deliver(batch);
+            Deliver(batch);
+            _sharers.ForEach(sharer => sharer.Deliver(batch));
+            Release(sharer => IsFull || sharer.IsFull);
+            if (wasCurrent && !_isResting && IsBusy(batch))
+            {
+                _isResting = true;
+                pump.DispatchAfter(new WaitCall(this, EndRest), BusyPauseMs);
+            }
         }
 
-        Poll(keys);
+        if (!TryShare(pump.SharedWatches))
+        {
+            Poll(keys);
+        }
+
         return true;
     }
 
@@ -133,10 +155,64 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
         cause ?? new KvException($"the watch {what}");
 
-    internal override void DetachCalls() => _polls.DetachAll();
+    internal override void DetachCalls()
+    {
+        _polls.DetachAll();
+        Release(static _ => true);
+        if (_pump!.SharedWatches.GetValueOrDefault(Subject) == this)
+        {
+            _pump.SharedWatches.Remove(Subject);
+        }
+    }
 
-    /// <summary>With the objects around the bytes.</summary>
-    private static long CostOf(KvChanges batch) => 512 + (128L * batch.Count) + batch.Response.CalculateSize();
+    private bool IsBusy(KvChanges batch) => !batch.IsFolded && batch.Count >= BusyChanges
+        && batch.Bytes < Math.Min(BusyBytesMax, options.BufferBytes / _polls.Count / 2)
+        && batch.Response.Changes[0].Revision != batch.Response.Changes[^1].Revision;
+
+    private void Deliver(KvChanges batch)
+    {
+        _cursor = batch.Cursor;
+        Interlocked.Add(ref _bufferedBytes, batch.Bytes);
+        deliver(batch);
+    }
+
+    /// <summary>Called with no poll open. True = another watch polls for this one from now on.</summary>
+    private bool TryShare(Dictionary<(KeyInterval, bool, int), WatchOperation> shared)
+    {
+        if (_polls.Count > 1 || !_targets.IsZero || IsFull)
+        {
+            return false;
+        }
+
+        if (shared.TryGetValue(Subject, out WatchOperation? other) && other != this && !other.IsFull
+            && other._cursor.Revisions.Within(KeyInterval.All).SequenceEqual(_cursor.Revisions.Within(KeyInterval.All)))
+        {
+            other._sharers.AddRange([this, .. _sharers]);
+            _sharers.Clear();
+            return true;
+        }
+
+        shared[Subject] = this;
+        return false;
+    }
+
+    /// <summary>Lets sharers poll for themselves again, so that no reader waits for another.</summary>
+    private void Release(Predicate<WatchOperation> leaves) => _sharers.RemoveAll(sharer =>
+    {
+        bool isLeaving = leaves(sharer);
+        if (isLeaving)
+        {
+            sharer.Poll(range);
+        }
+
+        return isLeaving;
+    });
+
+    private void EndRest()
+    {
+        _isResting = false;
+        Resume();
+    }
 
     private void Poll(KeyInterval keys)
     {
@@ -148,7 +224,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
     private void Resume()
     {
-        while (Interlocked.Read(ref _bufferedBytes) < options.BufferBytes && _paused.TryDequeue(out RegionCall? call))
+        while (!_isResting && !IsFull && _paused.TryDequeue(out RegionCall? call))
         {
             _pump!.DispatchSoon(call);
         }
