@@ -22,6 +22,7 @@ glibc=$(objdump -T artifacts/native/{kvserver,kvctl,librocksdb.so} | grep -oP 'G
 mkdir -p "$out" "$root"/{DEBIAN,etc/kvstore,lib/systemd/system,opt/kvstore,usr/bin,usr/share/doc/kvstore}
 install -t "$root/opt/kvstore" artifacts/native/{kvserver,kvctl,librocksdb.so} config/backup/kvbackup.sh
 cp -r README.md CHANGELOG.md LICENSE docs config "$root/usr/share/doc/kvstore"
+install -D -m 644 -t "$root/opt/kvstore/proto/kv/v1" src/Kv.Protocol/proto/kv/v1/*.proto
 chmod -R a+rX "$root"
 tar --owner 0 --group 0 -czf "$out/kvstore-$version-linux-$(uname -m).tar.gz" \
   -C "$root/opt" kvstore -C "$root/usr/share/doc" kvstore

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
-# The dashboard's scripts go through Biome and TypeScript's checker. The compiler's analyzers run in every build.
+# The dashboard's scripts go through Biome and TypeScript's checker, the Python package through Ruff and mypy.
+# The compiler's analyzers run in every build.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -12,4 +13,7 @@ eng/setup.sh --lint
 artifacts/browser/node_modules/.bin/biome ci --error-on-warnings
 artifacts/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 \
   --module es2022 src/Kv.Server/Dashboard/{types.d.ts,web/*.js}
+PATH=$PWD/artifacts/tools/lint/bin:$PATH
+hash ruff mypy || stop "install ruff, mypy and types-protobuf, or micromamba"
+(cd clients/python && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)
 say "the linters and formatters found nothing, after $SECONDS s"

@@ -54,6 +54,8 @@ missing_packages() {
     command -v chromium >/dev/null 2>&1 || echo chromium
     command -v prometheus >/dev/null 2>&1 || echo prometheus
     command -v ip >/dev/null 2>&1 || echo iproute2
+    command -v curl >/dev/null 2>&1 || echo curl
+    /usr/bin/python3 -c 'import ensurepip, wheel' 2>/dev/null || printf '%s\n' python3-venv python3-wheel
     command -v socat >/dev/null 2>&1 || echo socat
     command -v systemd-analyze >/dev/null 2>&1 || echo systemd
   fi
@@ -131,6 +133,15 @@ install_node_modules() {
     say "npm could not install what $from needs, and its tests are skipped (whole output: $log)"
 }
 
+# Installs programs that Debian lacks from conda-forge. Without micromamba they have to be in PATH.
+install_programs() {
+  local folder=$PWD/artifacts/tools/$purpose log=artifacts/micromamba.log
+  if [ ! -x "$folder/bin/${1%%=*}" ] && command -v micromamba >/dev/null; then
+    micromamba create -y -p "$folder" --override-channels -c conda-forge "$@" >"$log" 2>&1 </dev/null ||
+      report_missing "micromamba could not install $* (whole output: $log)"
+  fi
+}
+
 check_sdk
 install_packages
 case "$purpose" in
@@ -138,7 +149,14 @@ case "$purpose" in
     install_node_modules tests/Kv.Rpc.Tests/js artifacts/js
     restore KvStore.sln
     ;;
-  long | lint) install_node_modules tests/browser artifacts/browser ;;
+  long)
+    install_node_modules tests/browser artifacts/browser
+    install_programs grpcurl
+    ;;
+  lint)
+    install_node_modules tests/browser artifacts/browser
+    install_programs ruff=0.16 mypy=2 types-protobuf
+    ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.
 esac

@@ -8,7 +8,7 @@ internal sealed record BenchOptions
 {
     public const string Usage =
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
-        + "[--stores 3] [--trace PERCENT] [--access FLOOD] "
+        + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
@@ -22,6 +22,9 @@ internal sealed record BenchOptions
 
     /// <summary>Mode on, while another user sends so many times their limit; null = mode off.</summary>
     public int? AccessFlood { get; private init; }
+
+    /// <summary>grpc or http; null = the client library.</summary>
+    public string? Via { get; private init; }
 
     public int Keys { get; private init; } = 100_000;
 
@@ -85,6 +88,7 @@ internal sealed record BenchOptions
                 "--stores" => options with { Stores = Number(value, 1, 3) },
                 "--trace" => options with { TracePercent = Number(value, 0, 100) },
                 "--access" => options with { AccessFlood = Number(value, 0, 100) },
+                "--via" when value is "grpc" or "http" => options with { Via = value },
                 "--keys" => options with { Keys = Number(value, 1_000, 100_000_000) },
                 "--value" => options with { ValueBytes = Number(value, 1, 1 << 20) },
                 "--seconds" => options with { Seconds = Number(value, 1, 3_600) },

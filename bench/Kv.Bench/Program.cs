@@ -95,7 +95,7 @@ try
                     "--log-level", "warn", "--set", "placement.regionBytesMax=0", "--set",
                     "placement.regionKeysMax=0", "--set", "placement.leaderTransfersMax=0",
                 ]
-                : ["--log-level", "warn"]);
+                : options.Via == "http" ? ["--log-level", "warn", "--set", "http.api=true"] : ["--log-level", "warn"]);
         cluster.Start();
         var splits = Enumerable.Range(1, options.Regions - 1)
             .Select(i => (ReadOnlyMemory<byte>)Records.PlaceOf(i, options.Regions));
@@ -118,6 +118,12 @@ try
         target = await KvTarget.ConnectAsync(cluster.Seeds, options.AccessFlood is null ? null : ClosedCluster.User);
     }
 
+    target = options.Via switch
+    {
+        "http" => new HttpTarget(target, [.. metrics.Select(static url => new Uri(url).Authority)]),
+        "grpc" when cluster is not null => await GatewayTarget.ConnectAsync(target, cluster.Seeds),
+        _ => target,
+    };
     string metric = options.Etcd.Count > 0 ? "etcd_disk_wal_fsync_duration_seconds_count" : "kv_log_syncs_total";
     string allocated = options.Etcd.Count > 0 ? "go_memstats_alloc_bytes_total" : "dotnet_gc_heap_total_allocated";
     var workload = new Workload(target, new Records(options.Keys, options.ValueBytes));

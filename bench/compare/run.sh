@@ -16,6 +16,7 @@
 #   (README.md beside this script defines the other kinds: transactions, YCSB, watches and locks)
 #   Each kind gets a new cluster, unless it follows a plus: put+get reads right after the writes.
 #   --keys 100000  --value 256    the number of keys that are loaded first, and the bytes of a value
+#   --via grpc|http  puts and gets without the client library: unary calls that a store forwards, or HTTP
 #   --data FOLDER    where the targets keep their data (TMPDIR, otherwise /tmp)
 #
 # Each target gets the rest of the environment as it is.
@@ -35,6 +36,7 @@ rounds=3
 seconds=5
 keys=
 value=
+via=
 data=${TMPDIR:-/tmp}
 targets=()
 while [ $# -gt 0 ]; do
@@ -43,7 +45,7 @@ while [ $# -gt 0 ]; do
       sed -n '2,/^set /s/^# \{0,1\}//p' bench/compare/run.sh
       exit 0
       ;;
-    --regions | --callers | --kinds | --rounds | --seconds | --keys | --value | --data)
+    --regions | --callers | --kinds | --rounds | --seconds | --keys | --value | --via | --data)
       [ $# -ge 2 ] || stop "$1 needs a value (--help shows the options)"
       declare "${1#--}=$2"
       shift
@@ -69,6 +71,7 @@ check_numbers --callers "$callers" 10000
 [[ "$keys" =~ ^([1-9][0-9]{3,7})?$ ]] || stop "--keys: '$keys' is no number from 1000 to 99999999"
 [[ "$value" =~ ^([1-9][0-9]{1,5})?$ && "${value:-28}" -ge 28 ]] ||
   stop "--value: '$value' is no number from 28 to 999999"
+[[ "$via" =~ ^(grpc|http)?$ ]] || stop "--via: '$via' is neither grpc nor http"
 [[ "$rounds" =~ ^[1-9][0-9]{0,2}$ ]] || stop "--rounds: '$rounds' is no number from 1 to 999"
 [[ "$seconds" =~ ^[1-9][0-9]{0,2}$ ]] || stop "--seconds: '$seconds' is no number from 1 to 999"
 [ "${#targets[@]}" -gt 0 ] || stop "no target is named, such as kvstore or etcd (--help shows them all)"
@@ -165,7 +168,7 @@ run_target() {
   local log="$results/$((i + 1))-${names[i]}.log"
   TMPDIR=$work KVSERVER_PATH=${servers[i]} "${programs[i]}" --kinds "${kind//+/,}" --concurrency "$callers" \
     --seconds "$seconds" --regions "${groups/any/1}" --json "$results/$((i + 1))-$groups-${names[i]}.json" \
-    ${keys:+--keys "$keys"} ${value:+--value "$value"} >>"$log" 2>&1 </dev/null &
+    ${keys:+--keys "$keys"} ${value:+--value "$value"} ${via:+--via "$via"} >>"$log" 2>&1 </dev/null &
   wait $! || {
     failures=$((failures + 1))
     say "${names[i]} failed (whole output: $log):" >&2

@@ -6,6 +6,9 @@ namespace Kv.Client;
 // How every operation is handed to the pump and waited for: cancellation, traces, a client that was closed.
 public sealed partial class KvClient
 {
+    /// <summary>The newest time that a region has reported, in microseconds.</summary>
+    internal ulong RegionTime => _pump.Session.NewestRegionTime;
+
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
     {
         if (_closing is not null)

@@ -193,7 +193,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     /// <summary>Closes the client without waiting for its streams to end. Operations in progress fail.</summary>
     public void Dispose() => _ = CloseOnceAsync();
 
-    /// <summary>Makes a client over another transport. For tests.</summary>
+    /// <summary>Makes a client over another transport.</summary>
     internal static KvClient Create(
         KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
         new(options, open);

@@ -36,6 +36,9 @@ public static class ProtocolVersion
     /// <summary>Stores spread and enforce the access policy.</summary>
     public const uint Access = 7;
 
+    /// <summary>Transactions with an idempotency key.</summary>
+    public const uint CommitOnce = 7;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = Forwarding;
 

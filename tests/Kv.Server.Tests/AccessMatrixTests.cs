@@ -5,6 +5,7 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Http.Api;
 
 namespace Kv.Server.Tests;
 
@@ -40,14 +41,15 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
 
     private async Task CheckAsync(IEnumerable<string> users)
     {
-        await using var server = new RunningServer("unused", TestPorts.Addresses(3), "--engine", "memory");
+        await using var server = new RunningServer(
+            "unused", TestPorts.Addresses(3), "--engine", "memory", "--set", "http.api=true");
         await CloseAsync(server);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         int cells = 0;
         foreach (string user in users)
         {
             foreach (MethodDescriptor method in new[] { KvReflection.Descriptor, AdminReflection.Descriptor }
-                .Append(AccessReflection.Descriptor).SelectMany(file => file.Services[0].Methods))
+                .Append(AccessReflection.Descriptor).SelectMany(file => file.Services).SelectMany(one => one.Methods))
             {
                 foreach ((IMessage request, bool allowed) in CasesOf(method, user))
                 {
@@ -59,6 +61,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
 
             cells += await CheckPipelineAsync(server, user);
             http.DefaultRequestHeaders.Authorization = user == "anonymous" ? null : new("Bearer", user);
+            cells += await CheckApiAsync(http, $"http://{server.Options.HttpAddress}", user);
             foreach (string path in (await server.HttpAsync("/")).Body.Trim().Split(' ')
                 .Concat(["/dashboard/cluster.json", "/dashboard/region.json", "/dashboard/main.js"]))
             {
@@ -144,6 +147,47 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')
                 .Any(name.Contains) ? AccessRight.Monitor : AccessRight.Operate))],
         };
+    }
+
+    /// <summary>The query and the body of each case. A route that is not named here fails the test.</summary>
+    private static IEnumerable<(string Query, string Body, bool Allowed)> CasesOf(ApiRoute route, string user)
+    {
+        static string Url(string key) => string.Concat(key.Select(one => $"%{(int)one:X2}"));
+        static string Hex(string key) => Url(key).Replace("%", "");
+        bool Reads(string key) => Has(user, AccessRight.Read, key);
+        bool Writes(string key) => Has(user, AccessRight.Write, key);
+        return route.Operation switch
+        {
+            "openapi" => [("", "", Has(user, AccessRight.Any))],
+            "get" => Keys.Select(key => ($"key={Url(key)}", "", Reads(key))),
+            "put" or "delete" or "add" or "sequence" or "lock" => Keys.Select(k => ($"key={Url(k)}", "", Writes(k))),
+            "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
+            "scan" or "watch" =>
+                Ranges.Select(at => ($"start={Url(at.A)}&end={Url(at.B)}", "", Has(user, AccessRight.Read, at))),
+            "multi_get" => Keys.Select(
+                key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
+            "transact" =>
+                from key in Keys
+                from op in "'check','value':'' 'put','value':'' 'append','value':'' 'add' 'delete'".Split(' ')
+                select ("", $"{{'operations':[{{'key_encoding':'hex','key':'{Hex(key)}','op':{op}}}]}}",
+                    op.Contains("check") ? Reads(key) : Writes(key)),
+            _ => throw new InvalidOperationException($"the model has no rule for {route}"),
+        };
+    }
+
+    private static async Task<int> CheckApiAsync(HttpClient http, string root, string user)
+    {
+        var cases = ApiRoute.All.SelectMany(route => CasesOf(route, user).Select(one => (route, one))).ToList();
+        foreach ((ApiRoute route, (string query, string body, bool allowed)) in cases)
+        {
+            using var request = new HttpRequestMessage(new(route.Method), $"{root}{route.Path}?{query}");
+            request.Content = new StringContent(body.Replace('\'', '"'));
+            using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+            int[] expected = allowed ? [200, 204, 404, 409, 412] : [user is "anonymous" or "wrong" ? 401 : 403];
+            Assert.True(expected.Contains((int)response.StatusCode), $"{user} {request} {body}: {response}");
+        }
+
+        return cases.Count;
     }
 
     private static async Task<int> CheckPipelineAsync(RunningServer server, string user)

@@ -51,11 +51,14 @@ internal sealed class ClientToken(string path, TimeProvider clock)
             _readAt = clock.GetTimestamp();
             try
             {
-                _token = Read(path);
+                // A named pipe has no length, and opening it again would block.
+                var file = new FileInfo(path);
+                file = (FileInfo?)file.ResolveLinkTarget(returnFinalTarget: true) ?? file;
+                _token = file.Length > 0 ? Read(path) : _token;
             }
-            catch (KvInvalidRequestException)
+            catch (Exception e) when (e is KvInvalidRequestException or IOException or UnauthorizedAccessException)
             {
-                // The file is being replaced, or was a pipe.
+                // The file is being replaced.
             }
         }
 

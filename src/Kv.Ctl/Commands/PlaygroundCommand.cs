@@ -34,7 +34,8 @@ internal static class PlaygroundCommand
             string program = KvServerProgram.Find(
                 AppContext.BaseDirectory, context.Environment.Variable(KvServerProgram.Variable));
             using LocalCluster cluster = LocalCluster.Open(
-                context.Parsed.GetRequiredValue(folder), context.Parsed.GetValue(stores), program, extraArguments: []);
+                context.Parsed.GetRequiredValue(folder), context.Parsed.GetValue(stores), program,
+                ["--set", "http.api=true"]);
             return await RunAsync(cluster, context.Environment, cancellationToken);
         });
         return command;
@@ -99,6 +100,9 @@ internal static class PlaygroundCommand
               kvctl put greeting hello
               kvctl get greeting
               kvctl cluster status
+            by HTTP:
+              export KV=http://{cluster.Stores[0].Addresses.Http}/v1
+              curl $KV/keys/greeting
             from C#:
               await using KvClient client = await KvClient.ConnectAsync("{cluster.Seeds[0]}");
             from a .NET host with AddKvClient("Kv"):

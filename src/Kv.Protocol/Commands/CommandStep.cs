@@ -21,4 +21,7 @@ public ref struct CommandStep
     public uint PatienceMs { get; set; }
 
     public bool Committed { get; set; }
+
+    /// <summary>A Decide whose <see cref="Transaction"/> is an id under which at most one commits.</summary>
+    public readonly bool CommitsOnce => Kind == StepKind.Decide && Committed;
 }

@@ -3,6 +3,8 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Grpc.Core;
+using Kv.Protocol.Access;
 using Kv.Store.Access;
 using Microsoft.AspNetCore.Http;
 
@@ -13,6 +15,8 @@ namespace Kv.Server.Access;
 /// <param name="isOfStore">A store's certificate is never a user's identity (Access law).</param>
 internal sealed class Callers(AccessGuard guard, Func<X509Certificate2, bool> isOfStore)
 {
+    private const string StoreHeader = "kv-store-token";
+    private const string CallerHeader = "kv-caller";
     private const string CommonName = "2.5.4.3";
     private const string AlternativeNames = "2.5.29.17";
 
@@ -22,11 +26,34 @@ internal sealed class Callers(AccessGuard guard, Func<X509Certificate2, bool> is
 
     public AccessGuard Guard => guard;
 
-    public Caller Of(HttpContext http) => new(
-        guard,
-        new IPEndPoint(http.Connection.RemoteIpAddress ?? IPAddress.None, http.Connection.RemotePort).ToString(),
-        TokenOf(http.Request.Headers.Authorization),
-        http.Connection.ClientCertificate is { } certificate ? _names.GetValue(certificate, NamesOf) : []);
+    public Caller Of(HttpContext http)
+    {
+        IHeaderDictionary headers = http.Request.Headers;
+        string? token = TokenOf(headers.Authorization);
+        return (string?)headers[StoreHeader] is { } store && $"{headers[CallerHeader]}".Split(' ') is var parts
+            && guard.Local.Current.Identify(Tokens.Hash(store), [], 0).User.Name == Policy.StoreUser
+                ? new Caller(guard, parts[0], token, [.. parts.Skip(1).Select(Uri.UnescapeDataString)])
+                : new Caller(guard, AddressOf(http), token, NamesOf(http));
+    }
+
+    /// <summary>
+    /// The headers of a call that this store forwards. The store token only vouches for the caller's address and
+    /// certificate: the call has the caller's rights (Access law).
+    /// </summary>
+    public Metadata HeadersFor(HttpContext http, string storeToken)
+    {
+        string caller = string.Join(' ', [AddressOf(http), .. NamesOf(http).Select(Uri.EscapeDataString)]);
+        var headers = new Metadata { { StoreHeader, storeToken }, { CallerHeader, caller } };
+        if ((string?)http.Request.Headers.Authorization is { } authorization)
+        {
+            headers.Add("authorization", authorization);
+        }
+
+        return headers;
+    }
+
+    private static string AddressOf(HttpContext http) =>
+        new IPEndPoint(http.Connection.RemoteIpAddress ?? IPAddress.None, http.Connection.RemotePort).ToString();
 
     /// <summary>With Basic the password is the token. A malformed header is a wrong token.</summary>
     private static string? TokenOf(string? header) => header?.Split(' ', 2, StringSplitOptions.TrimEntries) switch
@@ -54,6 +81,9 @@ internal sealed class Callers(AccessGuard guard, Func<X509Certificate2, bool> is
             names.ReadEncodedValue();
         }
     }
+
+    private string[] NamesOf(HttpContext http) =>
+        http.Connection.ClientCertificate is { } certificate ? _names.GetValue(certificate, NamesOf) : [];
 
     private string[] NamesOf(X509Certificate2 certificate) => isOfStore(certificate) ? [] :
     [

@@ -1,11 +1,28 @@
 using Kv.Protocol.Access;
+using Kv.Protocol.V1;
 using Kv.Store.Access;
 
 namespace Kv.Server.Access;
 
 internal static class GuardedStream
 {
+    private const int UnsureMsMax = 4_000;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Admits a request that the caller does not retry: a store that has just started is waited for.</summary>
+    public static async ValueTask<RegionError?> AdmitAsync(
+        this Caller caller, Request request, int waitMsMax, CancellationToken cancellationToken)
+    {
+        RegionError? error = caller.Admit(request);
+        for (int left = Math.Min(waitMsMax, UnsureMsMax); error?.NotReady is not null && left > 50; left -= 50)
+        {
+            await Task.Delay(50, cancellationToken);
+            error = caller.Admit(request);
+        }
+
+        return error;
+    }
 
     /// <summary>Yields the items while the caller has the right. A revocation also ends a quiet stream.</summary>
     public static async IAsyncEnumerable<T> WhileAllowedAsync<T>(

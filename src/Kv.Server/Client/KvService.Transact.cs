@@ -4,6 +4,7 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
+using Kv.Server.Access;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
 
@@ -16,7 +17,8 @@ internal sealed partial class KvService
     {
         // The store's client has every right, so the caller's are checked first (Access law).
         var step = new TransactionStep { Kind = StepKind.Decide, Mutations = { call.Mutations } };
-        if (UserOf(context).Admit(new Request { Step = step }) is { } error)
+        if (await UserOf(context).AdmitAsync(new Request { Step = step }, int.MaxValue, context.CancellationToken)
+            is { } error)
         {
             CheckInput(error);
             return new TransactResponse { Outcome = WriteOutcome.Error, RegionError = error };
@@ -35,7 +37,7 @@ internal sealed partial class KvService
         var response = new TransactResponse { Outcome = WriteOutcome.Error };
         try
         {
-            await client.CommitAsync(commit, context.CancellationToken);
+            await client.RunAsync(commit, context.CancellationToken);
         }
         catch (KvInvalidRequestException e)
         {

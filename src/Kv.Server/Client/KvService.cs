@@ -8,6 +8,7 @@ using Kv.Server.Access;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
+using Kv.Server.Routing;
 using Kv.Store.Access;
 
 namespace Kv.Server.Client;
@@ -23,30 +24,8 @@ internal sealed partial class KvService(
     public GrpcService Bind() => new(
         KvReflection.Descriptor.Services[0], binder => Protocol.V1.Kv.BindService(binder, this));
 
-    public override async Task<GetResponse> Get(GetRequest call, ServerCallContext context)
-    {
-        var request = new Request
-        {
-            Get = new GetCommand
-            {
-                Key = call.Key,
-                Mode = call.Mode,
-                ExistsOnly = call.ExistsOnly,
-                MaxStalenessMs = call.MaxStalenessMs,
-            },
-        };
-        Response response = await SubmitAsync(request, call.Context, context);
-        return response.ResultCase == Response.ResultOneofCase.Get
-            ? new GetResponse
-            {
-                Found = response.Get.Found,
-                Value = response.Get.Value,
-                Revision = response.Get.Revision,
-                RegionTime = response.RegionTime,
-                TtlMs = response.Get.TtlMs,
-            }
-            : new GetResponse { RegionError = response.Error, RegionTime = response.RegionTime };
-    }
+    public override async Task<GetResponse> Get(GetRequest call, ServerCallContext context) =>
+        UnaryMessages.ToGet(await SubmitAsync(UnaryMessages.Of(call), call.Context, context));
 
     public override async Task<MultiGetResponse> MultiGet(MultiGetRequest call, ServerCallContext context)
     {
@@ -84,27 +63,7 @@ internal sealed partial class KvService(
     {
         var request = new Request { Write = new WriteCommand { Identity = identity, FirstIndex = firstIndex } };
         request.Write.Mutations.AddRange(mutations);
-        Response response = await SubmitAsync(request, region, context);
-        if (response.ResultCase != Response.ResultOneofCase.Write)
-        {
-            return new WriteResponse
-            {
-                RegionError = response.Error,
-                RegionTime = response.RegionTime,
-                Outcome = WriteOutcome.Error,
-            };
-        }
-
-        WriteResult written = response.Write;
-        var answer = new WriteResponse
-        {
-            Revision = written.Revision,
-            RegionTime = response.RegionTime,
-            Outcome = written.Outcome,
-            ResultsDropped = written.ResultsDropped,
-        };
-        answer.Results.AddRange(written.Results);
-        return answer;
+        return UnaryMessages.ToWrite(await SubmitAsync(request, region, context));
     }
 
     public override async Task<ScanResponse> Scan(ScanRequest call, ServerCallContext context)
@@ -118,6 +77,10 @@ internal sealed partial class KvService(
         response.Scan.RegionTime = response.RegionTime;
         return response.Scan;
     }
+
+    public override Task Watch(
+        WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context) =>
+        RoutedWatch.RunAsync(client, UserOf(context), call, writer.WriteAsync, context.CancellationToken);
 
     public override async Task<RoutesResponse> Routes(RoutesRequest call, ServerCallContext context)
     {

@@ -1,20 +1,34 @@
+using System.Runtime.CompilerServices;
+using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Core;
+using Kv.Client.Hosting;
 using Kv.Protocol.V1;
 using Kv.Server.Options;
+using Kv.Server.Ports;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Client;
 
 /// <summary>
-/// The store's own client: ends transactions that were left, and does those of callers who have no client library. It
+/// The store's own client: ends abandoned transactions, and routes the requests of callers without a client library. It
 /// is made when it is needed first.
 /// </summary>
 internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers, Func<string>? token = null)
     : IAsyncDisposable
 {
-    private readonly Lazy<KvClient> _client =
-        new(() => new KvClient(OptionsOf(options, token) with { LoggerFactory = loggers }));
+    private const int BudgetBytesPerWatch = 4 << 20;
+
+    private readonly Lock _lock = new();
+    private volatile KvClient? _client;
+    private int _watchCount;
+
+    /// <summary>Wraps the transport, to reach this store without a socket. Set before the ports open.</summary>
+    public Func<IClientTransport, ClientPump, IClientTransport> Shortcut { get; set; } = static (remote, _) => remote;
+
+    public ulong RegionTime => Client.RegionTime;
+
+    private KvClient Client => _client ?? Open();
 
     /// <summary>How this store calls its own cluster.</summary>
     public static KvClientOptions OptionsOf(ServerOptions options, Func<string>? token) => new()
@@ -31,14 +45,46 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
     };
 
     /// <summary>Only takes note.</summary>
-    public void End(KeyHeld held) => _client.Value.EndTransaction(held);
+    public void End(KeyHeld held) => Client.EndTransaction(held);
 
-    public ValueTask CommitAsync(CommitOperation commit, CancellationToken cancellationToken) =>
-        _client.Value.RunAsync(commit, cancellationToken);
+    public ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken) =>
+        Client.RunAsync(operation, cancellationToken);
 
-    public IAsyncEnumerable<KvChanges> WatchAsync(
-        KvRange range, KvWatchOptions wanted, CancellationToken cancellationToken) =>
-        _client.Value.WatchAsync(range, wanted, cancellationToken);
+    public async IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        long countMax = options.Memory.Bytes / BudgetBytesPerWatch;
+        try
+        {
+            if (Interlocked.Increment(ref _watchCount) > countMax)
+            {
+                throw Refusal.Of(
+                    StatusCode.ResourceExhausted, $"the store serves {countMax} watches, its limit by memory.bytesMax");
+            }
 
-    public ValueTask DisposeAsync() => _client.IsValueCreated ? _client.Value.DisposeAsync() : ValueTask.CompletedTask;
+            await foreach (KvChanges batch in Client.WatchAsync(range, wanted, cancellationToken))
+            {
+                yield return batch;
+            }
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _watchCount);
+        }
+    }
+
+    public ValueTask DisposeAsync() => _client?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private KvClient Open()
+    {
+        lock (_lock)
+        {
+            KvClientOptions wanted = OptionsOf(options, token) with { LoggerFactory = loggers };
+            return _client ??= KvClient.Create(wanted, (own, pump) =>
+            {
+                var remote = new GrpcClientTransport(own, pump);
+                return new KvClient.OwnedTransport(Shortcut(remote, (ClientPump)pump), remote);
+            });
+        }
+    }
 }

@@ -19,6 +19,12 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     /// <summary>A message between stores: a batch of appends with room to spare.</summary>
     private const int PeerMessageBytesMax = 96 * 1024 * 1024;
 
+    /// <summary>A URL with two of the longest keys, percent-encoded, and a continuation token.</summary>
+    private const int HttpHeadBytesMax = 64 << 10;
+
+    /// <summary>A slow body keeps its share of the memory budget.</summary>
+    private static readonly MinDataRate HttpRateMin = new(bytesPerSecond: 16 << 10, TimeSpan.FromSeconds(5));
+
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
 
     private readonly List<GrpcListener> _grpc = [];
@@ -58,7 +64,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 HasReflection = true,
                 Tls = tls?.ClientPort,
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
-                ConnectionsMax = Math.Min(Share(options).Client, options.Memory.ConnectionsMax),
+                ConnectionsMax = ClientConnections(options),
                 StreamWindowBytes = options.Memory.StreamWindowBytes,
                 Memory = memory,
             },
@@ -80,7 +86,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
 
         _http = await BindAsync("listen.http", options.ListenHttp, loggers, async own =>
         {
-            WebApplication application = BuildHttp(options.ListenHttp, share.Http, own);
+            WebApplication application = BuildHttp(
+                options.ListenHttp, share.Http + (options.HasHttpApi ? ClientConnections(options) : 0), own);
             application.Run(endpoints.HandleAsync);
             try
             {
@@ -117,17 +124,24 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     private static FileHandles Share(ServerOptions options) => FileHandles.Share(
         FileHandles.ReadLimit(), (int)Math.Min(options.Store.LogBytesMax / options.LogSegmentBytes, int.MaxValue));
 
+    /// <summary>Of each port that serves data.</summary>
+    private static int ClientConnections(ServerOptions options) =>
+        Math.Min(Share(options).Client, options.Memory.ConnectionsMax) / (options.HasHttpApi ? 2 : 1);
+
     private WebApplication BuildHttp(IPEndPoint point, int connectionsMax, ILoggerFactory loggers)
     {
         WebApplicationBuilder builder = PortHost.NewBuilder(meters);
         builder.Services.AddSingleton(loggers);
         builder.WebHost.UseKestrelHttpsConfiguration();
+        builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = 2 * HttpHeadBytesMax);
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System) { EvictsOldest = true }]);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = 0;
+            kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize = HttpHeadBytesMax;
+            kestrel.Limits.MinRequestBodyDataRate = kestrel.Limits.MinResponseDataRate = HttpRateMin;
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
             kestrel.Listen(point, listen =>
             {

@@ -50,6 +50,7 @@ internal sealed class Readiness
                 : HealthCheckResponse.Types.ServingStatus.NotServing;
             Health.SetStatus("", status);
             Health.SetStatus("kv.v1.Kv", status);
+            Health.SetStatus("kv.v1.Gateway", status);
         }
     }
 }

@@ -21,6 +21,7 @@ using Kv.Server.Options;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
+using Kv.Server.Routing;
 using Kv.Store.Access;
 using Kv.Store.Lives;
 using Microsoft.Extensions.Logging;
@@ -203,21 +204,39 @@ internal sealed class ServerProcess : IDisposable
         var callers = new Callers(
             new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End),
             certificate => StoreTls.WhyNotStore(certificate, StoreNames()) is null);
-        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard, callers);
+        var observer = new RequestObserver(
+            BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
+        string own = _options.ClientAddress;
+        _client.Shortcut = (remote, pump) => new LocalTransport(
+            remote, pump, own, _door, _memory, sink => new(observer, sink, own, new(callers.Guard, own, null, [])),
+            _access.Token);
+        var router = new Router(
+            _client, callers, _memory, diagnostics.Requests.Gateway, TimeProvider.System,
+            () => _readiness.WhyNotServing, () => _serving?.Store.Protocol.Current ?? 0);
+        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard, callers, new(_options, router));
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _loggers);
-        var observer = new RequestObserver(
-            BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
         var kv = new KvService(_door, _options, _memory, _client, observer, () => _serving?.Placement, callers);
         var admin = new AdminService(
             _options, _founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");
-        GrpcService[] services = Array.ConvertAll(
-            [kv.Bind(), admin.Bind(), new AccessService(admin).Bind(), health],
-            service => service with { Bind = binder => service.Bind(new CallGuard(binder, callers, log)) });
+        GrpcService[] services =
+        [
+            Guarded(kv.Bind()), Guarded(new GatewayService(router).Bind()), Forwarded(Guarded(admin.Bind())),
+            Forwarded(Guarded(new AccessService(admin).Bind())), Guarded(health),
+        ];
         await listeners.ListenClientAsync(_options, services, _memory, _loggers);
+
+        GrpcService Guarded(GrpcService service) =>
+            service with { Bind = binder => service.Bind(new CallGuard(binder, callers, log)) };
+
+        GrpcService Forwarded(GrpcService service) => service with
+        {
+            Bind = binder => service.Bind(
+                new AdminForwarder(binder, http => callers.HeadersFor(http, _access.Token()), _tls?.Calls)),
+        };
     }
 
     /// <summary>A store that does not serve yet knows no other store, and gives no data to a caller.</summary>

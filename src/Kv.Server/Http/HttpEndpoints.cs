@@ -1,4 +1,4 @@
-// Owns the HTTP port: health, readiness, status and metrics. Read-only. Plaintext requests over loopback that name a
+// Owns the HTTP port: health, readiness, status, metrics and the API. Plaintext requests over loopback that name a
 // foreign host are refused, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
 using System.Net;
 using System.Text;
@@ -7,6 +7,7 @@ using Kv.Protocol.V1;
 using Kv.Server.Access;
 using Kv.Server.Dashboard;
 using Kv.Server.Hosting;
+using Kv.Server.Http.Api;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Microsoft.AspNetCore.Http;
@@ -14,7 +15,8 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Server.Http;
 
 internal sealed class HttpEndpoints(
-    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard, Callers callers)
+    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard, Callers callers,
+    HttpApi api)
 {
     private const string Plain = "text/plain; charset=utf-8";
 
@@ -24,6 +26,11 @@ internal sealed class HttpEndpoints(
         {
             return WriteAsync(http, StatusCodes.Status421MisdirectedRequest, Plain,
                 "over loopback, call this KvStore port by localhost, an IP address or the host in advertise.http\n");
+        }
+
+        if (HttpApi.TargetOf(http) is { } target)
+        {
+            return api.HandleAsync(http, target);
         }
 
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))

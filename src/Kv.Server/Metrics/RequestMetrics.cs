@@ -31,8 +31,11 @@ internal sealed class RequestMetrics
             .ToFrozenDictionary(static kind => kind, kind => errors.WithLabels(kind), StringComparer.Ordinal);
         _conflicts = metrics.CreateCounter(
             "kv_transaction_conflicts_total", "Prepares and commits that met a changed or held key, or an abort.");
+        Gateway = new GatewayMetrics(metrics);
         Slow = metrics.CreateCounter("kv_requests_slow_total", "Requests that took longer than logging.slowMs.");
     }
+
+    public GatewayMetrics Gateway { get; }
 
     public Counter Slow { get; }
 

@@ -45,6 +45,8 @@ public sealed record ServerOptions
     /// <summary>Listening on other than loopback addresses without TLS was asked for on purpose.</summary>
     public bool AllowPlaintext { get; init; }
 
+    public bool HasHttpApi { get; init; }
+
     /// <summary>What others are told to call; null = the listening address.</summary>
     public string? AdvertiseClient { get; init; }
 

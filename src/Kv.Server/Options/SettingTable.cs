@@ -26,6 +26,8 @@ internal static class SettingTable
             (o, v) => o with { ListenHttp = SettingText.Listen(v) }),
         One("listen.allowPlaintext", "listen beyond loopback without TLS",
             (o, v) => o with { AllowPlaintext = SettingText.Flag(v) }),
+        One("http.api", "serve reads and writes under /v1 on the HTTP port",
+            (o, v) => o with { HasHttpApi = SettingText.Flag(v) }),
         One("tls.certificate", "PEM file with this store's certificate: TLS on all ports",
             (o, v) => o with { TlsCertificate = NotEmpty(v, "a file") }),
         One("tls.key", "PEM file with the private key, if it is not in the certificate file",

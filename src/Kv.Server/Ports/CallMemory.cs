@@ -91,6 +91,19 @@ internal sealed class CallMemory(long requestBytesMax, long responseBytesMax) : 
         return lease.IsAcquired ? (response, lease) : (new Response { Id = response.Id, Error = Busy() }, null);
     }
 
+    /// <summary>Reserves a request's or a response's size until the response is sent. Null = it fits.</summary>
+    public RegionError? Reserve(HttpResponse until, long bytes, bool isRequest)
+    {
+        if (bytes < LargeBytesMin)
+        {
+            return null;
+        }
+
+        RateLimitLease lease = (isRequest ? _requests : _responses).TryReserve(bytes);
+        until.RegisterForDispose(lease);
+        return lease.IsAcquired ? null : Busy();
+    }
+
     public void Dispose()
     {
         _requests.Dispose();
@@ -118,6 +131,7 @@ internal sealed class CallMemory(long requestBytesMax, long responseBytesMax) : 
     {
         if (!path.StartsWith("/kv.v1.Kv/", StringComparison.Ordinal))
         {
+            http.Response.Headers["kv-error"] = "limited";
             await GrpcCalls.RejectAsync(http, StatusCode.ResourceExhausted, Busy().Message);
             return;
         }

@@ -28,7 +28,7 @@ internal sealed partial class Door
             return Errors.KeyNotInRegion(region!, outside);
         }
 
-        var transaction = TransactionIdentity.FromMessage(step.Transaction);
+        var transaction = TransactionIdentity.FromMessage(step.Once ?? step.Transaction);
         CommandIdentity identity = default;
         if (step.Identity is not null && CheckIdentity(step.Identity, region!, out identity) is { } bad)
         {
@@ -48,7 +48,7 @@ internal sealed partial class Door
             Anchor = step.Key.IsEmpty ? [] : KeySpace.ToInternal(step.Key.Span),
             Spans = KeySpans.Encode(step.Spans),
             PatienceMs = step.PatienceMs,
-            Committed = step.Committed,
+            Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
         };
         return Propose(
             region, version, EntryCodec.EncodeStep(identity, command, keys, step.Mutations), request, sink, Term.Zero);

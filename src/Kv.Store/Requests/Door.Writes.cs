@@ -145,6 +145,11 @@ internal sealed partial class Door
             return Errors.Invalid("identity", "the write's own sequence is below its lowest unacknowledged sequence");
         }
 
+        if (given.LowestUnacknowledged > 0 && given.Session == IdempotencyKeys.Session)
+        {
+            return Errors.Invalid("identity", "the session of idempotency keys acknowledges no write");
+        }
+
         identity = new CommandIdentity(
             SessionId.Read(given.Session.Span), given.Sequence, given.Stamp, given.LowestUnacknowledged);
         return null;

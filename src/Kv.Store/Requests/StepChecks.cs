@@ -56,6 +56,12 @@ internal static class StepChecks
             return Errors.Invalid("spans", "the step's spans of keys are none, or too many");
         }
 
+        if (step.Once is not null && (step.Kind != StepKind.Decide || protocol.Current < ProtocolVersion.CommitOnce
+            || TransactionIdentity.FromMessage(step.Once) is null))
+        {
+            return Errors.Invalid("once", $"it needs a valid id, a DECIDE and protocol {ProtocolVersion.CommitOnce}");
+        }
+
         if (step.PatienceMs > PatienceMsMax)
         {
             return Errors.Invalid("patience_ms",

@@ -129,10 +129,17 @@ internal sealed class RegionHolds(RegionApplier owner)
         }
 
         ulong revision = owner.RaiseRevision();
+        (SessionId session, ulong sequence, ulong stamp) = step.Transaction;
+        var once = new CommandIdentity(session, sequence, stamp == 0 ? owner.State.StampTime : stamp, 0);
         WriteResult told;
         if (holds)
         {
             told = Hold(ref command, revision, batch, guarded);
+        }
+        else if (step.CommitsOnce && owner.Known(once, span.Last, staysAhead: true) is not null)
+        {
+            // Only the last key is in the Decide of every copy, whatever the regions were (Once law).
+            told = new WriteResult { Revision = revision, Outcome = WriteOutcome.ConditionFailed };
         }
         else
         {
@@ -141,6 +148,12 @@ internal sealed class RegionHolds(RegionApplier owner)
             batch.Read(ColumnFamily.Aux, anchor);
             told = guarded.Execute(ref command, revision, owner.State.RegionTime, batch);
             owner.NoteExpiry(guarded.Expiry);
+            if (told.Outcome == WriteOutcome.Applied && step.CommitsOnce)
+            {
+                owner.Remember(once, index, new CommandSpan { First = span.Last, Last = span.Last }, told: null);
+                step.Transaction = new TransactionIdentity(identity.Session, identity.Sequence, identity.Stamp);
+            }
+
             if (told.Outcome == WriteOutcome.Applied && !step.Spans.IsEmpty)
             {
                 var verdict = new Verdict(step.Transaction, owner.State.RegionTime, step.Spans.ToArray());

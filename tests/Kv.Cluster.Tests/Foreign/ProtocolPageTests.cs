@@ -5,7 +5,7 @@ using Kv.Client.Admin;
 
 namespace Kv.Cluster.Tests.Foreign;
 
-/// <summary>The Python examples of docs/protocol.md, as they stand there.</summary>
+/// <summary>The examples of routing clients in docs/protocol.md, as they stand there.</summary>
 [Long]
 public sealed partial class ProtocolPageTests : IDisposable
 {
@@ -29,7 +29,8 @@ public sealed partial class ProtocolPageTests : IDisposable
         print(kv_pb2.WriteOutcome.Name(stub.Put(kv_pb2.PutRequest(key=b"a")).outcome))
         """;
 
-    private static readonly string Page = File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md"));
+    private static readonly string Page =
+        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md")).Split("## A routing client")[1];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kvpython-").FullName;
 

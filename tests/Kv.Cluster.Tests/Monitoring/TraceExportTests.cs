@@ -23,7 +23,7 @@ public sealed class TraceExportTests
     public async Task WebRequest_IsOneTrace_ThroughClientLeaderAndBothFollowers()
     {
         string url = $"http://127.0.0.1:{FreePorts.Choose(1)[0]}";
-        await using TestCluster cluster = TestCluster.Prepare(3);
+        await using TestCluster cluster = TestCluster.Prepare(3, Foreign.Examples.WithApi);
         foreach (LocalStoreProcess store in cluster.Stores)
         {
             bool isFirst = store == cluster.Stores[0];
@@ -52,6 +52,10 @@ public sealed class TraceExportTests
             stages.All(stage => Paths(id).Count(path => path == Leader + stage) >= stages.Count(one => one == stage))
                 ? null
                 : string.Join('\n', Paths(id))));
+        await Tools.RunAsync(
+            "curl", "-fs", "-H", $"traceparent: 00-{id}-0123456789abcdef-01", "--oauth2-bearer", "canary-token", "-X",
+            "PUT", "-d", "canary-value", $"http://{cluster.Stores[0].Addresses.Http}/v1/keys/canary-key");
+        await Wait.UntilAsync(() => Paths(id).Contains("/http put/put/log_sync"));
         Assert.All(_exports, export => Assert.Equal(-1, export.Span.IndexOf("canary"u8)));
     }
 

@@ -66,6 +66,16 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     private static async Task CheckWithoutWatchAsync(LocalCluster cluster, KvClient client)
     {
         (await Kvctl.RunAsync(cluster.Seeds, "watch")).FailedWith(2, "upgrade every store");
+        const string Python = """
+            import os, kvstore
+            kv = kvstore.Client(os.environ["KVCTL_SEEDS"], timeout=60)
+            assert kv.add("python") + 1 == kv.add("python")
+            try:
+                kv.transact(lambda tx: tx.put("python", "0"))
+            except kvstore.InvalidRequestError as error:
+                print(error)
+            """;
+        Assert.Contains("upgrade every store", await Foreign.Examples.RunAsync("python", Python, cluster.Stores));
         int holders = 0;
         await Task.WhenAll(Enumerable.Range(0, 4).Select(async i =>
         {

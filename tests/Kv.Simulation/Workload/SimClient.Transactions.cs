@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Kv.Base;
+using Kv.Client;
 using Kv.Client.Core;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Simulation.Checks;
 
@@ -101,6 +103,12 @@ public sealed partial class SimClient
             }
         }
 
+        if (reads.Count == 0 && _pump.Session.NewestRegionTime > 0 && _random.Chance(0.5))
+        {
+            AppendInCopies([.. appends.Select(static one => one.Key)]);
+            return;
+        }
+
         Run("lists", appends.Count > 0, reads, (entry, draft) =>
         {
             foreach ((byte[] key, bool blind) in appends)
@@ -110,6 +118,35 @@ public sealed partial class SimClient
                 draft.Write(blind ? AppendOf(key, word) : PutOf(key, entry.Read[key] + word));
             }
         });
+    }
+
+    /// <summary>Three copies with one idempotency key, as when a caller retries through other stores.</summary>
+    private void AppendInCopies(byte[][] keys)
+    {
+        SimOperation operation = BeginOperation("copies", isWrite: true);
+        LedgerEntry entry = _ledger.Begin(operation);
+        Mutation[] appends = [.. keys.Select(key => AppendOf(key, entry.Appended[key] = NewWord(operation)))];
+        TransactionId once = IdempotencyKeys.IdOf("", NewWord(operation), new(), _pump.Session.NewestRegionTime);
+        var copies = new List<CommitOperation>();
+        Send();
+        Send();
+
+        void Send() => _pump.Submit(new CommitOperation(appends) { Once = once, Completed = OnCompleted });
+
+        void OnCompleted(ClientOperation done)
+        {
+            copies.Add((CommitOperation)done);
+            if (copies.Count == 2)
+            {
+                _events.After(1_000_000L * _random.Next(1, PauseMsMax), _nextName, Send);
+            }
+            else if (copies.Count == 3)
+            {
+                CommitOperation? telling = copies.Find(static copy => copy.Committed)
+                    ?? copies.Find(static copy => copy.Error is KvException { MaybeApplied: true });
+                EndTransaction(entry, telling, telling is { Committed: true });
+            }
+        }
     }
 
     private void UseHotAccounts(bool transfers)

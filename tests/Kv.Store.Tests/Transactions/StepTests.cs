@@ -135,6 +135,39 @@ public sealed partial class StepTests : IDisposable
         Assert.Contains($"protocol {ProtocolVersion.Lives} is active", refused!.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Copies_WithOneId_CommitOnce_WhicheverKeysTheyDecide()
+    {
+        (TransactionId once, TransactionId first, TransactionId second) =
+            (NewTransaction(), NewTransaction(), NewTransaction());
+
+        Assert.Equal(WriteOutcome.Applied, Decide(first, once, Put("x", "1")).Outcome);
+        Assert.Equal(WriteOutcome.ConditionFailed, Decide(second, once, Put("w", "2"), Put("x", "2")).Outcome);
+
+        Assert.Single(Ask(first).Spans);
+        Assert.Equal((WriteOutcome.Applied, WriteOutcome.ConditionFailed), (Ask(once).Outcome, Ask(second).Outcome));
+        Assert.Equal((null, "1"), (_rig.Get("w"), _rig.Get("x")));
+    }
+
+    [Fact]
+    public void Copy_AfterItsFailureWasReported_OrBelowTheFloor_DoesNotCommit()
+    {
+        TransactionId asked = NewTransaction(), old = new(NewTransaction()) { Stamp = 1 };
+        Assert.Equal(WriteOutcome.TransactionAborted, Ask(asked).Outcome);
+
+        Assert.Equal(WriteOutcome.ConditionFailed, Decide(NewTransaction(), asked, Put("x", "1")).Outcome);
+        Assert.Equal(WriteOutcome.ConditionFailed, Decide(NewTransaction(), old, Put("x", "1")).Outcome);
+    }
+
+    [Fact]
+    public void SessionOfIdempotencyKeys_CannotBeAcknowledged()
+    {
+        TransactionStep step = NewHold(NewTransaction(), Put("a", "1"));
+        (step.Identity.Session, step.Identity.LowestUnacknowledged) = (Protocol.Commands.IdempotencyKeys.Session, 1);
+
+        Assert.Equal("identity", _rig.Refused(new Request { Step = step }).InvalidRequest.Field);
+    }
+
     private static Mutation Put(string key, string value) =>
         new() { Key = StoreRig.Text(key), Value = StoreRig.Text(value) };
 
@@ -176,9 +209,13 @@ public sealed partial class StepTests : IDisposable
     private WriteResult Hold(TransactionId transaction, params Mutation[] mutations) =>
         Do(NewHold(transaction, mutations));
 
-    private WriteResult Decide(TransactionId transaction, params Mutation[] mutations) => Do(new TransactionStep
+    private WriteResult Decide(TransactionId transaction, params Mutation[] mutations) =>
+        Decide(transaction, once: null, mutations);
+
+    private WriteResult Decide(TransactionId transaction, TransactionId? once, params Mutation[] mutations) => Do(new()
     {
         Kind = StepKind.Decide,
+        Once = once,
         Identity = new WriteIdentity
         {
             Session = transaction.Session,

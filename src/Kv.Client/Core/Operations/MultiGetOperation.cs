@@ -67,6 +67,13 @@ public sealed class MultiGetOperation : RegionOperation
     /// <summary>The values in the order of the keys given; null = absent. Valid once completed without error.</summary>
     public ValueWithRevision?[] Values { get; }
 
+    /// <summary>When the values take more, it completes at once, with only some of them.</summary>
+    internal long BytesMax { get; init; } = long.MaxValue;
+
+    internal long ReadBytes { get; private set; }
+
+    internal int ReadCount { get; private set; }
+
     internal override string Kind => "multi_get";
 
     internal override int BatchSize => _keys.Length;
@@ -151,6 +158,14 @@ public sealed class MultiGetOperation : RegionOperation
         for (int i = 0; i < count; i++)
         {
             Values[_places[call.First + i]] = Results.ToValue(answer.Results[i]);
+            ReadBytes += answer.Results[i].Value.Length;
+        }
+
+        ReadCount += count;
+        if (ReadBytes > BytesMax)
+        {
+            pump.Finish(this, error: null);
+            return true;
         }
 
         if (count < call.MutationCount)

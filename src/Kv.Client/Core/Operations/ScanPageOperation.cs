@@ -48,6 +48,9 @@ public sealed class ScanPageOperation : RegionOperation
     /// <summary>Whether the range is done.</summary>
     public bool Finished { get; private set; }
 
+    /// <summary>Of the page; 0 = the store's limit.</summary>
+    internal uint BytesMax { get; init; }
+
     internal override string Kind => "scan";
 
     internal override bool IsWrite => false;
@@ -86,6 +89,7 @@ public sealed class ScanPageOperation : RegionOperation
         EndKey = _pageEnd,
         Reverse = Reverse,
         Limit = Limit,
+        BytesMax = BytesMax,
         KeysOnly = KeysOnly,
         Mode = ReadModes.ToMessage(Mode),
     };

@@ -64,6 +64,11 @@ public sealed class CommitOperation : RegionOperation
 
     internal CommitTurn Turn { get; init; }
 
+    /// <summary>See <see cref="TransactionStep.Once"/>.</summary>
+    internal TransactionId? Once { get; init; }
+
+    internal ByteString LastKey => _mutations[^1].Key;
+
     internal override string Kind => "commit";
 
     internal override int BatchSize => _mutations.Length;
@@ -177,6 +182,7 @@ public sealed class CommitOperation : RegionOperation
         if (call == _decide)
         {
             step.Kind = StepKind.Decide;
+            step.Once = Once;
             step.Spans.AddRange(_holds.Select(SpanOf));
         }
         else

@@ -3,47 +3,38 @@ using Kv.Client;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
+using Kv.Server.Client;
 using Kv.Server.Ports;
 using Kv.Store.Access;
 
-namespace Kv.Server.Client;
+namespace Kv.Server.Routing;
 
 /// <summary>Watches of callers without a client library: the store's own client follows the regions.</summary>
-internal sealed partial class KvService
+internal static class RoutedWatch
 {
-    private const int WatchBufferBytes = 128 << 10;
-    private const int BudgetBytesPerWatch = 4 << 20;
+    private const int BufferBytes = 128 << 10;
     private const int LimitedMsMax = 500;
 
-    private int _watchCount;
-
-    public override async Task Watch(
-        WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context)
+    public static async Task RunAsync(
+        StoreClient client, Caller user, WatchRequest call, Func<WatchResponse, CancellationToken, Task> send,
+        CancellationToken cancellationToken)
     {
-        Caller user = UserOf(context);
         var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = call.StartKey } } } };
         asked.Changes.EndKey = call.EndKey;
-        CallGuard.Require(user.Admit(asked));
+        CallGuard.Require(await user.AdmitAsync(asked, int.MaxValue, cancellationToken));
         Action? ended = user.BeginWatch(out RegionError? limited);
-        long countMax = options.Memory.Bytes / BudgetBytesPerWatch;
         try
         {
-            if (Interlocked.Increment(ref _watchCount) > countMax)
-            {
-                throw Refusal.Of(
-                    StatusCode.ResourceExhausted, $"the store serves {countMax} watches, its limit by memory.bytesMax");
-            }
-
             CallGuard.Require(limited);
             var wanted = new KvWatchOptions
             {
                 From = call.Cursor.Length == 0 ? null : KvCursor.Parse(call.Cursor),
                 FromNow = call.FromNow,
                 KeysOnly = call.KeysOnly,
-                BufferBytes = WatchBufferBytes,
+                BufferBytes = BufferBytes,
             };
             var range = new KvRange(call.StartKey.Memory, call.EndKey.Memory);
-            await foreach (KvChanges batch in client.WatchAsync(range, wanted, context.CancellationToken)
+            await foreach (KvChanges batch in client.WatchAsync(range, wanted, cancellationToken)
                 .WhileAllowedAsync(user, "watch", RequestNeeds.At(asked, 0)!.Value))
             {
                 var response = new WatchResponse
@@ -53,13 +44,13 @@ internal sealed partial class KvService
                     IsCurrent = batch.IsCurrent,
                     IsFolded = batch.IsFolded,
                 };
-                await writer.WriteAsync(response, context.CancellationToken);
+                await send(response, cancellationToken);
 
                 // Each batch counts as a poll of the user's own would.
                 user.Charge(response);
                 while (user.Admit(asked)?.ServerIsBusy is { } busy)
                 {
-                    await Task.Delay((int)Math.Min(busy.RetryAfterMs, LimitedMsMax), context.CancellationToken);
+                    await Task.Delay((int)Math.Min(busy.RetryAfterMs, LimitedMsMax), cancellationToken);
                 }
             }
         }
@@ -70,7 +61,6 @@ internal sealed partial class KvService
         }
         finally
         {
-            Interlocked.Decrement(ref _watchCount);
             ended?.Invoke();
         }
     }

@@ -1,0 +1,34 @@
+class KvError(Exception):
+    """The base of all errors. Only after InDoubtError may a write have taken effect."""
+
+
+class InvalidRequestError(KvError):
+    """The input is wrong or over a limit, or the cluster needs an upgrade for it."""
+
+
+class AccessDeniedError(KvError):
+    """The credentials are missing or wrong, or the user lacks a right."""
+
+
+class WrongValueError(KvError):
+    """The key's value does not allow the operation, as when adding to text."""
+
+
+class UnavailableError(KvError):
+    """The cluster did not serve the request within the timeout. Nothing was written."""
+
+
+class InDoubtError(KvError):
+    """The write may have taken effect, or still may."""
+
+
+class ConflictError(KvError):
+    """A transaction conflicted with other writes until the timeout. Nothing was written."""
+
+
+class LockTimeoutError(KvError):
+    """The lock was still held when the wait ended."""
+
+
+class LockLostError(KvError):
+    """The lock has expired, and another caller may hold it."""

@@ -1,0 +1,682 @@
+from . import common_pb2 as _common_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+CHANGE_KIND_DELETE: ChangeKind
+CHANGE_KIND_PUT: ChangeKind
+CHANGE_KIND_RANGE_DELETED: ChangeKind
+CHANGE_KIND_RESET: ChangeKind
+DESCRIPTOR: _descriptor.FileDescriptor
+MUTATION_KIND_ADD: MutationKind
+MUTATION_KIND_APPEND: MutationKind
+MUTATION_KIND_CHECK: MutationKind
+MUTATION_KIND_COMPARE_AND_DELETE: MutationKind
+MUTATION_KIND_COMPARE_AND_PUT: MutationKind
+MUTATION_KIND_DELETE: MutationKind
+MUTATION_KIND_DELETE_RANGE: MutationKind
+MUTATION_KIND_GET_AND_PUT: MutationKind
+MUTATION_KIND_PUT: MutationKind
+MUTATION_KIND_PUT_EXPIRING: MutationKind
+MUTATION_KIND_PUT_IF_ABSENT: MutationKind
+MUTATION_KIND_PUT_KEEPING_TTL: MutationKind
+MUTATION_KIND_PUT_LEASE: MutationKind
+MUTATION_KIND_SEQUENCE: MutationKind
+MUTATION_KIND_SEQUENCE_RESET: MutationKind
+MUTATION_KIND_TOUCH: MutationKind
+READ_MODE_LEASE: ReadMode
+READ_MODE_READ_INDEX: ReadMode
+RESERVATION_ACTION_RELEASE: ReservationAction
+RESERVATION_ACTION_RESERVE: ReservationAction
+RESERVATION_ACTION_USE: ReservationAction
+STEP_KIND_ASK: StepKind
+STEP_KIND_DECIDE: StepKind
+STEP_KIND_FORGET: StepKind
+STEP_KIND_HOLD: StepKind
+STEP_KIND_SETTLE: StepKind
+VIEW_STEP_KIND_CLOSE: ViewStepKind
+VIEW_STEP_KIND_CONFIRM: ViewStepKind
+VIEW_STEP_KIND_KEEP: ViewStepKind
+VIEW_STEP_KIND_OPEN: ViewStepKind
+VIEW_STEP_KIND_PREPARE: ViewStepKind
+WRITE_OUTCOME_APPLIED: WriteOutcome
+WRITE_OUTCOME_CONDITION_FAILED: WriteOutcome
+WRITE_OUTCOME_ERROR: WriteOutcome
+WRITE_OUTCOME_NOT_A_NUMBER: WriteOutcome
+WRITE_OUTCOME_NUMBER_OVERFLOW: WriteOutcome
+WRITE_OUTCOME_SEQUENCE_EXHAUSTED: WriteOutcome
+WRITE_OUTCOME_TRANSACTION_ABORTED: WriteOutcome
+WRITE_OUTCOME_VALUE_TOO_LARGE: WriteOutcome
+
+class Change(_message.Message):
+    __slots__ = ["end_key", "key", "kind", "revision", "value"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    key: bytes
+    kind: ChangeKind
+    revision: int
+    value: bytes
+    def __init__(self, kind: _Optional[_Union[ChangeKind, str]] = ..., key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ...) -> None: ...
+
+class ChangesRequest(_message.Message):
+    __slots__ = ["bytes_max", "end_key", "from_now", "keys_only", "steps", "sync", "wait_ms"]
+    BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    FROM_NOW_FIELD_NUMBER: _ClassVar[int]
+    KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    STEPS_FIELD_NUMBER: _ClassVar[int]
+    SYNC_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    bytes_max: int
+    end_key: bytes
+    from_now: bool
+    keys_only: bool
+    steps: _containers.RepeatedCompositeFieldContainer[RevisionStep]
+    sync: bool
+    wait_ms: int
+    def __init__(self, steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., end_key: _Optional[bytes] = ..., wait_ms: _Optional[int] = ..., bytes_max: _Optional[int] = ..., sync: bool = ..., from_now: bool = ..., keys_only: bool = ...) -> None: ...
+
+class ChangesResponse(_message.Message):
+    __slots__ = ["changes", "current_revision", "is_folded", "steps"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    CURRENT_REVISION_FIELD_NUMBER: _ClassVar[int]
+    IS_FOLDED_FIELD_NUMBER: _ClassVar[int]
+    STEPS_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    current_revision: int
+    is_folded: bool
+    steps: _containers.RepeatedCompositeFieldContainer[RevisionStep]
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., is_folded: bool = ..., current_revision: _Optional[int] = ...) -> None: ...
+
+class DeleteRequest(_message.Message):
+    __slots__ = ["context", "identity", "key"]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    context: RegionContext
+    identity: _common_pb2.WriteIdentity
+    key: bytes
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., key: _Optional[bytes] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ...) -> None: ...
+
+class Expectation(_message.Message):
+    __slots__ = ["absent", "revision", "value"]
+    ABSENT_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    absent: bool
+    revision: int
+    value: bytes
+    def __init__(self, absent: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ...) -> None: ...
+
+class GetCommand(_message.Message):
+    __slots__ = ["exists_only", "key", "max_staleness_ms", "mode"]
+    EXISTS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    MAX_STALENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    exists_only: bool
+    key: bytes
+    max_staleness_ms: int
+    mode: ReadMode
+    def __init__(self, key: _Optional[bytes] = ..., mode: _Optional[_Union[ReadMode, str]] = ..., exists_only: bool = ..., max_staleness_ms: _Optional[int] = ...) -> None: ...
+
+class GetRequest(_message.Message):
+    __slots__ = ["context", "exists_only", "key", "max_staleness_ms", "mode"]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    EXISTS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    MAX_STALENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    context: RegionContext
+    exists_only: bool
+    key: bytes
+    max_staleness_ms: int
+    mode: ReadMode
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., key: _Optional[bytes] = ..., mode: _Optional[_Union[ReadMode, str]] = ..., exists_only: bool = ..., max_staleness_ms: _Optional[int] = ...) -> None: ...
+
+class GetResponse(_message.Message):
+    __slots__ = ["found", "region_error", "region_time", "revision", "ttl_ms", "value"]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    found: bool
+    region_error: _common_pb2.RegionError
+    region_time: int
+    revision: int
+    ttl_ms: int
+    value: bytes
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+
+class GetResult(_message.Message):
+    __slots__ = ["found", "revision", "ttl_ms", "value"]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    found: bool
+    revision: int
+    ttl_ms: int
+    value: bytes
+    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+
+class KeySpan(_message.Message):
+    __slots__ = ["end_key", "start_key"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    start_key: bytes
+    def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ...) -> None: ...
+
+class KeyValue(_message.Message):
+    __slots__ = ["key", "revision", "ttl_ms", "value"]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    revision: int
+    ttl_ms: int
+    value: bytes
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+
+class KeyWait(_message.Message):
+    __slots__ = ["action", "max_ms", "reservation", "shared", "waited_ms"]
+    ACTION_FIELD_NUMBER: _ClassVar[int]
+    MAX_MS_FIELD_NUMBER: _ClassVar[int]
+    RESERVATION_FIELD_NUMBER: _ClassVar[int]
+    SHARED_FIELD_NUMBER: _ClassVar[int]
+    WAITED_MS_FIELD_NUMBER: _ClassVar[int]
+    action: ReservationAction
+    max_ms: int
+    reservation: int
+    shared: _containers.RepeatedScalarFieldContainer[int]
+    waited_ms: int
+    def __init__(self, max_ms: _Optional[int] = ..., waited_ms: _Optional[int] = ..., reservation: _Optional[int] = ..., action: _Optional[_Union[ReservationAction, str]] = ..., shared: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class MultiGetRequest(_message.Message):
+    __slots__ = ["context", "exists_only", "keys", "max_staleness_ms", "mode"]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    EXISTS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    MAX_STALENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    context: RegionContext
+    exists_only: bool
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
+    max_staleness_ms: int
+    mode: ReadMode
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., keys: _Optional[_Iterable[bytes]] = ..., mode: _Optional[_Union[ReadMode, str]] = ..., exists_only: bool = ..., max_staleness_ms: _Optional[int] = ...) -> None: ...
+
+class MultiGetResponse(_message.Message):
+    __slots__ = ["region_error", "region_time", "results"]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    region_error: _common_pb2.RegionError
+    region_time: int
+    results: _containers.RepeatedCompositeFieldContainer[GetResult]
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., results: _Optional[_Iterable[_Union[GetResult, _Mapping]]] = ..., region_time: _Optional[int] = ...) -> None: ...
+
+class Mutation(_message.Message):
+    __slots__ = ["end_key", "expected", "key", "kind", "number", "ttl_ms", "value"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    expected: Expectation
+    key: bytes
+    kind: MutationKind
+    number: int
+    ttl_ms: int
+    value: bytes
+    def __init__(self, kind: _Optional[_Union[MutationKind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., expected: _Optional[_Union[Expectation, _Mapping]] = ..., end_key: _Optional[bytes] = ..., number: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
+
+class MutationResult(_message.Message):
+    __slots__ = ["failed", "found", "index", "revision", "start", "value", "value_dropped"]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    START_FIELD_NUMBER: _ClassVar[int]
+    VALUE_DROPPED_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    failed: bool
+    found: bool
+    index: int
+    revision: int
+    start: int
+    value: bytes
+    value_dropped: bool
+    def __init__(self, index: _Optional[int] = ..., failed: bool = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., value_dropped: bool = ..., start: _Optional[int] = ...) -> None: ...
+
+class PipelineRequest(_message.Message):
+    __slots__ = ["requests", "token"]
+    REQUESTS_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    requests: _containers.RepeatedCompositeFieldContainer[Request]
+    token: str
+    def __init__(self, requests: _Optional[_Iterable[_Union[Request, _Mapping]]] = ..., token: _Optional[str] = ...) -> None: ...
+
+class PipelineResponse(_message.Message):
+    __slots__ = ["cluster_id", "responses"]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    RESPONSES_FIELD_NUMBER: _ClassVar[int]
+    cluster_id: int
+    responses: _containers.RepeatedCompositeFieldContainer[Response]
+    def __init__(self, responses: _Optional[_Iterable[_Union[Response, _Mapping]]] = ..., cluster_id: _Optional[int] = ...) -> None: ...
+
+class PutRequest(_message.Message):
+    __slots__ = ["context", "identity", "key", "value"]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    context: RegionContext
+    identity: _common_pb2.WriteIdentity
+    key: bytes
+    value: bytes
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ...) -> None: ...
+
+class RegionContext(_message.Message):
+    __slots__ = ["cluster_id", "region_id", "version"]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    REGION_ID_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    cluster_id: int
+    region_id: int
+    version: int
+    def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
+
+class Request(_message.Message):
+    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "routes", "scan", "step", "timeout_ms", "traceparent", "unreachable", "version", "view", "view_page", "wait", "write"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    GET_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    MULTI_GET_FIELD_NUMBER: _ClassVar[int]
+    REGION_ID_FIELD_NUMBER: _ClassVar[int]
+    ROUTES_FIELD_NUMBER: _ClassVar[int]
+    SCAN_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    UNREACHABLE_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    VIEW_FIELD_NUMBER: _ClassVar[int]
+    VIEW_PAGE_FIELD_NUMBER: _ClassVar[int]
+    WAIT_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    changes: ChangesRequest
+    cluster_id: int
+    get: GetCommand
+    id: int
+    multi_get: MultiGetRequest
+    region_id: int
+    routes: RoutesRequest
+    scan: ScanRequest
+    step: TransactionStep
+    timeout_ms: int
+    traceparent: str
+    unreachable: UnreachableLeader
+    version: int
+    view: ViewStep
+    view_page: ViewPageRequest
+    wait: KeyWait
+    write: WriteCommand
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ...) -> None: ...
+
+class Response(_message.Message):
+    __slots__ = ["changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    GET_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    MULTI_GET_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    ROUTES_FIELD_NUMBER: _ClassVar[int]
+    SCAN_FIELD_NUMBER: _ClassVar[int]
+    TIMING_FIELD_NUMBER: _ClassVar[int]
+    VIEW_FIELD_NUMBER: _ClassVar[int]
+    VIEW_PAGE_FIELD_NUMBER: _ClassVar[int]
+    WAITED_MS_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    changes: ChangesResponse
+    error: _common_pb2.RegionError
+    get: GetResult
+    id: int
+    multi_get: MultiGetResponse
+    region_time: int
+    routes: RoutesResponse
+    scan: ScanResponse
+    timing: _common_pb2.RequestTiming
+    view: ViewStepResult
+    view_page: ViewPage
+    waited_ms: int
+    write: WriteResult
+    def __init__(self, id: _Optional[int] = ..., region_time: _Optional[int] = ..., error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., get: _Optional[_Union[GetResult, _Mapping]] = ..., write: _Optional[_Union[WriteResult, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., routes: _Optional[_Union[RoutesResponse, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetResponse, _Mapping]] = ..., view: _Optional[_Union[ViewStepResult, _Mapping]] = ..., view_page: _Optional[_Union[ViewPage, _Mapping]] = ..., changes: _Optional[_Union[ChangesResponse, _Mapping]] = ..., waited_ms: _Optional[int] = ..., timing: _Optional[_Union[_common_pb2.RequestTiming, _Mapping]] = ...) -> None: ...
+
+class RevisionStep(_message.Message):
+    __slots__ = ["revision", "start_key"]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    revision: int
+    start_key: bytes
+    def __init__(self, start_key: _Optional[bytes] = ..., revision: _Optional[int] = ...) -> None: ...
+
+class RoutesRequest(_message.Message):
+    __slots__ = ["end_key", "from_store", "limit", "region_id", "start_key", "stores_only"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    FROM_STORE_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    REGION_ID_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    STORES_ONLY_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    from_store: bool
+    limit: int
+    region_id: int
+    start_key: bytes
+    stores_only: bool
+    def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., limit: _Optional[int] = ..., stores_only: bool = ..., region_id: _Optional[int] = ..., from_store: bool = ...) -> None: ...
+
+class RoutesResponse(_message.Message):
+    __slots__ = ["cluster_id", "from_store", "more", "region_error", "region_time", "routes", "stores"]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    FROM_STORE_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    ROUTES_FIELD_NUMBER: _ClassVar[int]
+    STORES_FIELD_NUMBER: _ClassVar[int]
+    cluster_id: int
+    from_store: bool
+    more: bool
+    region_error: _common_pb2.RegionError
+    region_time: int
+    routes: _containers.RepeatedCompositeFieldContainer[_common_pb2.RegionRoute]
+    stores: _containers.RepeatedCompositeFieldContainer[_common_pb2.StoreInfo]
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., routes: _Optional[_Iterable[_Union[_common_pb2.RegionRoute, _Mapping]]] = ..., stores: _Optional[_Iterable[_Union[_common_pb2.StoreInfo, _Mapping]]] = ..., region_time: _Optional[int] = ..., cluster_id: _Optional[int] = ..., more: bool = ..., from_store: bool = ...) -> None: ...
+
+class ScanRequest(_message.Message):
+    __slots__ = ["bytes_max", "context", "end_key", "keys_only", "limit", "mode", "reverse", "start_key"]
+    BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    REVERSE_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    bytes_max: int
+    context: RegionContext
+    end_key: bytes
+    keys_only: bool
+    limit: int
+    mode: ReadMode
+    reverse: bool
+    start_key: bytes
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., reverse: bool = ..., limit: _Optional[int] = ..., keys_only: bool = ..., mode: _Optional[_Union[ReadMode, str]] = ..., bytes_max: _Optional[int] = ...) -> None: ...
+
+class ScanResponse(_message.Message):
+    __slots__ = ["more", "next_key", "region_error", "region_time", "rows"]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_KEY_FIELD_NUMBER: _ClassVar[int]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    ROWS_FIELD_NUMBER: _ClassVar[int]
+    more: bool
+    next_key: bytes
+    region_error: _common_pb2.RegionError
+    region_time: int
+    rows: _containers.RepeatedCompositeFieldContainer[KeyValue]
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., rows: _Optional[_Iterable[_Union[KeyValue, _Mapping]]] = ..., more: bool = ..., next_key: _Optional[bytes] = ..., region_time: _Optional[int] = ...) -> None: ...
+
+class TransactRequest(_message.Message):
+    __slots__ = ["mutations"]
+    MUTATIONS_FIELD_NUMBER: _ClassVar[int]
+    mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
+    def __init__(self, mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ...) -> None: ...
+
+class TransactResponse(_message.Message):
+    __slots__ = ["failed_keys", "outcome", "region_error"]
+    FAILED_KEYS_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    failed_keys: _containers.RepeatedScalarFieldContainer[bytes]
+    outcome: WriteOutcome
+    region_error: _common_pb2.RegionError
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., outcome: _Optional[_Union[WriteOutcome, str]] = ..., failed_keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
+
+class TransactionStep(_message.Message):
+    __slots__ = ["committed", "identity", "key", "kind", "mutations", "once", "patience_ms", "spans", "transaction"]
+    COMMITTED_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    MUTATIONS_FIELD_NUMBER: _ClassVar[int]
+    ONCE_FIELD_NUMBER: _ClassVar[int]
+    PATIENCE_MS_FIELD_NUMBER: _ClassVar[int]
+    SPANS_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_FIELD_NUMBER: _ClassVar[int]
+    committed: bool
+    identity: _common_pb2.WriteIdentity
+    key: bytes
+    kind: StepKind
+    mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
+    once: _common_pb2.TransactionId
+    patience_ms: int
+    spans: _containers.RepeatedCompositeFieldContainer[KeySpan]
+    transaction: _common_pb2.TransactionId
+    def __init__(self, kind: _Optional[_Union[StepKind, str]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., key: _Optional[bytes] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ..., patience_ms: _Optional[int] = ..., committed: bool = ..., once: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ...) -> None: ...
+
+class UnreachableLeader(_message.Message):
+    __slots__ = ["for_ms", "store_id"]
+    FOR_MS_FIELD_NUMBER: _ClassVar[int]
+    STORE_ID_FIELD_NUMBER: _ClassVar[int]
+    for_ms: int
+    store_id: int
+    def __init__(self, store_id: _Optional[int] = ..., for_ms: _Optional[int] = ...) -> None: ...
+
+class ViewHold(_message.Message):
+    __slots__ = ["anchor", "transaction"]
+    ANCHOR_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_FIELD_NUMBER: _ClassVar[int]
+    anchor: bytes
+    transaction: _common_pb2.TransactionId
+    def __init__(self, transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., anchor: _Optional[bytes] = ...) -> None: ...
+
+class ViewPage(_message.Message):
+    __slots__ = ["next_key", "rows"]
+    NEXT_KEY_FIELD_NUMBER: _ClassVar[int]
+    ROWS_FIELD_NUMBER: _ClassVar[int]
+    next_key: bytes
+    rows: _containers.RepeatedCompositeFieldContainer[ViewRow]
+    def __init__(self, rows: _Optional[_Iterable[_Union[ViewRow, _Mapping]]] = ..., next_key: _Optional[bytes] = ...) -> None: ...
+
+class ViewPageRequest(_message.Message):
+    __slots__ = ["bytes_max", "committed", "end_key", "index", "keys_only", "limit", "sequences", "start_key", "view_id"]
+    BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    COMMITTED_FIELD_NUMBER: _ClassVar[int]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCES_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    VIEW_ID_FIELD_NUMBER: _ClassVar[int]
+    bytes_max: int
+    committed: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
+    end_key: bytes
+    index: int
+    keys_only: bool
+    limit: int
+    sequences: bool
+    start_key: bytes
+    view_id: int
+    def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ...) -> None: ...
+
+class ViewRow(_message.Message):
+    __slots__ = ["expiry", "found", "key", "lease_ms", "revision", "sequence", "value"]
+    EXPIRY_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    LEASE_MS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    expiry: int
+    found: bool
+    key: bytes
+    lease_ms: int
+    revision: int
+    sequence: int
+    value: bytes
+    def __init__(self, key: _Optional[bytes] = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., expiry: _Optional[int] = ..., lease_ms: _Optional[int] = ..., sequence: _Optional[int] = ...) -> None: ...
+
+class ViewStep(_message.Message):
+    __slots__ = ["age_seconds", "index", "kind", "pause_ms", "term", "view_id"]
+    AGE_SECONDS_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_MS_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    VIEW_ID_FIELD_NUMBER: _ClassVar[int]
+    age_seconds: int
+    index: int
+    kind: ViewStepKind
+    pause_ms: int
+    term: int
+    view_id: int
+    def __init__(self, kind: _Optional[_Union[ViewStepKind, str]] = ..., view_id: _Optional[int] = ..., pause_ms: _Optional[int] = ..., age_seconds: _Optional[int] = ..., index: _Optional[int] = ..., term: _Optional[int] = ...) -> None: ...
+
+class ViewStepResult(_message.Message):
+    __slots__ = ["confirmed", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
+    CONFIRMED_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    VERDICTS_FIELD_NUMBER: _ClassVar[int]
+    confirmed: bool
+    holds: _containers.RepeatedCompositeFieldContainer[ViewHold]
+    index: int
+    region: _common_pb2.Region
+    region_time: int
+    revision: int
+    term: int
+    verdicts: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
+    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ...) -> None: ...
+
+class WatchRequest(_message.Message):
+    __slots__ = ["cursor", "end_key", "from_now", "keys_only", "start_key"]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    FROM_NOW_FIELD_NUMBER: _ClassVar[int]
+    KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    cursor: str
+    end_key: bytes
+    from_now: bool
+    keys_only: bool
+    start_key: bytes
+    def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., cursor: _Optional[str] = ..., from_now: bool = ..., keys_only: bool = ...) -> None: ...
+
+class WatchResponse(_message.Message):
+    __slots__ = ["changes", "cursor", "is_current", "is_folded"]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    IS_CURRENT_FIELD_NUMBER: _ClassVar[int]
+    IS_FOLDED_FIELD_NUMBER: _ClassVar[int]
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    cursor: str
+    is_current: bool
+    is_folded: bool
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., cursor: _Optional[str] = ..., is_current: bool = ..., is_folded: bool = ...) -> None: ...
+
+class WriteCommand(_message.Message):
+    __slots__ = ["first_index", "identity", "mutations"]
+    FIRST_INDEX_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    MUTATIONS_FIELD_NUMBER: _ClassVar[int]
+    first_index: int
+    identity: _common_pb2.WriteIdentity
+    mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
+    def __init__(self, identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., first_index: _Optional[int] = ...) -> None: ...
+
+class WriteRequest(_message.Message):
+    __slots__ = ["context", "first_index", "identity", "mutations"]
+    CONTEXT_FIELD_NUMBER: _ClassVar[int]
+    FIRST_INDEX_FIELD_NUMBER: _ClassVar[int]
+    IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    MUTATIONS_FIELD_NUMBER: _ClassVar[int]
+    context: RegionContext
+    first_index: int
+    identity: _common_pb2.WriteIdentity
+    mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., first_index: _Optional[int] = ...) -> None: ...
+
+class WriteResponse(_message.Message):
+    __slots__ = ["outcome", "region_error", "region_time", "results", "results_dropped", "revision"]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
+    REGION_TIME_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_DROPPED_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    outcome: WriteOutcome
+    region_error: _common_pb2.RegionError
+    region_time: int
+    results: _containers.RepeatedCompositeFieldContainer[MutationResult]
+    results_dropped: bool
+    revision: int
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., outcome: _Optional[_Union[WriteOutcome, str]] = ..., results: _Optional[_Iterable[_Union[MutationResult, _Mapping]]] = ..., results_dropped: bool = ...) -> None: ...
+
+class WriteResult(_message.Message):
+    __slots__ = ["outcome", "results", "results_dropped", "revision", "spans"]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_DROPPED_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    SPANS_FIELD_NUMBER: _ClassVar[int]
+    outcome: WriteOutcome
+    results: _containers.RepeatedCompositeFieldContainer[MutationResult]
+    results_dropped: bool
+    revision: int
+    spans: _containers.RepeatedCompositeFieldContainer[KeySpan]
+    def __init__(self, revision: _Optional[int] = ..., outcome: _Optional[_Union[WriteOutcome, str]] = ..., results: _Optional[_Iterable[_Union[MutationResult, _Mapping]]] = ..., results_dropped: bool = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ...) -> None: ...
+
+class ReadMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class MutationKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class WriteOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class ReservationAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class StepKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class ViewStepKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class ChangeKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []

@@ -1,0 +1,96 @@
+"""Results, and the conversion of arguments to messages."""
+
+import math
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Literal
+
+from ._errors import InvalidRequestError
+from ._proto import kv_pb2 as pb
+
+Data = str | bytes
+Duration = float | timedelta
+ChangeKind = Literal["put", "delete", "range_deleted", "reset"]
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A key with its value. `ttl` is the remaining time in seconds; None = the key does not expire."""
+
+    key: bytes
+    value: bytes
+    revision: int
+    ttl: float | None
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """A change of a key. For "range_deleted" and "reset", drop the keys from `key` to `end` (empty = no end)."""
+
+    kind: ChangeKind
+    key: bytes
+    value: bytes
+    revision: int
+    end: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """Changes to apply in order. A watch that is given `cursor` resumes after them."""
+
+    changes: list[Change]
+    cursor: str
+    is_current: bool
+    is_folded: bool
+
+
+def to_bytes(data: Data) -> bytes:
+    if not isinstance(data, str | bytes | bytearray | memoryview):
+        raise TypeError(f"keys and values are str or bytes, not {type(data).__name__}")
+    return data.encode() if isinstance(data, str) else bytes(data)
+
+
+def to_seconds(duration: Duration) -> float:
+    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+
+
+def to_ttl_ms(ttl: Duration | None) -> int:
+    if ttl is not None and not 0 < to_seconds(ttl) < 2**32:
+        raise InvalidRequestError(f"a TTL is above 0 and at most 100 years, not {ttl}")
+    return 0 if ttl is None else math.ceil(to_seconds(ttl) * 1000)
+
+
+def to_range(prefix: Data, start: Data, end: Data) -> tuple[bytes, bytes]:
+    if not prefix:
+        return to_bytes(start), to_bytes(end)
+    if start or end:
+        raise InvalidRequestError("give either prefix, or start and end")
+    stem = to_bytes(prefix).rstrip(b"\xff")
+    return to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1])
+
+
+def to_entry(key: bytes, read: pb.GetResponse | pb.GetResult | pb.KeyValue) -> Entry:
+    return Entry(key, read.value, read.revision, read.ttl_ms / 1000 or None)
+
+
+def to_batch(response: pb.WatchResponse) -> Batch:
+    kinds: tuple[ChangeKind, ...] = ("put", "delete", "range_deleted", "reset")
+    changes = [Change(kinds[c.kind], c.key, c.value, c.revision, c.end_key) for c in response.changes]
+    return Batch(changes, response.cursor, response.is_current, response.is_folded)
+
+
+def put_of(key: Data, value: Data, ttl: Duration | None) -> pb.Mutation:
+    kind = pb.MUTATION_KIND_PUT if ttl is None else pb.MUTATION_KIND_PUT_EXPIRING
+    return pb.Mutation(kind=kind, key=to_bytes(key), value=to_bytes(value), ttl_ms=to_ttl_ms(ttl))
+
+
+def check_of(key: Data, expected: Data | int | None) -> pb.Mutation:
+    """`expected` is a value, a revision, or None for an absent key."""
+    check = pb.Mutation(kind=pb.MUTATION_KIND_CHECK, key=to_bytes(key))
+    if expected is None:
+        check.expected.absent = True
+    elif isinstance(expected, int):
+        check.expected.revision = expected
+    else:
+        check.expected.value = to_bytes(expected)
+    return check

@@ -1,0 +1,151 @@
+"""Runs against the cluster in KVCTL_SEEDS. PythonPackageTests starts one, with a region boundary at "m"."""
+
+import itertools
+import os
+import socket
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from unittest import mock
+
+import grpc
+
+import kvstore
+
+SEEDS = os.environ["KVCTL_SEEDS"]
+
+
+class LosingProxy(grpc.GenericRpcHandler):
+    """Passes each call to a store, and loses the responses for which `losses` yields True."""
+
+    def __init__(self, losses):
+        self.losses = losses
+        self.channel = grpc.insecure_channel(SEEDS.split(",")[0])
+
+    def service(self, details):
+        def forward(request, context):
+            headers = [pair for pair in details.invocation_metadata if pair[0] != "user-agent"]
+            response = self.channel.unary_unary(details.method)(request, metadata=headers, timeout=60)
+            return context.abort(grpc.StatusCode.UNAVAILABLE, "lost") if next(self.losses) else response
+
+        return grpc.unary_unary_rpc_method_handler(forward)
+
+
+class ClientTests(unittest.TestCase):
+    def setUp(self):
+        self.kv = self.connect(SEEDS)
+
+    def connect(self, seeds, timeout=120, **options):
+        return self.enterContext(kvstore.Client(seeds, timeout=timeout, **options))
+
+    def proxy(self, losses):
+        server = grpc.server(ThreadPoolExecutor(4), [LosingProxy(losses)])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        self.addCleanup(server.stop, None)
+        return f"127.0.0.1:{port}"
+
+    def closed_port(self):
+        bound = self.enterContext(socket.socket())
+        bound.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{bound.getsockname()[1]}"
+
+    def test_empty_and_binary_values(self):
+        self.kv.put(b"\xff\xff\0", b"", ttl=timedelta(hours=1))
+        [row] = self.kv.scan(b"\xff")
+        self.assertEqual((row.key, self.kv.get(row.key), self.kv.get("none")), (b"\xff\xff\0", b"", None))
+        self.assertTrue(3000 < row.ttl <= 3600)
+        self.assertFalse(self.kv.compare_and_put(row.key, "x", expected=None))
+        self.assertTrue(self.kv.compare_and_put(row.key, "x", expected=""))
+
+    def test_large_reads_continue_over_pages_and_regions(self):
+        keys = [b"lz1", b"lz2", b"lz3", b"m1", b"m2", b"m3"]
+        for key in keys:
+            self.kv.put(key, key * 300_000)
+        self.assertEqual([row.key for row in self.kv.scan(start="lz", end="n")], keys)
+        self.assertEqual([row.key for row in self.kv.scan(start="lz", end="n", reverse=True, limit=5)], keys[:0:-1])
+        self.assertTrue(self.kv.multi_get(keys[::-1]) == [key * 300_000 for key in keys[::-1]])
+
+    def test_writes_apply_once_when_responses_are_lost(self):
+        def increment(tx):
+            tx.put("a/once", str(int(tx.get("a/once")) + 1))
+            tx.put("z/once", tx.get("a/once"))
+
+        kv = self.connect(self.proxy(itertools.cycle([True, True, False])))
+        self.assertTrue(kv.compare_and_put("a/once", "0", expected=None))
+        self.assertEqual([kv.add("a/once"), kv.add("a/once"), kv.next_sequence("once", 3)], [1, 2, range(3)])
+        kv.transact(increment)
+        self.assertEqual(kv.multi_get(["a/once", "z/once"]), [b"3", b"3"])
+
+    def test_only_a_sent_write_is_in_doubt(self):
+        lossy = self.connect(self.proxy(itertools.repeat(True)), timeout=0.5)
+        self.assertRaises(kvstore.InDoubtError, lossy.put, "doubt", "1")
+        self.assertRaises(kvstore.UnavailableError, lossy.get, "doubt")
+        self.assertRaises(kvstore.UnavailableError, self.connect(self.closed_port(), timeout=2).put, "doubt", "1")
+
+    def test_fails_over_to_the_seed_that_works(self):
+        with mock.patch("random.randrange", return_value=0):
+            self.assertEqual(self.connect(f"{self.closed_port()}, {SEEDS}").add("failover"), 1)
+
+    def test_writes_with_a_wrong_clock(self):
+        now = time.time_ns
+        self.kv.put("clock", "0")
+        for days in (-1, 1):
+            with mock.patch("time.time_ns", lambda days=days: now() + days * 86_400 * 10**9):
+                self.connect(SEEDS).add("clock")
+                self.connect(SEEDS).transact(lambda tx: tx.put("clock", str(int(tx.get("clock")) + 1)))
+        self.assertEqual(self.kv.get("clock"), b"4")
+
+    def test_transaction_reruns_after_a_torn_read_and_discards_writes_on_error(self):
+        runs = []
+
+        def function(tx):
+            runs.append(tx.get("a/torn"))
+            if len(runs) == 1:
+                self.kv.put("a/torn", "1")
+            tx.put("z/torn", tx.get("z/torn") or "x")
+            raise ZeroDivisionError
+
+        self.assertRaises(ZeroDivisionError, self.kv.transact, function)
+        self.assertEqual((runs, self.kv.get("z/torn")), ([None, b"1"], None))
+
+    def test_lock_excludes_and_its_tokens_increase(self):
+        def take_turn(_):
+            with self.kv.lock("turns/lock", ttl=600) as lock:
+                self.kv.put("turns", (self.kv.get("turns") or b"") + b" %d" % lock.token)
+                return lock.token
+
+        with ThreadPoolExecutor(4) as pool:
+            tokens = sorted(set(pool.map(take_turn, range(12))))
+        self.assertEqual((len(tokens), list(map(int, self.kv.get("turns").split()))), (12, tokens))
+
+    def test_lost_lock_fences_and_raises(self):
+        with self.assertRaisesRegex(kvstore.LockLostError, "block"), self.kv.lock("fence", ttl=600) as lock:
+            self.assertRaises(kvstore.LockTimeoutError, self.kv.lock("fence", wait=0.1).__enter__)
+            self.kv.delete("fence")
+            self.assertRaises(kvstore.LockLostError, self.kv.transact, lambda tx: tx.require(lock))
+
+    def test_watch_resumes_and_ends_with_the_client(self):
+        cursor = next(self.kv.watch("w/")).cursor
+        revision = self.kv.put("w/1", "x")
+        batches = self.kv.watch("w/", cursor=cursor)
+        self.assertEqual(next(batches).changes, [kvstore.Change("put", b"w/1", b"x", revision, b"")])
+        self.kv.close()
+        self.assertEqual([batch for batch in batches if batch.changes], [])
+
+    def test_bad_input_names_its_cause(self):
+        self.kv.put("text", "x")
+        self.assertRaisesRegex(kvstore.WrongValueError, "decimal", self.kv.add, "text")
+        self.assertRaisesRegex(TypeError, "not int", self.kv.put, "k", 5)
+        for cause, call in {
+            "empty": lambda: self.kv.put("", "v"),
+            "1048576": lambda: self.kv.put("k", bytes(2 << 20)),
+            "limit": lambda: self.kv.put("k", bytes(17 << 20)),
+            "TTL": lambda: self.kv.put("k", "v", ttl=0),
+            "cursor": lambda: next(self.kv.watch(cursor="x")),
+            "seeds": lambda: self.connect("no-port"),
+            "one word": lambda: self.connect(SEEDS, token="a\nb").get("k"),
+            "PEM": lambda: self.connect(SEEDS, tls=kvstore.Tls(__file__)),
+        }.items():
+            self.assertRaisesRegex(kvstore.InvalidRequestError, cause, call)

@@ -1,0 +1,41 @@
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+using Kv.Server.Ports;
+using Kv.Server.Requests;
+using Kv.Store.Requests;
+
+namespace Kv.Server.Client;
+
+/// <summary>Hands what the store's client sends to its own address straight to request admission.</summary>
+internal sealed class LocalTransport(
+    IClientTransport remote, ClientPump pump, string ownAddress, DoorSwitch door, CallMemory memory,
+    Func<IResponseSink, RequestCaller> open, Func<string> token) : IClientTransport, IResponseSink
+{
+    private RequestCaller? _caller;
+
+    public void Send(string address, PipelineRequest message)
+    {
+        if (address != ownAddress)
+        {
+            remote.Send(address, message);
+            return;
+        }
+
+        _caller ??= open(this);
+        _caller.User.UseToken(token());
+        foreach (Request request in message.Requests)
+        {
+            _caller.Submit(door, request);
+        }
+    }
+
+    public void OnResponse(Response response)
+    {
+        (response, IDisposable? reservation) = memory.Reserve(response, PipelineStream.SizeOf(response));
+        pump.OnResponses(ownAddress, new PipelineResponse { ClusterId = door.ClusterId, Responses = { response } });
+        if (reservation is not null)
+        {
+            pump.Post(reservation.Dispose);
+        }
+    }
+}

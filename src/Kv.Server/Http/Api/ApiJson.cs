@@ -1,0 +1,114 @@
+using System.Buffers;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Unicode;
+using Google.Protobuf;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
+
+namespace Kv.Server.Http.Api;
+
+/// <summary>Writes the JSON of responses: one object on one line.</summary>
+internal static class ApiJson
+{
+    /// <summary>Control characters other than tab and line ends. Each would take six bytes as text.</summary>
+    private static readonly SearchValues<byte> Binary = SearchValues.Create(
+        [.. Enumerable.Range(0, ' ').Except(['\t', '\n', '\r']).Append(0x7F).Select(static one => (byte)one)]);
+
+    public static void Write(IBufferWriter<byte> target, Action<Utf8JsonWriter> fields)
+    {
+        // No response is ever served as HTML.
+        using (var json = new Utf8JsonWriter(target, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        {
+            json.WriteStartObject();
+            fields(json);
+            json.WriteEndObject();
+        }
+
+        target.Write("\n"u8);
+    }
+
+    public static Task RespondAsync(
+        this HttpContext http, Action<Utf8JsonWriter> fields, string type = "application/json")
+    {
+        var body = new ArrayBufferWriter<byte>();
+        Write(body, fields);
+        return http.RespondAsync(body.WrittenMemory, type);
+    }
+
+    public static Task RespondAsync(this HttpContext http, ReadOnlyMemory<byte> body, string type)
+    {
+        (http.Response.ContentType, http.Response.ContentLength) = (type, body.Length);
+        return http.Response.Body.WriteAsync(body, CancellationToken.None).AsTask();
+    }
+
+    /// <summary>Responds with problem details (RFC 9457).</summary>
+    public static Task FailAsync(this HttpContext http, GatewayException failure, Action<Utf8JsonWriter>? more = null)
+    {
+        IHeaderDictionary headers = http.Response.Headers;
+        int status = http.Response.StatusCode = failure.Status.Http;
+        headers.WWWAuthenticate = status == 401 ? "Bearer" : null;
+        headers.RetryAfter = status is 429 or 503 ? $"{(failure.RetryAfterMs / 1_000) + 1}" : null;
+        headers["Kv-Time"] = failure.UnixMs > 0 ? $"{failure.UnixMs}" : null;
+        return http.RespondAsync(Problem(failure) + more, "application/problem+json");
+    }
+
+    public static Action<Utf8JsonWriter> Problem(GatewayException failure) => json =>
+    {
+        json.WriteString("title", ReasonPhrases.GetReasonPhrase(failure.Status.Http));
+        json.WriteNumber("status", failure.Status.Http);
+        json.WriteString("kind", RequestNames.Of(failure.Kind));
+        json.WriteString("detail", failure.Message);
+    };
+
+    public static void WriteBytes(this Utf8JsonWriter json, string name, ByteString bytes)
+    {
+        if (Utf8.IsValid(bytes.Span) && !bytes.Span.ContainsAny(Binary))
+        {
+            json.WriteString(name, bytes.Span);
+        }
+        else
+        {
+            json.WriteBase64String(name, bytes.Span);
+            json.WriteString(name + "_encoding", "base64");
+        }
+    }
+
+    public static void WriteObjects<T>(this Utf8JsonWriter json, string name, IEnumerable<T?> items, Action<T> fields)
+    {
+        json.WriteStartArray(name);
+        foreach (T? item in items)
+        {
+            if (item is null)
+            {
+                json.WriteNullValue();
+                continue;
+            }
+
+            json.WriteStartObject();
+            fields(item);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    public static void WriteRows(this Utf8JsonWriter json, IEnumerable<KeyValue?> rows, bool keysOnly) =>
+        json.WriteObjects("rows", rows, row =>
+        {
+            json.WriteBytes("key", row.Key);
+            if (!keysOnly)
+            {
+                json.WriteBytes("value", row.Value);
+            }
+
+            json.WriteNumber("revision", row.Revision);
+            if (row.TtlMs > 0)
+            {
+                json.WriteNumber("ttl_ms", row.TtlMs);
+            }
+        });
+}

@@ -1,0 +1,140 @@
+// Owns the reading of one request to /v1. Keys are bytes, so path and query are decoded from the raw target: the
+// framework's own versions resolve "..", keep "%2F" and replace invalid UTF-8.
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Net;
+using System.Text;
+using System.Text.RegularExpressions;
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.Watching;
+using Kv.Server.Ports;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Server.Http.Api;
+
+internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, CallMemory memory, Limits limits)
+{
+    /// <summary>The largest transaction fits in base64.</summary>
+    private const int JsonBytesMax = 8 << 20;
+
+    private const int SmallBodyBytes = 4_000;
+
+    private readonly Dictionary<string, ByteString> _query = [];
+
+    public HttpContext Http => http;
+
+    public RoutedCall Call => call;
+
+    public ByteString Key { get; private set; } = ByteString.Empty;
+
+    public KeyInterval Range => Bytes("prefix") is not { } prefix
+        ? new KeyInterval(Bytes("start") ?? ByteString.Empty, Bytes("end") ?? ByteString.Empty)
+        : (Bytes("start") ?? Bytes("end")) is null ? KeyInterval.Of(prefix.Span, KeyOrder.PrefixEnd(prefix.Span))
+        : throw GatewayException.Invalid("give either prefix, or start and end");
+
+    public void Parse(ApiRoute route, string path, string query)
+    {
+        foreach (string pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
+        {
+            string[] parts = pair.Split('=', 2);
+            if (!route.Parameters.Contains(parts[0]) || !_query.TryAdd(parts[0], Decode(parts is [_, var v] ? v : "")))
+            {
+                throw GatewayException.Invalid($"the parameter '{JsonFields.Shorten(parts[0])}' is repeated, or is not "
+                    + $"one of {string.Join(", ", route.Parameters)}");
+            }
+        }
+
+        call.TimeoutMs = (int)(Number("timeout_ms", 1, RoutedCall.TimeoutMsMax) ?? call.TimeoutMs);
+        Key = Decode(path[route.Path.Length..].Replace("+", "%2B", StringComparison.Ordinal));
+        if (Bytes("key") is { } key)
+        {
+            Key = Key.IsEmpty ? key : throw GatewayException.Invalid("the key is in both the path and the query");
+        }
+
+        if (route.HasKey && (Key.IsEmpty || Key.Length > limits.KnownKeyBytesMax))
+        {
+            throw GatewayException.Invalid($"the key has {Key.Length} bytes; a key has 1 to {limits.KnownKeyBytesMax}");
+        }
+    }
+
+    public ByteString? Bytes(string name) => _query.GetValueOrDefault(name);
+
+    public string? Text(string name) => Bytes(name)?.ToStringUtf8();
+
+    public long? Number(string name, long min, long max = long.MaxValue) => Text(name) is not { } text ? null
+        : long.TryParse(text, CultureInfo.InvariantCulture, out long number) && number >= min && number <= max ? number
+        : throw GatewayException.Invalid($"{name} must be a whole number from {min} to {max}");
+
+    public bool Flag(string name) => Text(name)?.ToUpperInvariant() switch
+    {
+        null or "FALSE" or "0" => false,
+        "" or "TRUE" or "1" => true,
+        _ => throw GatewayException.Invalid($"{name} must be true or false"),
+    };
+
+    public async ValueTask<ByteString> ValueAsync() =>
+        UnsafeByteOperations.UnsafeWrap(await BodyAsync(limits.ValueBytesMax, copies: 1));
+
+    public async ValueTask<JsonFields> JsonAsync(params string[] fields) =>
+        JsonFields.Parse(await BodyAsync(JsonBytesMax, copies: 4), fields);
+
+    private static ByteString Decode(string text)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(text);
+        return BrokenEscape().IsMatch(text)
+            ? throw GatewayException.Invalid("a % in the URL is not followed by two hex digits; write a % as %25")
+            : UnsafeByteOperations.UnsafeWrap(WebUtility.UrlDecodeToBytes(bytes, 0, bytes.Length));
+    }
+
+    [GeneratedRegex("%(?![0-9A-Fa-f]{2})")]
+    private static partial Regex BrokenEscape();
+
+    private async ValueTask<ReadOnlyMemory<byte>> BodyAsync(int bytesMax, int copies)
+    {
+        if (http.Request.Headers.ContentEncoding.Count + http.Request.Headers.ContentRange.Count > 0)
+        {
+            throw GatewayException.Invalid("Content-Encoding and Content-Range are not supported: send the plain body");
+        }
+
+        var body = new ArrayBufferWriter<byte>();
+        long reserved = 0;
+        Reserve(http.Request.ContentLength ?? 0);
+        for (bool isComplete = false; !isComplete;)
+        {
+            ReadResult read = await http.Request.BodyReader.ReadAsync(CancellationToken.None);
+            try
+            {
+                int length = (int)read.Buffer.Length;
+                Reserve(body.WrittenCount + length);
+                read.Buffer.CopyTo(length == 0 ? [] : body.GetSpan((int)reserved - body.WrittenCount));
+                body.Advance(length);
+                isComplete = read.IsCompleted;
+            }
+            finally
+            {
+                http.Request.BodyReader.AdvanceTo(read.Buffer.End);
+            }
+        }
+
+        return body.WrittenMemory;
+
+        void Reserve(long bytes)
+        {
+            if (bytes > bytesMax)
+            {
+                throw new GatewayException(Failure.TooLarge, $"the body has more than {bytesMax} bytes");
+            }
+
+            // A body of unknown length reserves the limit as soon as it is large.
+            if (bytes > reserved)
+            {
+                reserved = http.Request.ContentLength ?? (bytes <= SmallBodyBytes ? SmallBodyBytes : bytesMax);
+                GatewayException.ThrowIf(memory.Reserve(http.Response, reserved * copies, isRequest: true));
+            }
+        }
+    }
+}

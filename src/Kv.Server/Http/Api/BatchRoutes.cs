@@ -1,0 +1,92 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Server.Http.Api;
+
+/// <summary>The routes of several keys.</summary>
+internal static class BatchRoutes
+{
+    private const int RowsDefault = 1_000;
+    private const int RowsMax = 10_000;
+
+    private static readonly string[] OperationFields =
+        ["op", "key", "key_encoding", "value", "value_encoding", "revision", "absent", "by", "ttl_ms"];
+
+    public static async Task ScanAsync(ApiRequest request)
+    {
+        (ByteString start, ByteString end) = request.Range;
+        (bool reverse, bool keysOnly) = (request.Flag("reverse"), request.Flag("keys_only"));
+        ScanOptions? rest = PageToken.Continue(
+            new() { Start = start.Memory, End = end.Memory, Reverse = reverse }, request.Text("continuation"));
+        ScanResponse page = rest is null ? new() : await request.Call.ScanAsync(new ScanRequest
+        {
+            StartKey = ByteString.CopyFrom(rest.Start.Span),
+            EndKey = ByteString.CopyFrom(rest.End.Span),
+            Reverse = reverse,
+            KeysOnly = keysOnly,
+            Limit = (uint)(request.Number("limit", 1, RowsMax) ?? RowsDefault),
+        });
+        await request.Http.RespondAsync(json =>
+        {
+            json.WriteRows(page.Rows, keysOnly);
+            json.WriteString("continuation", page.More ? PageToken.After(page.Rows[^1].Key.Span, reverse) : null);
+        });
+    }
+
+    public static async Task MultiGetAsync(ApiRequest request)
+    {
+        JsonFields body = await request.JsonAsync("keys", "key_encoding");
+        var asked = new MultiGetRequest { Keys = { body.List("keys").Select(key => body.Decode(key, "key")) } };
+        MultiGetResponse read = await request.Call.MultiGetAsync(asked);
+        IEnumerable<KeyValue?> rows = asked.Keys.Zip(read.Results, static (key, one) => one.Found
+            ? new KeyValue { Key = key, Value = one.Value, Revision = one.Revision, TtlMs = one.TtlMs }
+            : null);
+        await request.Http.RespondAsync(json =>
+        {
+            json.WriteRows(rows, keysOnly: false);
+            json.WriteBoolean("more", read.Results.Count < asked.Keys.Count);
+        });
+    }
+
+    public static async Task TransactAsync(ApiRequest request)
+    {
+        JsonFields body = await request.JsonAsync("operations");
+        TransactResponse done = await request.Call.TransactAsync([.. body.List("operations").Select(ToMutation)]);
+        request.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+        if (done.Outcome != WriteOutcome.Applied)
+        {
+            await request.Http.FailAsync(
+                new GatewayException(Failure.ConditionFailed, "a check failed, so nothing was written"),
+                json => json.WriteObjects("failed", done.FailedKeys, key => json.WriteBytes("key", key)));
+        }
+    }
+
+    private static Mutation ToMutation(JsonElement element, int index)
+    {
+        var one = new JsonFields(element, $"operations[{index}]", OperationFields);
+        (ByteString? value, long? revision) = (one.Bytes("value"), one.Number("revision", 1));
+        (long? by, long? ttl) = (one.Number("by", long.MinValue), one.Number("ttl_ms", 1));
+        Mutation mutation = (one.Text("op"), value, revision, one.Flag("absent"), by, ttl) switch
+        {
+            ("check", { }, null, false, null, null) => Check(new() { Value = value }),
+            ("check", null, { } number, false, null, null) => Check(new() { Revision = (ulong)number }),
+            ("check", null, null, true, null, null) => Check(new() { Absent = true }),
+            ("put", { }, null, false, null, null) => new() { Kind = MutationKind.Put, Value = value },
+            ("put", { }, null, false, null, _) => new() { Kind = MutationKind.PutExpiring, Value = value },
+            ("append", { }, null, false, null, null) => new() { Kind = MutationKind.Append, Value = value },
+            ("add", null, null, false, _, _) => new() { Kind = MutationKind.Add, Number = by ?? 1 },
+            ("delete", null, null, false, null, null) => new() { Kind = MutationKind.Delete },
+            _ => throw one.Error("op must be check (with one of revision, value and absent), put (with value, and "
+                + "optionally ttl_ms), append (with value), add (optionally with by and ttl_ms) or delete"),
+        };
+        (mutation.Key, mutation.TtlMs) = (one.Bytes("key") ?? throw one.Error("key is missing"), (ulong)(ttl ?? 0));
+        return mutation;
+
+        static Mutation Check(Expectation expected) => new() { Kind = MutationKind.Check, Expected = expected };
+    }
+}

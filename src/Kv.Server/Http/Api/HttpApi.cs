@@ -1,0 +1,115 @@
+// Owns what holds for every request to /v1: who may send it, which route serves it, and how a failure is reported.
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Options;
+using Kv.Server.Ports;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Kv.Server.Http.Api;
+
+internal sealed class HttpApi(ServerOptions options, Router router)
+{
+    /// <summary>Path and query as they were sent; null = the request is not for the API.</summary>
+    public static string? TargetOf(HttpContext http)
+    {
+        // A proxy may send the scheme and the host too.
+        string target = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        target = !target.StartsWith('/') && target.Split('/', 4) is [_, "", _, var rest] ? "/" + rest : target;
+        return target.StartsWith("/v1/", StringComparison.Ordinal) || target == "/v1" ? target : null;
+    }
+
+    public static async Task DescribeAsync(ApiRequest request)
+    {
+        await using Stream document = typeof(HttpApi).Assembly.GetManifestResourceStream("openapi.json")!;
+        request.Http.Response.ContentType = "application/json";
+        await document.CopyToAsync(request.Http.Response.Body, request.Http.RequestAborted);
+    }
+
+    public async Task HandleAsync(HttpContext http, string target)
+    {
+        // Routes have their own limits. Kestrel discards an unread body for some seconds, unless it is over this one:
+        // then it closes the connection, and the client may lose the response.
+        http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
+        IHeaderDictionary headers = http.Response.Headers;
+        (headers.CacheControl, headers.XContentTypeOptions) = ("no-store", "nosniff");
+        headers.ContentSecurityPolicy = "sandbox";
+        string[] parts = target.Split('?', 2);
+        string method = HttpMethods.IsHead(http.Request.Method) ? HttpMethods.Get : http.Request.Method;
+        ApiRoute? route = Array.Find(ApiRoute.All, one => one.Method == method && one.Matches(parts[0]));
+        using var call = new RoutedCall(router, http, "http", route?.Operation ?? "other", http.RequestAborted);
+        try
+        {
+            CheckCaller(http, call);
+            CheckShape(http, route ?? throw NoRoute(http, parts[0]));
+            var request = new ApiRequest(http, call, router.Memory, options.Store.Limits);
+            request.Parse(route, parts[0], parts is [_, var query] ? query : "");
+            await route.Run(request);
+        }
+        catch (Exception cause) when (FailureOf(cause) is { } failure)
+        {
+            call.OnFailure(failure.Kind);
+            await (http.Response.HasStarted ? WatchRoute.FailAsync(http, failure) : http.FailAsync(failure));
+        }
+        catch (Exception cause) when (cause is OperationCanceledException or IOException)
+        {
+            // The client has gone. Ending normally would send the status 200.
+            http.Abort();
+        }
+    }
+
+    private static GatewayException? FailureOf(Exception cause) => cause switch
+    {
+        BadHttpRequestException { StatusCode: 408 } => new(Failure.TooSlow, "the body arrives too slowly"),
+        BadHttpRequestException => GatewayException.Invalid(cause.Message),
+        _ => GatewayException.From(cause),
+    };
+
+    private static GatewayException NoRoute(HttpContext http, string path)
+    {
+        string methods = string.Join(", ", ApiRoute.All.Where(one => one.Matches(path)).Select(one => one.Method));
+        http.Response.Headers.Allow = methods.Length > 0 ? methods : null;
+        return methods.Length > 0
+            ? new(Failure.WrongMethod, $"this route takes {methods}")
+            : new(Failure.NoRoute, $"the routes are {string.Join(' ', ApiRoute.All.Select(r => r.Path).Distinct())}");
+    }
+
+    /// <summary>A condition or a body that the route would ignore is an error.</summary>
+    private static void CheckShape(HttpContext http, ApiRoute route)
+    {
+        IHeaderDictionary headers = http.Request.Headers;
+        if (route.Path != "/v1/keys/" && route.Method != "GET" && headers.IfMatch.Count + headers.IfNoneMatch.Count > 0)
+        {
+            throw GatewayException.Invalid("If-Match and If-None-Match work on /v1/keys only; use /v1/transact");
+        }
+
+        if (!route.HasBody && (headers.ContentLength > 0 || headers.TransferEncoding.Count > 0))
+        {
+            throw GatewayException.Invalid("this route takes no body: put its parameters into the query");
+        }
+    }
+
+    private void CheckCaller(HttpContext http, RoutedCall call)
+    {
+        if (!options.HasHttpApi)
+        {
+            throw new GatewayException(Failure.Denied, "the HTTP API is off: start the store with http.api=true");
+        }
+
+        // Browsers send Origin with every write, and a page can neither remove nor forge these two.
+        IHeaderDictionary headers = http.Request.Headers;
+        if (headers.Origin.Count > 0 || (string?)headers["Sec-Fetch-Site"] is "cross-site" or "same-site")
+        {
+            throw new GatewayException(Failure.Denied, "the HTTP API does not serve web pages (header Origin)");
+        }
+
+        if (options.TlsOfClients == CallerCertificate.Client && http.Connection.ClientCertificate is null)
+        {
+            throw new GatewayException(Failure.Denied, "tls.clients asks for a client certificate");
+        }
+
+        // Before a body takes memory.
+        GatewayException.ThrowIf(call.User.Admit("http", new Need(AccessRight.Any)));
+    }
+}

@@ -1,0 +1,109 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using Google.Protobuf;
+using Kv.Server.Routing;
+
+namespace Kv.Server.Http.Api;
+
+/// <summary>One JSON object of a request. An unknown field is an error: a misspelled condition must not pass.</summary>
+internal readonly struct JsonFields
+{
+    private const int TokensMax = 100_000;
+    private const int DepthMax = 8;
+
+    private readonly JsonElement _object;
+    private readonly string _place;
+
+    public JsonFields(JsonElement element, string place, string[] known)
+    {
+        (_object, _place) = (element, place);
+        if (element.ValueKind != JsonValueKind.Object)
+        {
+            throw Error("expected a JSON object");
+        }
+
+        if (element.EnumerateObject().Select(static field => field.Name).Except(known).FirstOrDefault() is { } name)
+        {
+            throw Error($"the field '{Shorten(name)}' is not one of {string.Join(", ", known)}");
+        }
+    }
+
+    public static string Shorten(string text) => text.Length > 40 ? $"{text.AsSpan(0, 40)}..." : text;
+
+    public static JsonFields Parse(ReadOnlyMemory<byte> body, string[] known)
+    {
+        ReadOnlySpan<byte> text = body.Span[(body.Span is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0)..];
+        if (text.IsEmpty || !Utf8.IsValid(text) || text.Contains((byte)0))
+        {
+            throw GatewayException.Invalid(text.IsEmpty ? "the body is empty" : "the body is not encoded in UTF-8");
+        }
+
+        try
+        {
+            var reader = new Utf8JsonReader(text, new JsonReaderOptions { MaxDepth = DepthMax });
+            for (int count = 0; reader.Read(); count++)
+            {
+                // Unescaping finds half of a surrogate pair.
+                _ = reader.ValueIsEscaped ? reader.GetString() : null;
+                if (count == TokensMax)
+                {
+                    throw new GatewayException(Failure.TooLarge, $"the body has more than {TokensMax} JSON tokens");
+                }
+            }
+
+            return new JsonFields(JsonElement.Parse(text, new() { AllowDuplicateProperties = false }), "body", known);
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            string why = e.Message.Length > 300 ? $"...{e.Message.AsSpan(e.Message.Length - 300)}" : e.Message;
+            throw GatewayException.Invalid($"the body is not valid JSON: {why}");
+        }
+    }
+
+    public GatewayException Error(string why) => GatewayException.Invalid($"{_place}: {why}");
+
+    public string? Text(string name) => Find(name) is { } field ? TextOf(field, name) : null;
+
+    public ByteString? Bytes(string name) => Find(name) is { } field ? Decode(field, name) : null;
+
+    public long? Number(string name, long min) => Find(name) is not { } field ? null
+        : field.ValueKind == JsonValueKind.Number && field.TryGetInt64(out long number) && number >= min ? number
+        : throw Error($"{name} must be a whole number from {min} to {long.MaxValue}");
+
+    public bool Flag(string name) => Find(name)?.ValueKind switch
+    {
+        null or JsonValueKind.False => false,
+        JsonValueKind.True => true,
+        _ => throw Error($"{name} must be true or false"),
+    };
+
+    public IEnumerable<JsonElement> List(string name) => Find(name) is { ValueKind: JsonValueKind.Array } list
+        ? list.EnumerateArray()
+        : throw Error($"{name} must be an array");
+
+    /// <summary>Decodes a key or value as the field NAME_encoding says.</summary>
+    public ByteString Decode(JsonElement field, string name)
+    {
+        (string text, string? encoding) = (TextOf(field, name), Text(name + "_encoding"));
+        try
+        {
+            return encoding switch
+            {
+                null or "text" => ByteString.CopyFromUtf8(text),
+                "base64" => ByteString.FromBase64(text),
+                "hex" => UnsafeByteOperations.UnsafeWrap(Convert.FromHexString(text)),
+                _ => throw Error($"{name}_encoding must be text, base64 or hex"),
+            };
+        }
+        catch (FormatException)
+        {
+            throw Error($"{name} is not valid {encoding}");
+        }
+    }
+
+    private string TextOf(JsonElement field, string name) =>
+        field.ValueKind == JsonValueKind.String ? field.GetString()! : throw Error($"{name} must be a string");
+
+    private JsonElement? Find(string name) =>
+        _object.TryGetProperty(name, out JsonElement field) && field.ValueKind != JsonValueKind.Null ? field : null;
+}

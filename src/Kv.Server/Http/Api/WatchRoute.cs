@@ -1,0 +1,89 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Server.Http.Api;
+
+/// <summary>A watch as server-sent events: one event for each batch, whose id is the cursor.</summary>
+internal static class WatchRoute
+{
+    /// <summary>Proxies close quiet connections, usually after a minute.</summary>
+    private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
+
+    public static async Task RunAsync(ApiRequest request)
+    {
+        HttpContext http = request.Http;
+        var asked = new WatchRequest { FromNow = request.Flag("from_now"), KeysOnly = request.Flag("keys_only") };
+        (asked.StartKey, asked.EndKey) = request.Range;
+        asked.Cursor = (string?)http.Request.Headers["Last-Event-ID"] ?? request.Text("cursor") ?? "";
+        http.Response.ContentType = "text/event-stream";
+        http.Response.Headers["X-Accel-Buffering"] = "no";
+        using var writing = new SemaphoreSlim(1);
+        Task watching = HttpMethods.IsHead(http.Request.Method) ? Task.CompletedTask : request.Call.WatchAsync(
+            asked,
+            (batch, _) => InTurnAsync($"id: {batch.Cursor}\ndata: ", json => Write(json, batch, asked.KeysOnly)),
+            http.RequestAborted);
+        while (!watching.IsCompleted)
+        {
+            await watching.WaitAsync(KeepAlive, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (watching.IsCompleted ? Task.CompletedTask : InTurnAsync(":\n", data: null));
+        }
+
+        await watching;
+
+        async Task InTurnAsync(string head, Action<Utf8JsonWriter>? data)
+        {
+            await writing.WaitAsync(CancellationToken.None);
+            try
+            {
+                await SendAsync(http, head, data);
+            }
+            finally
+            {
+                writing.Release();
+            }
+        }
+    }
+
+    public static Task FailAsync(HttpContext http, GatewayException failure) =>
+        SendAsync(http, "event: problem\ndata: ", ApiJson.Problem(failure));
+
+    private static async Task SendAsync(HttpContext http, string head, Action<Utf8JsonWriter>? data)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        Encoding.UTF8.GetBytes(head, bytes);
+        if (data is not null)
+        {
+            ApiJson.Write(bytes, data);
+        }
+
+        bytes.Write("\n"u8);
+        await http.Response.Body.WriteAsync(bytes.WrittenMemory, CancellationToken.None);
+    }
+
+    private static void Write(Utf8JsonWriter json, WatchResponse batch, bool keysOnly)
+    {
+        json.WriteObjects("changes", batch.Changes, change =>
+        {
+            json.WriteString("kind", RequestNames.Of(change.Kind));
+            json.WriteBytes("key", change.Key);
+            if (change.Kind is ChangeKind.Reset or ChangeKind.RangeDeleted)
+            {
+                json.WriteBytes("end", change.EndKey);
+            }
+            else if (change.Kind == ChangeKind.Put && !keysOnly)
+            {
+                json.WriteBytes("value", change.Value);
+            }
+
+            json.WriteNumber("revision", change.Revision);
+        });
+        json.WriteBoolean("is_current", batch.IsCurrent);
+        json.WriteBoolean("is_folded", batch.IsFolded);
+    }
+}

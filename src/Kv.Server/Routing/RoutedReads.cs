@@ -1,0 +1,83 @@
+using Google.Protobuf;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Routing;
+
+/// <summary>Reads over any regions, with responses that stock gRPC clients accept (Wire law).</summary>
+internal static class RoutedReads
+{
+    private const int ValueBytesMax = 2 << 20;
+    private const uint PageBytesMax = 1 << 20;
+    private const uint PageRowsMax = 10_000;
+
+    public static async ValueTask<Response> GetAsync(this RoutedCall call, Request get)
+    {
+        await call.AdmitAsync(get);
+        return call.Charge((await call.RunAsync(new RelayOperation(get) { TimeoutMs = call.LeftMs })).Response!);
+    }
+
+    /// <summary>When the values take too much, it reads fewer of the first keys again.</summary>
+    public static async ValueTask<MultiGetResponse> MultiGetAsync(this RoutedCall call, MultiGetRequest asked)
+    {
+        await call.AdmitAsync(new Request { MultiGet = asked });
+        GetOptions? options = asked.Mode != ReadMode.ReadIndex ? null
+            : new() { From = KvReadFrom.Nearest, MaxStaleness = TimeSpan.FromMilliseconds(asked.MaxStalenessMs) };
+        for (int count = asked.Keys.Count; ;)
+        {
+            var read = new MultiGetOperation([.. asked.Keys.Take(count).Select(static key => key.Memory)], options)
+            {
+                ExistsOnly = asked.ExistsOnly,
+                BytesMax = count == 1 ? long.MaxValue : ValueBytesMax,
+                TimeoutMs = call.LeftMs,
+            };
+            await call.RunAsync(read);
+            if (read.ReadBytes <= read.BytesMax)
+            {
+                return call.Charge(new MultiGetResponse { Results = { read.Values.Select(ToResult) } });
+            }
+
+            count = Math.Max(1, read.ReadCount / 2);
+        }
+    }
+
+    /// <summary>A page that is not the last has at least one row.</summary>
+    public static async ValueTask<ScanResponse> ScanAsync(this RoutedCall call, ScanRequest asked)
+    {
+        await call.AdmitAsync(new Request { Scan = asked });
+        long rows = asked.Limit is 0 or > PageRowsMax ? PageRowsMax : asked.Limit;
+        long bytes = asked.BytesMax is 0 or > PageBytesMax ? PageBytesMax : asked.BytesMax;
+        (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = (asked.StartKey.Memory, asked.EndKey.Memory);
+        var response = new ScanResponse { More = true };
+        while (response.More && rows > 0 && bytes > 0 && (response.Rows.Count == 0 || call.LeftMs > call.TimeoutMs / 2))
+        {
+            ScanPageOperation page = await call.RunAsync(new ScanPageOperation
+            {
+                Start = start,
+                End = end,
+                Reverse = asked.Reverse,
+                KeysOnly = asked.KeysOnly,
+                Mode = asked.Mode == ReadMode.ReadIndex ? KvReadMode.ReadIndex : KvReadMode.Lease,
+                Limit = (uint)rows,
+                BytesMax = (uint)bytes,
+                TimeoutMs = call.LeftMs,
+            });
+            response.Rows.Add(page.Rows);
+            rows -= page.Rows.Count;
+            bytes -= page.Rows.Sum(static row => row.CalculateSize());
+            (start, end, response.More) = (page.Start, page.End, !page.Finished);
+        }
+
+        response.NextKey = response.More ? ByteString.CopyFrom((asked.Reverse ? end : start).Span) : ByteString.Empty;
+        return call.Charge(response);
+    }
+
+    private static GetResult ToResult(ValueWithRevision? read) => read is not { } found ? new() : new()
+    {
+        Found = true,
+        Value = UnsafeByteOperations.UnsafeWrap(found.Value),
+        Revision = found.Revision,
+        TtlMs = (ulong)(found.TimeToLive?.TotalMilliseconds ?? 0),
+    };
+}

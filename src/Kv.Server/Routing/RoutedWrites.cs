@@ -1,0 +1,118 @@
+using Google.Protobuf;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Routing;
+
+/// <summary>Writes over any regions. Each returns "applied" or "condition failed", or throws.</summary>
+internal static class RoutedWrites
+{
+    /// <summary>Applies the mutations once for the call's idempotency key, unless they are safe to repeat.</summary>
+    public static async ValueTask<Response> WriteAsync(
+        this RoutedCall call, IList<Mutation> mutations, bool mayRepeat = false)
+    {
+        var request = new Request { Write = new WriteCommand { Mutations = { mutations } } };
+        await call.AdmitAsync(request);
+        if (mutations.Count == 0)
+        {
+            throw GatewayException.Invalid("the write holds no mutation");
+        }
+
+        if (mutations.Any(static one => one.Kind == MutationKind.DeleteRange))
+        {
+            return await DeleteRangeAsync(call, mutations);
+        }
+
+        Response response = await RelayAsync(call, request, mayRepeat ? null : call.OnceOf(request));
+        call.User.Charge(response);
+        string? wrong = response.Write.Outcome switch
+        {
+            WriteOutcome.Applied or WriteOutcome.ConditionFailed => null,
+            WriteOutcome.NotANumber => "the key's value is not a 64-bit decimal integer",
+            WriteOutcome.NumberOverflow => "the sum would overflow 64 bits",
+            WriteOutcome.SequenceExhausted => "the sequence has too few numbers left",
+            WriteOutcome.ValueTooLarge => $"the value would have more than {StoredValue.AppendedBytesMax} bytes",
+            var other => $"the write's outcome is {other}",
+        };
+        return wrong is null ? response : throw new GatewayException(Failure.WrongValue, wrong);
+    }
+
+    public static async ValueTask<TransactResponse> TransactAsync(this RoutedCall call, IList<Mutation> mutations)
+    {
+        var request = new Request { Step = new TransactionStep { Kind = StepKind.Decide, Mutations = { mutations } } };
+        await call.AdmitAsync(request);
+        TransactionId? once = call.OnceOf(request);
+        if (once is not null && call.Protocol < ProtocolVersion.CommitOnce)
+        {
+            throw GatewayException.Invalid(
+                $"a transaction with an idempotency key needs protocol {ProtocolVersion.CommitOnce}: upgrade every "
+                + "store to 0.3.0 and finalize the upgrade");
+        }
+
+        var commit = new CommitOperation(request.Step.Mutations) { Once = once, TimeoutMs = call.LeftMs };
+        try
+        {
+            await call.RunAsync(commit);
+        }
+        catch (KvValueException) when (once is not null)
+        {
+            // The value may be the work of an earlier copy.
+        }
+
+        return commit.Committed || (once is not null && await HasCommittedAsync(call, commit)) ? new TransactResponse()
+            : commit.Error is { } error ? throw error
+            : new TransactResponse
+            {
+                Outcome = WriteOutcome.ConditionFailed,
+                FailedKeys = { commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)) },
+            };
+    }
+
+    /// <summary>Whether another copy has committed. If none has, none will (Once law).</summary>
+    private static async ValueTask<bool> HasCommittedAsync(RoutedCall call, CommitOperation commit)
+    {
+        var ask = new Request { Step = new TransactionStep { Kind = StepKind.Ask, Key = commit.LastKey } };
+        return (await RelayAsync(call, ask, commit.Once)).Write.Outcome == WriteOutcome.Applied;
+    }
+
+    private static async ValueTask<Response> RelayAsync(RoutedCall call, Request request, TransactionId? once)
+    {
+        const string Why = "the region remembers no write from the time in Kv-First-Sent: the retry is too late, or "
+            + "the caller's clock is wrong";
+        RelayOperation relay = await call.RunAsync(new RelayOperation(request, once) { TimeoutMs = call.LeftMs });
+        return relay.Response!.Error?.StampTooOld is { } late
+            ? throw new GatewayException(Failure.FirstSent, Why) { UnixMs = (late.RegionTime / 1_000) + 1 }
+            : relay.Response;
+    }
+
+    private static async ValueTask<Response> DeleteRangeAsync(RoutedCall call, IList<Mutation> mutations)
+    {
+        if (call.IdempotencyKey is not null
+            || mutations is not [{ Expected: null, Value.IsEmpty: true, Number: 0, TtlMs: 0 } range])
+        {
+            throw GatewayException.Invalid(
+                "a range delete runs region by region: send it alone, with only its bounds and no idempotency key");
+        }
+
+        for (ByteString next = range.Key; ;)
+        {
+            var slice = new DeleteRangeOperation(next.Span, range.EndKey.Span) { TimeoutMs = call.LeftMs };
+            try
+            {
+                await call.RunAsync(slice);
+            }
+            catch (KvException cause) when (next != range.Key || slice.AppliedCount > 0)
+            {
+                throw new GatewayException(Failure.InDoubt, $"the range was deleted in part: {cause.Message}");
+            }
+
+            next = slice.RestStart;
+            if (slice.Finished)
+            {
+                return new Response { Write = new WriteResult() };
+            }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using Kv.Protocol.V1;
+
+namespace Kv.Cluster.Tests.Foreign;
+
+public sealed class PythonPackageTests
+{
+    [Fact]
+    public async Task ItsTestsAndReadme_Pass_AndItsMessagesAreCurrent()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "m", "--timeout", "2m")).Succeeded();
+        const string Messages = """
+            from kvstore._proto import common_pb2, kv_pb2
+            print((common_pb2.DESCRIPTOR.serialized_pb + kv_pb2.DESCRIPTOR.serialized_pb).hex())
+            """;
+
+        string tests = await Examples.RunAsync(
+            "bash", "$PYTHON -m unittest discover clients/python/tests", cluster.Stores);
+        string readme = await Examples.RunAsync("python", Examples.PythonReadme() + Messages, cluster.Stores);
+
+        Assert.Matches(@"Ran [1-9]\d* tests", tests);
+        Assert.Contains("put b'user/ann' b'Anna'", readme);
+        byte[] current = [.. CommonReflection.Descriptor.SerializedData, .. KvReflection.Descriptor.SerializedData];
+        Assert.True(readme.Contains(Convert.ToHexStringLower(current)), "run eng/python-messages.sh");
+    }
+
+    /// <summary>grpcio and protobuf are the system's, so that the test needs no package index.</summary>
+    [Long]
+    [Theory]
+    [InlineData("$pip wheel $offline --no-deps ./repository/clients/python && $pip install $offline ./*.whl")]
+    [InlineData("$pip install $offline \"git+file://$PWD/repository#subdirectory=clients/python\"")]
+    public async Task InstalledInANewEnvironment_RunsItsReadme(string install)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1);
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder["readme.py"], Examples.PythonReadme());
+
+        string printed = await Examples.RunAsync(
+            "bash",
+            $"""
+            git clone -q . '{folder["repository"]}' && cd '{folder.Path}' && unset PYTHONPATH
+            $PYTHON -m venv --system-site-packages env
+            pip=env/bin/pip offline='--no-index --no-build-isolation --no-cache-dir'
+            {install}
+            ls env/lib/*/site-packages/kvstore/py.typed env/lib/*/site-packages/kvstore/_proto/kv_pb2.pyi
+            env/bin/python readme.py
+            """,
+            cluster.Stores);
+
+        Assert.Contains("put b'user/ann' b'Anna'", printed);
+    }
+}

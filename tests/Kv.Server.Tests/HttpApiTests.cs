@@ -1,0 +1,299 @@
+using System.Net.ServerSentEvents;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Protocol;
+using Kv.Protocol.Commands;
+using Kv.Protocol.V1;
+using Kv.Server.Http.Api;
+using Kv.Server.Routing;
+
+namespace Kv.Server.Tests;
+
+/// <summary>The HTTP API byte by byte on a socket, and the gateway below it, on a store with several regions.</summary>
+public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpApiTests.Store>
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("a/b//c/", "a/b//c/")]
+    [InlineData("a%2Fb%252F%25", "a/b%2F%")]
+    [InlineData("a+b%20c%3F%23;=&", "a+b c?#;=&")]
+    [InlineData("../../healthz", "../../healthz")]
+    [InlineData("%2E%2E", "..")]
+    [InlineData("Z%C3%BCrich%ff%C0%AF%0A", "Z\u00c3\u00bcrich\u00ff\u00c0\u00af\n")]
+    [InlineData("?key=%00+%2B=", "\0 +=")]
+    public async Task Key_RoundTrips_AndIsTheSameInCSharp(string target, string bytes)
+    {
+        Assert.Equal(204, (await SendAsync($"PUT keys/{target}", "<html>" + bytes)).Status);
+
+        Reply read = await SendAsync($"GET keys/{target}");
+        Assert.Equal(("<html>" + bytes, "application/octet-stream"), (read.Body, read["Content-Type"]));
+        Assert.Equal("nosniff", read["X-Content-Type-Options"]);
+        Assert.Equal(Encoding.Latin1.GetBytes(read.Body), await store.Kv.GetAsync(Encoding.Latin1.GetBytes(bytes)));
+    }
+
+    [Fact]
+    public async Task LongestKey_OfAllBytes_WithTheLargestValueInChunks_RoundTrips()
+    {
+        byte[] key = [.. Enumerable.Range(0, Limits.KeyBytesCeiling).Select(i => (byte)i)];
+        string url = string.Concat(key.Select(one => $"%{one:X2}"));
+        string chunks = string.Concat(Enumerable.Repeat($"400\r\n{new string('v', 1024)}\r\n", 1024));
+        const string Chunked = "Transfer-Encoding: chunked";
+
+        Assert.Equal(204, (await SendAsync($"PUT keys/?key={url}", chunks + "0\r\n\r\n", Chunked)).Status);
+        Assert.Equal(413, (await SendAsync($"PUT keys/?key={url}", chunks + "1\r\nv\r\n0\r\n\r\n", Chunked)).Status);
+
+        JsonNode row = (await SendAsync($"GET scan?start={url}&end={url}%00")).Json["rows"]![0]!;
+        Assert.Equal((Convert.ToBase64String(key), 1 << 20), ($"{row["key"]}", $"{row["value"]}".Length));
+    }
+
+    [Theory]
+    [InlineData("PUT keys/bad", "", "Origin: null", 403, "web pages")]
+    [InlineData("POST add/bad", "", "Sec-Fetch-Site: same-site", 403, "web pages")]
+    [InlineData("PUT keys/bad", "", "Content-Length: 99999999999", 413, "1048576")]
+    [InlineData("PUT keys/bad", "zz\r\n", "Transfer-Encoding: chunked", 400, "chunk")]
+    [InlineData("PUT keys/bad", "v", "Content-Encoding: gzip", 400, "Content-Encoding")]
+    [InlineData("PUT keys/bad", "v", "If-Match: *", 400, "one ETag")]
+    [InlineData("PUT keys/bad", "v", "If-Match: ", 400, "one ETag")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: ", 400, "1 to 255")]
+    [InlineData("PUT keys/bad", "v", "Kv-First-Sent: 5", 400, "needs an Idempotency-Key")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: k\r\nKv-First-Sent: 5", 422, "too late")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: k\r\nKv-First-Sent: 18446744073709551615", 422, "future")]
+    [InlineData("PUT keys/bad?ttl=5", "v", "", 400, "ttl_ms")]
+    [InlineData("PUT keys/bad?ttl_ms=9223372036854775807", "v", "", 400, "100 years")]
+    [InlineData("PUT keys/100%", "v", "", 400, "%25")]
+    [InlineData("PUT keys/", "v", "", 400, "0 bytes")]
+    [InlineData("POST keys/bad", "", "", 405, "GET, PUT, DELETE")]
+    [InlineData("POST add/bad", "5", "", 400, "no body")]
+    [InlineData("POST add/bad", "", "If-Match: 1", 400, "/v1/transact")]
+    [InlineData("POST add/text", "", "", 409, "decimal")]
+    [InlineData("GET key/bad", "", "", 404, "/v1/keys/")]
+    [InlineData("GET scan?start=b&end=a", "", "", 400, "before start")]
+    [InlineData("GET scan?continuation=x", "", "", 400, "not a token")]
+    [InlineData("GET watch", "", "Last-Event-ID: x", 400, "cursor")]
+    [InlineData("POST multi-get", "{'keys':['\\ud800']}", "", 400, "surrogate")]
+    [InlineData("POST multi-get", "{'keys':['\u00fc']}", "", 400, "UTF-8")]
+    [InlineData("POST multi-get", "{'keys':[],'keys':[]}", "", 400, "Duplicate")]
+    [InlineData("POST multi-get", "[[[[[[[[[[]]]]]]]]]]", "", 400, "depth")]
+    [InlineData("POST transact", "{'operations':[{'op':'add','key':'bad','revison':1}]}", "", 400, "revison")]
+    [InlineData("POST transact", "{'operations':[{'op':'add','key':'bad','revision':1}]}", "", 400, "operations[0]")]
+    [InlineData("POST transact", "{'operations':[{'op':'add','key':'text'}]}", "Idempotency-Key: k", 409, "add")]
+    public async Task BadRequest_NamesItsCause_AndWritesNothing(
+        string line, string body, string headers, int status, string cause)
+    {
+        Reply reply = await SendAsync(line, body, headers);
+
+        Assert.Equal((status, "application/problem+json"), (reply.Status, reply["Content-Type"]));
+        Assert.Contains(cause, $"{reply.Json["detail"]}");
+        Assert.Null(await store.Kv.GetTextAsync("bad", Token));
+    }
+
+    [Fact]
+    public async Task RejectedBody_DoesNotCostItsSenderTheResponse()
+    {
+        Assert.Equal(413, (await SendAsync("PUT keys/bad", new string('v', 9 << 20))).Status);
+        Assert.Equal(404, (await SendAsync("PUT nowhere", new string('v', 9 << 20))).Status);
+    }
+
+    [Long]
+    [Fact]
+    public async Task StalledBody_Gets408() =>
+        Assert.Equal("too_slow", $"{(await SendAsync("PUT keys/bad", "v", "Content-Length: 9")).Json["kind"]}");
+
+    [Fact]
+    public async Task Api_IsOffByDefault()
+    {
+        await using var closed = new RunningServer("unused", TestPorts.Addresses(3), "--engine", "memory");
+        await closed.PutAsync("a", "1");
+
+        Assert.Contains("http.api=true", (await closed.HttpAsync("/v1/keys/a")).Body);
+    }
+
+    [Fact]
+    public async Task Conditions_FollowTheETag()
+    {
+        string tag = (await SendAsync("PUT keys/c?ttl_ms=9000000", "1", "If-None-Match: *"))["ETag"];
+        Reply head = await SendAsync("HEAD keys/c");
+
+        Assert.Equal((tag, "1", ""), (head["ETag"], head["Content-Length"], head.Body));
+        Assert.InRange(int.Parse(head["Kv-Ttl-Ms"]), 8_000_000, 9_000_000);
+        Assert.Equal(304, (await SendAsync("GET keys/c", "", $"If-None-Match: \"0\", {tag}")).Status);
+        Assert.Equal(412, (await SendAsync("PUT keys/c", "2", "If-None-Match: *")).Status);
+        string next = (await SendAsync("PUT keys/c", "2", $"If-Match: {tag}"))["ETag"];
+        Assert.Equal(412, (await SendAsync("DELETE keys/c", "", $"If-Match: {tag}")).Status);
+        Assert.Equal(204, (await SendAsync("DELETE keys/c", "", $"If-Match: {next}")).Status);
+        Assert.Equal(404, (await SendAsync("GET keys/c")).Status);
+        Assert.Contains("_count{protocol=\"http\",operation=\"put\"}", (await store.Server.HttpAsync("/metrics")).Body);
+    }
+
+    [Fact]
+    public async Task Retries_AtOnceAndAfterASplitAndAMerge_ApplyOnce()
+    {
+        await using var admin = new KvAdmin([store.Server.Options.ClientAddress], TimeSpan.FromMinutes(2));
+        const string Adds = "{'op':'add','key':'x1'},{'op':'add','key':'x3'}";
+        for (int round = 0; round < 3; round++)
+        {
+            string[] bodies = [Adds, "{'op':'check','key':'x0','absent':true},{'op':'add','key':'x0'}," + Adds];
+            Reply[] replies = await Task.WhenAll([.. bodies.Concat(bodies).Select(
+                body => SendAsync("POST transact", $"{{'operations':[{body}]}}", "Idempotency-Key: t"))]);
+            Reply added = await SendAsync($"POST add/x4?by={long.MinValue}", "", "Idempotency-Key: \"t\"");
+
+            Assert.All(replies, reply => Assert.Equal(204, reply.Status));
+            Assert.Equal(long.MinValue, (long)added.Json["value"]!);
+            Assert.Equal(("2", "2"), (await store.Kv.GetTextAsync("x1"), await store.Kv.GetTextAsync("x3")));
+            if (round == 0)
+            {
+                await admin.SplitRegionAsync(new() { SplitKeys = { ByteString.CopyFromUtf8("x2") } }, Token);
+            }
+            else if (round == 1)
+            {
+                await admin.MergeRegionsAsync(new() { RegionId = (await store.Kv.PutAsync("z", "")).RegionId }, Token);
+            }
+        }
+    }
+
+    [Fact]
+    public void IdempotencyKey_MapsToTheSameSequenceInEveryRelease() => Assert.Equal(
+        0xBE4DD1056AE6E916UL,
+        IdempotencyKeys.SequenceOf("ann", "k", new Mutation { Key = ByteString.CopyFromUtf8("a") }));
+
+    [Theory]
+    [InlineData("", "m0 m1 m5|m6 m9")]
+    [InlineData("&reverse", "m9 m6 m5|m1 m0")]
+    public async Task Scan_FillsItsPagesAcrossRegions(string direction, string expected)
+    {
+        await Task.WhenAll("01569".Select(digit => store.Kv.PutAsync($"m{digit}", "v").AsTask()));
+        List<string> pages = [];
+        for (string? next = ""; next is not null;)
+        {
+            JsonNode page = (await SendAsync($"GET scan?prefix=m&limit=3&continuation={next}{direction}")).Json;
+            pages.Add(string.Join(' ', page["rows"]!.AsArray().Select(row => row!["key"])));
+            next = (string?)page["continuation"];
+        }
+
+        Assert.Equal(expected, string.Join('|', pages));
+    }
+
+    [Fact]
+    public async Task Lock_WaitsForCSharp_AndARetryGetsItsOwnToken()
+    {
+        const string Acquire = "POST locks/job?wait_ms=60000&ttl_ms=900000&owner=web";
+        KvLock first = await store.Kv.LockAsync("job", TimeSpan.FromHours(1), Token);
+        Task<Reply> waiting = SendAsync(Acquire, "", "Idempotency-Key: l");
+        Assert.Equal(409, (await SendAsync("POST locks/job?wait_ms=50")).Status);
+        await first.DisposeAsync();
+        ulong token = (ulong)(await waiting).Json["token"]!;
+
+        Assert.True(token > first.Token);
+        Assert.Equal(token, (ulong)(await SendAsync(Acquire, "", "Idempotency-Key: l")).Json["token"]!);
+        Assert.Equal("web", await store.Kv.LockOwnerAsync("job", Token));
+        Assert.Equal(412, (await SendAsync($"DELETE locks/job?token={first.Token}")).Status);
+        Assert.Equal(204, (await SendAsync($"DELETE locks/job?token={token}")).Status);
+        Assert.Equal(412, (await SendAsync($"PUT locks/job?token={token}")).Status);
+    }
+
+    [Fact]
+    public async Task Watch_ResumesByLastEventId_AndAValueStaysInItsEvent()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string url = $"http://{store.Server.Options.HttpAddress}/v1/watch?prefix=w/";
+        await using Stream first = await http.GetStreamAsync(url, Token);
+        SseItem<string> start = await SseParser.Create(first).EnumerateAsync(Token).FirstAsync(Token);
+        await store.Kv.PutAsync("w/1", "\n\nid: x\r", Token);
+
+        http.DefaultRequestHeaders.Add("Last-Event-ID", start.EventId);
+        await using Stream second = await http.GetStreamAsync(url, Token);
+        SseItem<string> next = await SseParser.Create(second).EnumerateAsync(Token).FirstAsync(Token);
+
+        Assert.Equal("\n\nid: x\r", $"{Assert.Single(JsonNode.Parse(next.Data)!["changes"]!.AsArray())!["value"]}");
+    }
+
+    [Fact]
+    public async Task OpenApi_HasEveryRouteParameterAndKind()
+    {
+        JsonNode document = JsonNode.Parse((await store.Server.HttpAsync("/v1/openapi.json")).Body)!;
+        JsonNode parts = document["components"]!;
+
+        Assert.Equal(
+            ApiRoute.All.Select(route => $"{route.Method} {route.Path}{(route.HasKey ? "{key}" : "")} "
+                + $"{route.Operation} {route.HasBody} {string.Join(',', route.Parameters.Order())}"),
+            from path in document["paths"]!.AsObject()
+            from method in path.Value!.AsObject()
+            let names = method.Value!["parameters"]!.AsArray()
+                .Select(one => parts["parameters"]![$"{one!["$ref"]}".Split('/')[^1]]!)
+                .Where(one => $"{one["in"]}" != "header").Select(one => $"{one["name"]}")
+            select $"{method.Key.ToUpperInvariant()} {path.Key} {method.Value["operationId"]} "
+                + $"{method.Value["requestBody"] is not null} {string.Join(',', names.Order())}");
+        Assert.Equal(
+            Enum.GetValues<Failure>().Select(RequestNames.Of),
+            parts["schemas"]!["Problem"]!["properties"]!["kind"]!["enum"]!.AsArray().GetValues<string>());
+    }
+
+    [Fact]
+    public async Task GatewayWrite_CrossesRegionsOnlyAsARangeDelete()
+    {
+        var write = new Rpc.GrpcMethod<WriteRequest, WriteResponse>(Gateway.Descriptor, "Write");
+        (ByteString low, ByteString high) = (ByteString.CopyFromUtf8("m0"), ByteString.CopyFromUtf8("n"));
+        Task SendAsync(params Mutation[] all) =>
+            store.Server.Channel.CallUnaryAsync(write, new() { Mutations = { all } }, null, Token).AsTask();
+        await store.Kv.BatchAsync(new WriteBatch().Put("m0", "v").Put("m9", "v"), Token);
+
+        var no = await Assert.ThrowsAsync<RpcException>(() => SendAsync(new() { Key = low }, new() { Key = high }));
+        await SendAsync(new Mutation { Kind = MutationKind.DeleteRange, Key = low, EndKey = high });
+
+        Assert.Equal((StatusCode.InvalidArgument, "invalid"), (no.StatusCode, no.Trailers.GetValue("kv-error")));
+        Assert.Equal(0, await store.Kv.ScanPrefixAsync("m", Token).CountAsync(Token));
+    }
+
+    /// <summary>Each character is one byte, and an apostrophe is a quotation mark.</summary>
+    private async Task<Reply> SendAsync(string line, string body = "", string headers = "")
+    {
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(store.Server.Options.ListenHttp, Token);
+        headers += headers.Contains("Len") || headers.Contains("chunked") ? "" : $"\r\nContent-Length: {body.Length}";
+        string head = $"{line.Replace(" ", " /v1/")} HTTP/1.1\r\nHost: localhost\r\n{headers.TrimStart()}\r\n\r\n";
+        await socket.GetStream().WriteAsync(Encoding.Latin1.GetBytes(head + body.Replace('\'', '"')), Token);
+        using var reader = new StreamReader(socket.GetStream(), Encoding.Latin1);
+        var reply = new Reply(int.Parse((await reader.ReadLineAsync(Token))!.Split(' ')[1]), [], "");
+        while (await reader.ReadLineAsync(Token) is { Length: > 0 } header)
+        {
+            reply.Headers.Add(header.Split(": ")[0], header.Split(": ")[1]);
+        }
+
+        char[] text = new char[line.StartsWith("HEAD") ? 0 : int.Parse("0" + reply["Content-Length"])];
+        return reply with { Body = text is [] ? "" : new string(text, 0, await reader.ReadBlockAsync(text, Token)) };
+    }
+
+    private sealed record Reply(int Status, Dictionary<string, string> Headers, string Body)
+    {
+        public JsonNode Json => JsonNode.Parse(Encoding.Latin1.GetBytes(Body))!;
+
+        public string this[string header] => Headers.GetValueOrDefault(header, "");
+    }
+
+    public sealed class Store : IAsyncLifetime
+    {
+        internal RunningServer Server { get; } = new(
+            "unused", TestPorts.Addresses(3), "--engine", "memory", "--set", "http.api=true", "--set",
+            "cluster.initialSplitKeys=m2,m3,m7");
+
+        public KvClient Kv => field ??= new(
+            new KvClientOptions { Seeds = [Server.Options.ClientAddress], OperationTimeout = TimeSpan.FromMinutes(2) });
+
+        public async ValueTask InitializeAsync()
+        {
+            await Kv.BatchAsync(new WriteBatch().Put("a", "1").Put("text", "x"));
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Kv.DisposeAsync();
+            await Server.DisposeAsync();
+        }
+    }
+}
