@@ -12,6 +12,7 @@ start() {
 kvctl cert ca && kvctl cert store 127.0.0.1 && kvctl cert client ops
 start "$1" "$2" "$3"
 export KVCTL_CA=certs/ca.crt
+kvctl put first key --timeout 2m
 kvctl user add ops --role admin --certificate ops --timeout 2m
 export KVCTL_CERT=certs/ops.crt KVCTL_KEY=certs/ops.key
 kvctl role grant shop write --prefix shop/
