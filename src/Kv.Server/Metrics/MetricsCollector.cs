@@ -1,6 +1,6 @@
 // Owns the meters of one store, and the running values of their instruments and those of the whole process: of meters
 // whose name starts with "Kv." or is one of .NET's own named here.
-// Recording allocates, so requests are counted by RequestMetrics instead.
+// Recording looks a series up by its tags, so requests are counted by RequestMetrics instead.
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
@@ -21,6 +21,9 @@ internal sealed class MetricsCollector : IMeterFactory
     private readonly Lock _observing = new();
     private readonly ConcurrentQueue<Meter> _meters = new();
     private readonly CollectorRegistry _recorded = new();
+
+    /// <summary>By the hash of instrument and tags. Kestrel and the store's client record for every call.</summary>
+    private readonly ConcurrentDictionary<int, Series> _series = [];
 
     /// <summary>New for each scrape: a series that is no longer reported must not keep its last value.</summary>
     private CollectorRegistry _observed = new();
@@ -101,28 +104,46 @@ internal sealed class MetricsCollector : IMeterFactory
 
     private void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        KeyValuePair<string, object?>[] labels = [.. tags.ToArray().OrderBy(tag => tag.Key, StringComparer.Ordinal)];
+        int hash = instrument.GetHashCode();
+        foreach ((string key, object? tag) in tags)
+        {
+            hash = HashCode.Combine(hash, key.Length, tag);
+        }
+
+        if (!_series.TryGetValue(hash, out Series? series) || !series.Is(instrument, tags))
+        {
+            series = new Series(instrument, [.. tags], Open(instrument, [.. tags]));
+            if (!instrument.IsObservable)
+            {
+                _series[hash] = series;
+            }
+        }
+
+        series.Record(value);
+    }
+
+    private Action<double> Open(Instrument instrument, KeyValuePair<string, object?>[] tags)
+    {
+        KeyValuePair<string, object?>[] labels = [.. tags.OrderBy(tag => tag.Key, StringComparer.Ordinal)];
         string[] names = [.. labels.Select(static tag => Clean(tag.Key))];
         string[] values = [.. labels.Select(tag => Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? "")];
         MetricFactory metrics = Prometheus.Metrics.WithCustomRegistry(instrument.IsObservable ? _observed : _recorded);
         (string name, string help) = (NameOf(instrument), instrument.Description ?? "");
         if (IsHistogram(instrument))
         {
-            metrics.CreateHistogram(name, help, names, new HistogramConfiguration { Buckets = Bounds })
-                .WithLabels(values).Observe(value, Exemplar.None);
+            Histogram.Child histogram = metrics
+                .CreateHistogram(name, help, names, new HistogramConfiguration { Buckets = Bounds }).WithLabels(values);
+            return value => histogram.Observe(value, Exemplar.None);
         }
-        else if (IsCounter(instrument))
+
+        if (IsCounter(instrument))
         {
-            metrics.CreateCounter(name, help, names).WithLabels(values).Inc(Math.Max(0, value), Exemplar.None);
+            Counter.Child counter = metrics.CreateCounter(name, help, names).WithLabels(values);
+            return value => counter.Inc(Math.Max(0, value), Exemplar.None);
         }
-        else if (instrument.IsObservable || IsGauge(instrument))
-        {
-            metrics.CreateGauge(name, help, names).WithLabels(values).Set(value);
-        }
-        else
-        {
-            metrics.CreateGauge(name, help, names).WithLabels(values).Inc(value);
-        }
+
+        Gauge.Child gauge = metrics.CreateGauge(name, help, names).WithLabels(values);
+        return instrument.IsObservable || IsGauge(instrument) ? gauge.Set : gauge.Inc;
     }
 
     private static string Clean(string name) =>
@@ -139,4 +160,14 @@ internal sealed class MetricsCollector : IMeterFactory
         || KindOf(instrument).StartsWith("ObservableCounter", StringComparison.Ordinal);
 
     private static string KindOf(Instrument instrument) => instrument.GetType().Name;
+
+    private sealed record Series(Instrument Instrument, KeyValuePair<string, object?>[] Tags, Action<double> Record)
+    {
+        private static readonly EqualityComparer<KeyValuePair<string, object?>> Same =
+            EqualityComparer<KeyValuePair<string, object?>>.Create(
+                static (a, b) => a.Key == b.Key && Equals(a.Value, b.Value));
+
+        public bool Is(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
+            instrument == Instrument && tags.SequenceEqual(Tags, Same);
+    }
 }

@@ -9,8 +9,11 @@ namespace Kv.Server.Ports;
 /// </summary>
 internal sealed class PortLoggers(ILoggerFactory inner) : ILoggerFactory
 {
+    /// <summary>It would log URLs, which hold keys, and start an activity and a scope for every request.</summary>
+    private const string RequestLog = "Microsoft.AspNetCore.Hosting.Diagnostics";
+
     public ILogger CreateLogger(string categoryName) =>
-        categoryName.StartsWith("Grpc.", StringComparison.Ordinal)
+        categoryName.StartsWith("Grpc.", StringComparison.Ordinal) || categoryName == RequestLog
             ? NullLogger.Instance : inner.CreateLogger(categoryName);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
