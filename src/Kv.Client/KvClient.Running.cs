@@ -9,6 +9,9 @@ public sealed partial class KvClient
     /// <summary>The newest time that a region has reported, in microseconds.</summary>
     internal ulong RegionTime => _pump.Session.NewestRegionTime;
 
+    /// <summary>The internal error that has stopped the client; null = none.</summary>
+    internal KvException? Fault { get; private set; }
+
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
     {
         if (_closing is not null)

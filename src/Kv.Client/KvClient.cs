@@ -221,7 +221,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     }
 
     private void OnFault(Exception fault) => _pump.Abort(
-        new KvException($"the client stopped on an internal error: {fault.Message}", fault));
+        Fault = new KvException($"the client stopped on an internal error: {fault.Message}", fault));
 
     /// <summary>A transport and what to dispose to end it.</summary>
     internal readonly record struct OwnedTransport(IClientTransport Transport, IAsyncDisposable Owner);

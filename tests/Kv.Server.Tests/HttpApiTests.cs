@@ -6,11 +6,13 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Server.Http.Api;
 using Kv.Server.Routing;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Server.Tests;
 
@@ -248,6 +250,20 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
 
         Assert.Equal((StatusCode.InvalidArgument, "invalid"), (no.StatusCode, no.Trailers.GetValue("kv-error")));
         Assert.Equal(0, await store.Kv.ScanPrefixAsync("m", Token).CountAsync(Token));
+    }
+
+    [Fact]
+    public async Task StoresOwnClient_AfterAnInternalError_IsReplaced()
+    {
+        await using var own = new Client.StoreClient(store.Server.Options, NullLoggerFactory.Instance);
+        var get = new GetOperation("text"u8) { TimeoutMs = 120_000 };
+        own.Shortcut = (_, _) => null!;
+        await Assert.ThrowsAsync<KvException>(() => own.RunAsync(new GetOperation("a"u8), Token).AsTask());
+
+        own.Shortcut = (remote, _) => remote;
+        await own.RunAsync(get, Token);
+
+        Assert.True(get.Found);
     }
 
     /// <summary>Each character is one byte, and an apostrophe is a quotation mark.</summary>

@@ -80,7 +80,7 @@ internal sealed partial class KvService(
 
     public override Task Watch(
         WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context) =>
-        RoutedWatch.RunAsync(client, UserOf(context), call, writer.WriteAsync, context.CancellationToken);
+        RoutedWatch.RunAsync(client, memory, UserOf(context), call, writer.WriteAsync, context.CancellationToken);
 
     public override async Task<RoutesResponse> Routes(RoutesRequest call, ServerCallContext context)
     {

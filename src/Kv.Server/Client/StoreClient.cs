@@ -28,7 +28,7 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
 
     public ulong RegionTime => Client.RegionTime;
 
-    private KvClient Client => _client ?? Open();
+    private KvClient Client => _client is { Fault: null } client ? client : Open();
 
     /// <summary>How this store calls its own cluster.</summary>
     public static KvClientOptions OptionsOf(ServerOptions options, Func<string>? token) => new()
@@ -79,6 +79,14 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
     {
         lock (_lock)
         {
+            // A client stops permanently after an internal error, such as a failed allocation.
+            if (_client?.Fault is { } fault)
+            {
+                loggers.CreateLogger("server").LogError(fault, "the store's own client has failed, and is replaced");
+                _client.Dispose();
+                _client = null;
+            }
+
             KvClientOptions wanted = OptionsOf(options, token) with { LoggerFactory = loggers };
             return _client ??= KvClient.Create(wanted, (own, pump) =>
             {

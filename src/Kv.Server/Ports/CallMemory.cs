@@ -28,6 +28,7 @@ internal sealed class CallMemory(long requestBytesMax, long responseBytesMax) : 
 
     private readonly Pool _requests = new(requestBytesMax);
     private readonly Pool _responses = new(responseBytesMax);
+    private readonly Pool _gathering = new(responseBytesMax);
     private long _rejectedCount;
 
     /// <summary>Requests and responses that were rejected for lack of memory.</summary>
@@ -104,10 +105,31 @@ internal sealed class CallMemory(long requestBytesMax, long responseBytesMax) : 
         return lease.IsAcquired ? null : Busy();
     }
 
+    /// <summary>Reserves a message of a stream until it is sent, or ends the stream.</summary>
+    public IDisposable? ReserveMessage(long bytes) => bytes < LargeBytesMin ? null
+        : _responses.TryReserve(bytes) is { IsAcquired: true } lease ? lease
+        : throw Refusal.Of(StatusCode.ResourceExhausted, Busy().Message);
+
+    /// <summary>Waits for the most that a routed read can hold while it gathers the parts of its response.</summary>
+    public async ValueTask<IDisposable> ReserveGatheringAsync(long bytes, int waitMs, CancellationToken token)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(token);
+        patience.CancelAfter(waitMs);
+        try
+        {
+            return await _gathering.ReserveAsync(bytes, patience.Token);
+        }
+        catch (OperationCanceledException) when (!token.IsCancellationRequested)
+        {
+            throw Refusal.Of(StatusCode.ResourceExhausted, Busy().Message);
+        }
+    }
+
     public void Dispose()
     {
         _requests.Dispose();
         _responses.Dispose();
+        _gathering.Dispose();
     }
 
     private static async ValueTask<long> PeekBytesAsync(PipeReader body, CancellationToken cancellationToken)

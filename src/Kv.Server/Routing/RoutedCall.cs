@@ -76,15 +76,18 @@ internal sealed class RoutedCall(
         WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)
     {
         RequireServing();
-        return RoutedWatch.RunAsync(router.Client, User, asked, send, until);
+        return RoutedWatch.RunAsync(router.Client, router.Memory, User, asked, send, until);
     }
+
+    public ValueTask<IDisposable> ReserveAsync(long bytes) =>
+        router.Memory.ReserveGatheringAsync(bytes, LeftMs, cancellationToken);
 
     /// <summary>Counts the response to a read against the memory budget and the user's limit.</summary>
     public T Charge<T>(T response)
         where T : IMessage
     {
-        // JSON is built beside the message, and is larger.
-        long bytes = response.CalculateSize() * (protocol == "http" && operation != "get" ? 4L : 1);
+        // The connection has a copy, and JSON is a further, larger one.
+        long bytes = response.CalculateSize() * (protocol == "http" && operation != "get" ? 6L : 2);
         GatewayException.ThrowIf(router.Memory.Reserve(http.Response, bytes, isRequest: false));
         User.Charge(response);
         return response;

@@ -15,9 +15,12 @@ internal static class RoutedWatch
     private const int BufferBytes = 128 << 10;
     private const int LimitedMsMax = 500;
 
+    /// <summary>A stalled reader keeps the batch, the next one, and its encoded copies.</summary>
+    private const int CopiesPerBatch = 6;
+
     public static async Task RunAsync(
-        StoreClient client, Caller user, WatchRequest call, Func<WatchResponse, CancellationToken, Task> send,
-        CancellationToken cancellationToken)
+        StoreClient client, CallMemory memory, Caller user, WatchRequest call,
+        Func<WatchResponse, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = call.StartKey } } } };
         asked.Changes.EndKey = call.EndKey;
@@ -44,7 +47,10 @@ internal static class RoutedWatch
                     IsCurrent = batch.IsCurrent,
                     IsFolded = batch.IsFolded,
                 };
-                await send(response, cancellationToken);
+                using (memory.ReserveMessage(CopiesPerBatch * batch.Bytes))
+                {
+                    await send(response, cancellationToken);
+                }
 
                 // Each batch counts as a poll of the user's own would.
                 user.Charge(response);

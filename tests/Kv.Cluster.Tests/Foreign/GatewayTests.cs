@@ -106,6 +106,33 @@ public sealed class GatewayTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task ManyLargeReads_ThatAreNeverRead_StayWithinTheSmallestBudget()
+    {
+        await using TestCluster cluster =
+            await TestCluster.StartAsync(3, regions: 1, [.. Examples.WithApi, "--set", "memory.bytesMax=512MiB"]);
+        await using KvClient kv = await cluster.ConnectAsync();
+        await Task.WhenAll("abcdefgh".Select(key => kv.PutAsync($"{key}", new string('"', 1 << 20)).AsTask()));
+        string keys = $"{{\"keys\":[{string.Join(',', Enumerable.Repeat("\"a\"", 10_000))}]}}";
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 });
+        foreach (string url in
+            from store in cluster.Stores.Take(2)
+            from path in (string[])["keys/a", "scan", "multi-get", "watch"]
+            select $"http://{store.Addresses.Http}/v1/{path}")
+        {
+            HttpResponseMessage[] unread = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => http.SendAsync(
+                url.EndsWith("-get") ? new(HttpMethod.Post, url) { Content = new StringContent(keys) }
+                    : new(HttpMethod.Get, url),
+                HttpCompletionOption.ResponseHeadersRead)));
+            Assert.All(unread, response => Assert.Contains((int)response.StatusCode, (int[])[200, 429, 503]));
+            Assert.Contains(unread, response => response.IsSuccessStatusCode);
+            Array.ForEach(unread, response => response.Dispose());
+        }
+
+        Assert.All(cluster.Stores, store => Assert.DoesNotContain("OutOfMemory", File.ReadAllText(store.LogPath)));
+        Assert.All(cluster.Stores, store => Assert.True(store.IsRunning));
+    }
+
+    [Fact]
     public async Task PageInABrowser_CannotWrite()
     {
         Tools.Require("chromium", "node");
