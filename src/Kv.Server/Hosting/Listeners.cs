@@ -133,13 +133,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         WebApplicationBuilder builder = PortHost.NewBuilder(meters);
         builder.Services.AddSingleton<ILoggerFactory>(new PortLoggers(loggers));
         builder.WebHost.UseKestrelHttpsConfiguration();
-        builder.WebHost.UseSockets(static sockets =>
-        {
-            // As on the gRPC ports, a request is parsed on the thread that received it.
-            sockets.UnsafePreferInlineScheduling = true;
-            sockets.WaitForDataBeforeAllocatingBuffer = false;
-            sockets.MaxReadBufferSize = 2 * HttpHeadBytesMax;
-        });
+        builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = 2 * HttpHeadBytesMax);
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System) { EvictsOldest = true }]);
         builder.WebHost.ConfigureKestrel(kestrel =>

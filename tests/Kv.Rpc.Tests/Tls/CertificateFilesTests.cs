@@ -23,6 +23,20 @@ public sealed class CertificateFilesTests : IDisposable
     }
 
     [Fact]
+    public void Key_OnAnUnknownCurve_IsRejectedWithItsFile()
+    {
+        X509Certificate2 own = _certificates.Server();
+        using ECDsa pair = own.GetECDsaPrivateKey()!;
+        byte[] key = pair.ExportPkcs8PrivateKey();
+        byte[] p256 = [0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x03, 0x01, 0x07];
+        key[key.AsSpan().IndexOf(p256) + 7] = 0x7F;
+        File.WriteAllText(OwnPath, own.ExportCertificatePem());
+        File.WriteAllText(KeyPath, PemEncoding.WriteString("PRIVATE KEY", key));
+
+        Assert.Contains(KeyPath, Assert.Throws<InvalidDataException>(() => Open()).Message);
+    }
+
+    [Fact]
     public void Files_InEveryOrdinaryForm_AreRead()
     {
         X509Certificate2 own = _certificates.Server();
