@@ -84,6 +84,11 @@ class ClientTests(unittest.TestCase):
         self.assertRaises(kvstore.UnavailableError, lossy.get, "doubt")
         self.assertRaises(kvstore.UnavailableError, self.connect(self.closed_port(), timeout=2).put, "doubt", "1")
 
+    def test_token_that_breaks_during_a_retry_does_not_hide_the_write(self):
+        tokens = iter(["valid"])
+        kv = self.connect(self.proxy(itertools.chain([True], itertools.repeat(False))), token=lambda: next(tokens, ""))
+        self.assertEqual(kv.add("rotation"), 1)
+
     def test_fails_over_to_the_seed_that_works(self):
         with mock.patch("random.randrange", return_value=0):
             self.assertEqual(self.connect(f"{self.closed_port()}, {SEEDS}").add("failover"), 1)

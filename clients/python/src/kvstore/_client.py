@@ -1,3 +1,5 @@
+"""The client's operations."""
+
 import math
 import os
 import socket

@@ -79,13 +79,15 @@ class Connection:
         timeout = self.timeout if timeout is None else timeout
         deadline, body = time.monotonic() + timeout, request.SerializeToString()
         identity = self._new_identity() if once else []
+        # Read once: a token function that failed during a retry would hide that the write is in doubt.
+        credentials = self._credentials()
         in_doubt, failures, attempt = False, dict[str, str](), 0
         while (left := deadline - time.monotonic()) > 0 and not self._is_closed:
             index = self._current
             seconds = min(left, min(_ATTEMPT_SECONDS, timeout / 2) * 2 ** min(attempt // len(self._seeds), 5))
             try:
                 send = self._channels[index].unary_unary(f"/kv.v1.Gateway/{method}")
-                return result.FromString(send(body, timeout=seconds, metadata=identity + self._credentials()))
+                return result.FromString(send(body, timeout=seconds, metadata=identity + credentials))
             except grpc.RpcError as error:
                 kind, failures[self._seeds[index]], trailers = _explain(error)
                 if kind in _FINAL and not in_doubt:

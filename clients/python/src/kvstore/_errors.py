@@ -1,3 +1,6 @@
+"""The errors that the package raises."""
+
+
 class KvError(Exception):
     """The base of all errors. Only after InDoubtError may a write have taken effect."""
 

@@ -1,3 +1,5 @@
+"""Locks: acquisition, renewal in a thread, and release."""
+
 import math
 import secrets
 import threading

@@ -1,3 +1,5 @@
+"""Optimistic transactions, and their retries."""
+
 import inspect
 import time
 from collections.abc import Callable
