@@ -111,6 +111,10 @@ internal sealed class RegionHolds(RegionApplier owner)
     {
         CommandIdentity identity = command.Identity;
         CommandStep step = command.Step;
+
+        // 0.2.0 logs the flag of a plain Decide as its client has sent it, and ignores it (Apply law).
+        step.Committed &=
+            (step.Transaction.Session, step.Transaction.Sequence) != (identity.Session, identity.Sequence);
         bool holds = step.Kind == StepKind.Hold;
         var span = CommandSpan.Of(command, descriptor);
         if (!span.IsInRegion)
