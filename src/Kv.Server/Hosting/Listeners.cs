@@ -87,7 +87,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         _http = await BindAsync("listen.http", options.ListenHttp, loggers, async own =>
         {
             WebApplication application = BuildHttp(
-                options.ListenHttp, share.Http + (options.HasHttpApi ? ClientConnections(options) : 0), own);
+                options, share.Http + (options.HasHttpApi ? ClientConnections(options) : 0), own);
             application.Run(endpoints.HandleAsync);
             try
             {
@@ -128,8 +128,9 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     private static int ClientConnections(ServerOptions options) =>
         Math.Min(Share(options).Client, options.Memory.ConnectionsMax) / (options.HasHttpApi ? 2 : 1);
 
-    private WebApplication BuildHttp(IPEndPoint point, int connectionsMax, ILoggerFactory loggers)
+    private WebApplication BuildHttp(ServerOptions options, int connectionsMax, ILoggerFactory loggers)
     {
+        IPEndPoint point = options.ListenHttp;
         WebApplicationBuilder builder = PortHost.NewBuilder(meters);
         builder.Services.AddSingleton<ILoggerFactory>(new PortLoggers(loggers));
         builder.WebHost.UseKestrelHttpsConfiguration();
@@ -141,7 +142,11 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = 0;
             kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize = HttpHeadBytesMax;
-            kestrel.Limits.MinRequestBodyDataRate = kestrel.Limits.MinResponseDataRate = HttpRateMin;
+            if (options.HasHttpApi)
+            {
+                kestrel.Limits.MinRequestBodyDataRate = kestrel.Limits.MinResponseDataRate = HttpRateMin;
+            }
+
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
             kestrel.Listen(point, listen =>
             {
