@@ -51,6 +51,7 @@ public sealed class FirstTenMinutesTests : IDisposable
         string pack = $"{Programs.RepositoryRoot}/eng/packages.sh --built {_folder["artifacts/packages"]}";
         await PasteAsync(shell, commands[1].Replace("eng/packages.sh", pack));
         Assert.Equal(7, Directory.GetFiles(_folder["artifacts/packages"], "*.nupkg").Length);
+        await PasteAsync(shell, "grep -q proto/kv/v1/kv.proto artifacts/packages/KvStore.Client.[0-9]*.nupkg");
 
         LocalStoreAddresses at = KvServerRun.FreeAddresses();
         await PasteAsync(
@@ -73,8 +74,12 @@ public sealed class FirstTenMinutesTests : IDisposable
         await PasteAsync(shell, commands[0] + commands[1]);
         Assert.Matches("store1  id 1 .*\n  store2  id 2 .*\n  store3  id 3 ", await PasteAsync(shell, "cat *d.log"));
         await File.WriteAllTextAsync(_folder["shop/Program.cs"], programs[0], Token);
-        Assert.Matches(@"(?m)^red", await PasteAsync(shell, commands[2]));
-        Assert.Matches(@"(?m)^red", await PasteAsync(shell, commands[3]));
+        foreach (string block in commands[2..4])
+        {
+            string said = await PasteAsync(shell, block);
+            Assert.True(Regex.IsMatch(said, "(?m)^red"), said);
+        }
+
         Assert.Contains("404", await PasteAsync(shell, $"curl -s -w '%{{http_code}}' http://127.0.0.1:{port}/absent"));
         Assert.Contains("Healthy", await PasteAsync(shell, $"curl -s http://127.0.0.1:{port}/health"));
 

@@ -44,7 +44,7 @@ internal sealed class TypedShell : IAsyncDisposable
     public async Task<string> RunAsync()
     {
         string mark = $"-- {++_asked} --";
-        await TypeAsync($"echo; echo 'exit code '$?' {mark}'");
+        await TypeAsync($"printf '\\nexit code %s {mark}\\n' $?");
         int from = _read;
         string line = await ReadUntilAsync(mark);
         lock (_said)
