@@ -21,7 +21,7 @@ async function main() {
         fetch(`${kv}/transact`, { method: "POST", mode: "no-cors", referrerPolicy: "no-referrer", body }),
       ]);
       document.forms[0].action = `${kv}/add/page`;
-    }, process.env.KV);
+    }, process.env.KVAPI);
     await Promise.all([page.waitForNavigation(), page.$eval("form", (form) => form.submit())]);
   } finally {
     await browser.close();

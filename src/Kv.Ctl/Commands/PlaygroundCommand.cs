@@ -101,8 +101,8 @@ internal static class PlaygroundCommand
               kvctl get greeting
               kvctl cluster status
             by HTTP:
-              export KV=http://{cluster.Stores[0].Addresses.Http}/v1
-              curl $KV/keys/greeting
+              export KVAPI=http://{cluster.Stores[0].Addresses.Http}/v1
+              curl $KVAPI/keys/greeting
             from C#:
               await using KvClient client = await KvClient.ConnectAsync("{cluster.Seeds[0]}");
             from a .NET host with AddKvClient("Kv"):

@@ -39,7 +39,7 @@ internal static partial class Examples
                 "NODE_PATH=artifacts/js/node_modules", $"PYTHON={PythonClientTests.Python.Value}",
                 $"PATH={Environment.GetEnvironmentVariable("PATH")}:{Programs.RepositoryRoot}/artifacts/tools/long/bin",
                 $"KVCTL_SEEDS={string.Join(',', stores.Select(store => store.Addresses.Client))}",
-                $"KV=http://{stores[0].Addresses.Http}/v1", .. program,
+                $"KVAPI=http://{stores[0].Addresses.Http}/v1", .. program,
             ]);
     }
 

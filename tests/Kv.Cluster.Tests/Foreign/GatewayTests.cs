@@ -90,14 +90,15 @@ public sealed class GatewayTests(ITestOutputHelper output)
     public async Task WithoutAQuorum_ASentWriteIsInDoubt_AndItsRetryAppliesOnce()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 3, regions: 1, Examples.WithApi);
-        const string Add = "curl -s -X POST -H 'Idempotency-Key: k' $KV/add/n?timeout_ms=";
-        await Examples.CheckAsync("bash", "curl -sf -X POST $KV/add/n # \"value\":1,", cluster.Stores[0]);
+        const string Add = "curl -s -X POST -H 'Idempotency-Key: k' $KVAPI/add/n?timeout_ms=";
+        await Examples.CheckAsync("bash", "curl -sf -X POST $KVAPI/add/n # \"value\":1,", cluster.Stores[0]);
         cluster.Pause(1);
         cluster.Pause(2);
 
         await Examples.CheckAsync(
             "bash",
-            $"{Add}4000 # 504,\"kind\":\"in_doubt\"\ncurl -s $KV/keys/n?timeout_ms=200 # 503,\"kind\":\"unavailable\"",
+            $"{Add}4000 # 504,\"kind\":\"in_doubt\"\n"
+                + "curl -s $KVAPI/keys/n?timeout_ms=200 # 503,\"kind\":\"unavailable\"",
             cluster.Stores[0]);
         cluster.Resume(1);
         cluster.Resume(2);
@@ -142,8 +143,8 @@ public sealed class GatewayTests(ITestOutputHelper output)
             "bash",
             """
             node tests/browser/api.js
-            curl -s $KV/keys/page # not_found
-            curl -s $KV/../metrics | grep gateway_errors # {protocol="http",kind="denied"} 4
+            curl -s $KVAPI/keys/page # not_found
+            curl -s $KVAPI/../metrics | grep gateway_errors # {protocol="http",kind="denied"} 4
             """,
             cluster.Stores[0]);
     }
