@@ -2,7 +2,7 @@
 name: kvstore
 
 x-store: &store
-  image: kvstore:0.3.0
+  image: kvstore:0.4.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
@@ -40,7 +40,7 @@ services:
       KV_ADVERTISE_HTTP: store3:7402
     volumes: ["store3:/var/lib/kvstore"]
   bootstrap:
-    image: kvstore:0.3.0
+    image: kvstore:0.4.0
     pull_policy: never
     restart: on-failure
     depends_on: [store1, store2, store3]

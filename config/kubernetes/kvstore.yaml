@@ -55,7 +55,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: kvstore }
       containers:
         - name: kvserver
-          image: kvstore:0.3.0
+          image: kvstore:0.4.0
           command:
             - sh
             - -ec
@@ -137,7 +137,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: kvctl
-          image: kvstore:0.3.0
+          image: kvstore:0.4.0
           command: [kvctl, cluster, init, --founders, $(FOUNDERS)]
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

@@ -89,7 +89,7 @@ public sealed record SimOptions
     public int UpdatedWithinMs { get; init; }
 
     /// <summary>
-    /// Stores begin with the previous release, and are upgraded, restarted and rolled back within this time; 0 = no.
+    /// Stores begin with the previous protocol, and are upgraded, restarted and rolled back within this time; 0 = no.
     /// </summary>
     public int RolledBackWithinMs { get; init; }
 

@@ -116,7 +116,7 @@ public sealed class SimStore
     /// <summary>Its next start is with a new program.</summary>
     public bool IsToBeUpdated { get; set; }
 
-    /// <summary>Its next start is with the previous release.</summary>
+    /// <summary>Its next start is with a binary of the previous protocol.</summary>
     public bool IsToBeRolledBack { get; set; }
 
     /// <summary>The store's own verdict; null = ready.</summary>
