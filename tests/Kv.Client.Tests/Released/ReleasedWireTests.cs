@@ -17,12 +17,17 @@ public sealed partial class ReleasedWireTests
     [InlineData("0.2.0/kv.proto", 70)]
     [InlineData("0.2.0/common.proto", 60)]
     [InlineData("0.2.0/admin.proto", 200)]
+    [InlineData("0.3.0/kv.proto", 70)]
+    [InlineData("0.3.0/common.proto", 60)]
+    [InlineData("0.3.0/admin.proto", 200)]
+    [InlineData("0.3.0/access.proto", 20)]
     public void ReleasedWire_IsPartOfTheWireOfNow(string file, int countMin)
     {
         string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Released", file));
         List<string> released = Facts(text);
         HashSet<string> current = Facts(
-            [KvReflection.Descriptor, CommonReflection.Descriptor, AdminReflection.Descriptor]);
+            [KvReflection.Descriptor, CommonReflection.Descriptor, AdminReflection.Descriptor,
+                AccessReflection.Descriptor]);
 
         Assert.InRange(released.Count, countMin, 10 * countMin);
         Assert.Equal([], released.Except(current));

@@ -64,6 +64,12 @@ public sealed partial class DataFormatTests : IDisposable
     public Task DataOfProtocol7_OpensWithEveryKeyAndSequence() =>
         AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-7.tar.gz", 100);
 
+    /// <summary>With watched regions, transactions with an idempotency key, users and roles.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfRelease030_OpensWithEveryKeyAndSequence() =>
+        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.3.0.tar.gz", 105, "--sequences");
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Fact]
     public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence()
