@@ -14,4 +14,7 @@ public sealed class KvWatchOptions
 
     /// <summary>While the reader has so much left to read, no further changes are fetched.</summary>
     internal int BufferBytes { get; init; } = 16 << 20;
+
+    /// <summary>Counts each batch; its reader releases it. Null = nothing does.</summary>
+    internal Core.IResponseBudget? Budget { get; init; }
 }

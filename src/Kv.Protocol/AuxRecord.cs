@@ -12,8 +12,6 @@ namespace Kv.Protocol;
 /// </summary>
 public static class AuxRecord
 {
-    public const int SequenceBytes = 10;
-
     private const byte Format = 1;
     private const byte HasSequence = 1;
     private const byte HasMarks = 2;

@@ -41,18 +41,23 @@ public static class StoredValue
     /// A stored value; <paramref name="expiry"/> is region time in microseconds or a <see cref="Lease"/>, 0 = it does
     /// not end.
     /// </summary>
-    public static byte[] Of(ulong revision, ReadOnlySpan<byte> payload, ulong expiry)
+    public static byte[] Of(ulong revision, ReadOnlySpan<byte> payload, ulong expiry) =>
+        Of(revision, payload, suffix: default, expiry);
+
+    /// <summary>The same for a payload in two parts.</summary>
+    public static byte[] Of(ulong revision, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> suffix, ulong expiry)
     {
         if (expiry == 0)
         {
-            byte[] lasting = new byte[HeaderBytes + payload.Length];
+            byte[] lasting = new byte[HeaderBytes + payload.Length + suffix.Length];
             Write(lasting, revision, payload);
+            suffix.CopyTo(lasting.AsSpan(HeaderBytes + payload.Length));
             return lasting;
         }
 
         bool isLease = (expiry & Lease) != 0;
         int headerBytes = isLease ? LeaseHeaderBytes : ExpiringHeaderBytes;
-        byte[] stored = new byte[headerBytes + payload.Length];
+        byte[] stored = new byte[headerBytes + payload.Length + suffix.Length];
         stored[0] = Format;
         stored[1] = isLease ? UnderLease : Expires;
         BinaryPrimitives.WriteUInt64LittleEndian(stored.AsSpan(2), revision);
@@ -66,6 +71,7 @@ public static class StoredValue
         }
 
         payload.CopyTo(stored.AsSpan(headerBytes));
+        suffix.CopyTo(stored.AsSpan(headerBytes + payload.Length));
         return stored;
     }
 

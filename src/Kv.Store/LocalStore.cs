@@ -44,12 +44,14 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _context = context;
         StoreOptions options = context.Options;
         _stores = new KnownStores(context.Self, context.Transport.SetStore);
-        _credits = new ProposalCredits(options.ProposalBytesMax, options.ProposalBytesPerRegionMax);
+        _credits = new ProposalCredits(context.Shares, options.ProposalBytesPerRegionMax);
         var clock = new RegionClock(context.Clock);
         _content = new ContentPump(context.Clock, options.CompareBytesPerSecond);
         _views = new ViewLoop(context, _table);
         _watch = new WatchLoop(context, clock, () => _door!.Watches);
-        _apply = new ApplyLoop(context.Engine, _table, _content, _views, _watch, done => _raft!.PostApplyDone(done));
+        _apply = new ApplyLoop(
+            context.Engine, options.ApplyBytesMax, _table, _content, _views, _watch,
+            done => _raft!.PostApplyDone(done));
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
         var surveys = new SurveyPump(context.Engine);
@@ -71,9 +73,10 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
         _door = new Door(context, _table, _raft, _reads, _viewDoor, _watch, _stores, _credits, clock);
-        _reads.SetEndDue(_door.EndDue);
+        _reads.SetEndDue(_door.Writes.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);
-        expiry.SetSweep((region, since, rows, done) => _door.Sweep(region, since, rows, error => done(error is null)));
+        expiry.SetSweep(
+            (region, since, rows, done) => _door.Writes.Sweep(region, since, rows, error => done(error is null)));
         _reads.SetLookAt(expiry.LookAt);
         var durable = new DurabilityPump(
             context.Engine, context.Log, context.Clock, options, () => _apply.UnsyncedBytes, _apply.TakeUnsyncedBytes,
@@ -123,6 +126,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     public Access.LocalPolicy Policy => _context.Policy;
 
+    public Shares Shares => _context.Shares;
+
     /// <inheritdoc cref="ApplyBatch.Observer"/>
     internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) => _apply.ObserveEffects(observer);
 
@@ -164,6 +169,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             Quarantine.All(context.Engine, context.Log, apart);
         }
 
+        new Spill(context.Engine, context.Options.ApplyBytesMax / 4).Recover();
         SnapshotRecovery.Finish(
             context.Engine, context.Log, context.Files, context.SnapshotFolder, apart, context.Logger);
         int strays = apart is null ? StrayData.Remove(context.Engine) : 0;
@@ -215,14 +221,15 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// <summary>
     /// Reads the whole system region linearizably; null when this store cannot. Keys come without the prefix byte.
     /// </summary>
-    public void LoadSystemRegion(Action<IReadOnlyList<KeyValuePair<byte[], byte[]>>?> done) => _door.LoadSystem(done);
+    public void LoadSystemRegion(Action<IReadOnlyList<KeyValuePair<byte[], byte[]>>?> done) =>
+        _door.Reads.LoadSystem(done);
 
     /// <summary>
     /// Writes to the system region, only while this store leads it in <paramref name="term"/>. Keys without the prefix
     /// byte. True = committed and applied; false = not, or not known.
     /// </summary>
     public void WriteSystemRegion(IReadOnlyList<Mutation> mutations, Term term, Action<bool> done) =>
-        _door.SubmitSystem(mutations, term, new BoolSink(done));
+        _door.Writes.SubmitSystem(mutations, term, new BoolSink(done));
 
     /// <summary>Sends placement's orders to a store (this one included).</summary>
     public void SendOrders(StoreId store, PlacementOrders orders) => _raft.PostControl(_ => Parts.Orders.Send(store,
@@ -360,11 +367,11 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             LogBytesMax = _context.Options.LogBytesMax,
             LogSyncCount = _context.Log.SyncCount,
             CommandCount = _apply.CommandCount,
-            LeaseReadCount = _door.LeaseReads,
-            IndexReadCount = _door.IndexReads,
-            DiskReadCount = _door.DiskReads,
-            ExistsReadCount = _door.ExistsReads,
-            MultiGetCount = _door.MultiGets,
+            LeaseReadCount = _door.Reads.LeaseReads,
+            IndexReadCount = _door.Reads.IndexReads,
+            DiskReadCount = _door.Reads.DiskReads,
+            ExistsReadCount = _door.Reads.ExistsReads,
+            MultiGetCount = _door.Reads.MultiGets,
             GuardedMutations = _apply.Operations.ByKind(),
             MarkedKeyCount = _table.All.Sum(static region =>
                 region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0),

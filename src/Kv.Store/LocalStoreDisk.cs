@@ -4,5 +4,5 @@ namespace Kv.Store;
 public static class LocalStoreDisk
 {
     /// <summary>The newest picture; from any thread.</summary>
-    public static DiskPicture Disk(this LocalStore store) => ((Door)store.Door).Disk;
+    public static DiskPicture Disk(this LocalStore store) => ((Door)store.Door).Writes.Disk;
 }

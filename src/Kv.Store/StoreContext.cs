@@ -35,6 +35,9 @@ public sealed record StoreContext
     /// <summary>The access policy, which the store loads and keeps current.</summary>
     public Access.LocalPolicy Policy { get; init; } = new();
 
+    /// <summary>What the store's callers share.</summary>
+    public Shares Shares { get => field ??= new Shares(Options, Clock); init; }
+
     /// <summary>
     /// Receives, from the raft loop, each new reason why the store is not ready, and null when it is. Without it the
     /// store does not check.
@@ -72,4 +75,7 @@ public sealed record StoreContext
     public StoreId Id => new(Self.Id);
 
     public Incarnation Incarnation => new(Self.Incarnation);
+
+    /// <summary>When a request that arrives now stops waiting; 0 = its caller has named no time.</summary>
+    internal Instant DeadlineOf(uint timeoutMs) => Instant.Now(Clock).PlusMs(Options.TimeOf(timeoutMs));
 }

@@ -49,10 +49,25 @@ public sealed record StoreOptions
     /// <summary>A follower lets committed writes gather for so long at most before it applies them.</summary>
     public int ApplyDelayMs { get; init; } = 500;
 
+    /// <summary>
+    /// Bytes that apply keeps in memory: of a batch's rows, of its recorded changes, and of entries that wait for it.
+    /// What is applied does not depend on it (Memory law).
+    /// </summary>
+    public long ApplyBytesMax { get; init; } = 128L * 1024 * 1024;
+
     /// <summary>Client requests waiting in the raft loop's mailbox before the door answers ServerIsBusy.</summary>
     public int RequestsWaitingMax { get; init; } = 20_000;
 
-    /// <summary>Bytes of proposals taken in and not yet applied, over all regions.</summary>
+    /// <summary>Memory of the requests and responses of a tenant that is alone (Share law).</summary>
+    public long RequestBytesMax { get; init; } = 1L * 1024 * 1024 * 1024;
+
+    /// <summary>Bytes of stored values that the appends and touches of one write may write again.</summary>
+    public long RewriteBytesMax { get; init; } = 1L * 1024 * 1024 * 1024;
+
+    /// <summary>Watches and lock waits that the store routes for a tenant that is alone.</summary>
+    public long RoutedWatchesMax { get; init; } = 100_000;
+
+    /// <summary>Bytes of a lone tenant's proposals that were taken in and not yet applied, over all regions.</summary>
     public long ProposalBytesMax { get; init; } = 128L * 1024 * 1024;
 
     /// <summary>

@@ -22,7 +22,7 @@ public sealed class AccessTests : IDisposable
     public AccessTests()
     {
         _audit = new AuditLog(_folder["audit.log"], _clock, NullLogger.Instance, fileBytesMax: 1_000);
-        _guard = new AccessGuard(new LocalPolicy(), _clock, _audit.Add, _ => { });
+        _guard = new AccessGuard(new LocalPolicy(), _clock, _audit.Add, _ => { }, new(new(), _clock));
         _cart = new Caller(_guard, "10.0.0.7:5", "secret", []);
     }
 
@@ -42,9 +42,21 @@ public sealed class AccessTests : IDisposable
         Assert.InRange(_cart.Admit(Get("a"))!.ServerIsBusy.RetryAfterMs, 1_500u, 1_600u);
         _clock.Seconds += 2;
         Assert.Null(_cart.Admit(Get("a")));
-        _cart.BeginWatch(out RegionError? first);
-        _cart.BeginWatch(out RegionError? second);
+        _cart.BeginWatch(_guard.Shares.Polls, out RegionError? first);
+        _cart.BeginWatch(_guard.Shares.Watches, out RegionError? second);
         Assert.Equal((null, "1 watches"), (first, second?.ServerIsBusy.Reason));
+    }
+
+    [Fact]
+    public void WatchLimit_CountsWatchesFromBeforeTheLimitsWereChanged()
+    {
+        Set(new AccessUser { Roles = { "admin" } });
+        Action? first = _cart.BeginWatch(_guard.Shares.Watches, out _);
+        Set(new AccessUser { Roles = { "admin" }, RequestsPerSecond = 500, Watches = 1 });
+
+        Assert.Null(_cart.BeginWatch(_guard.Shares.Watches, out _));
+        first!();
+        Assert.NotNull(_cart.BeginWatch(_guard.Shares.Watches, out _));
     }
 
     [Fact]
@@ -122,7 +134,7 @@ public sealed class AccessTests : IDisposable
         using var certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddDays(1));
         var http = new DefaultHttpContext { Connection = { ClientCertificate = certificate } };
 
-        Assert.Equal(user, new Callers(_guard, _ => isOfStore).Of(http).Identity.User.Name);
+        Assert.Equal(user, new Callers(_guard, _ => isOfStore).Of(http, _guard.Shares.Store).Identity.User.Name);
     }
 
     private static Request Get(string key) => new() { Get = new() { Key = ByteString.CopyFromUtf8(key) } };
@@ -131,7 +143,8 @@ public sealed class AccessTests : IDisposable
     {
         user.Name = "cart";
         user.Tokens.Add(new AccessToken(Tokens.Of(Tokens.Hash("secret"))) { ExpiresUnixMs = expiresUnixMs });
-        _guard.Local.Offer(new AccessPolicy { Version = 1, Mode = AccessMode.On, Users = { user } });
+        ulong version = _guard.Local.Current.Version + 1;
+        _guard.Local.Offer(new AccessPolicy { Version = version, Mode = AccessMode.On, Users = { user } });
     }
 
     private JsonElement[] Lines()

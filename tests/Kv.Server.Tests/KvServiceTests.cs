@@ -1,4 +1,3 @@
-using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Base;
@@ -31,7 +30,6 @@ public sealed class KvServiceTests : IAsyncLifetime
 
     private readonly FakeDoor _door = new();
     private readonly DoorSwitch _switch = new();
-    private readonly CallMemory _memory = new(long.MaxValue, long.MaxValue);
     private readonly StoreClient _client = new(new ServerOptions(), NullLoggerFactory.Instance);
     private readonly List<GrpcListener> _listeners = [];
     private GrpcChannel? _channel;
@@ -65,7 +63,6 @@ public sealed class KvServiceTests : IAsyncLifetime
     {
         _channel?.Dispose();
         await _client.DisposeAsync();
-        _memory.Dispose();
         foreach (GrpcListener listener in _listeners)
         {
             await listener.DisposeAsync();
@@ -423,13 +420,7 @@ public sealed class KvServiceTests : IAsyncLifetime
         Assert.NotEqual(StatusCode.DeadlineExceeded, cut.StatusCode);
     }
 
-    private GrpcPort PortOf(ServerOptions options) => new()
-    {
-        EndPoint = new IPEndPoint(IPAddress.Loopback, 0),
-        Services =
-            [new KvService(_switch, options, _memory, _client, Observers.Idle, () => null, Observers.Anybody).Bind()],
-        Memory = _memory,
-    };
+    private GrpcPort PortOf(ServerOptions options) => Observers.KvPort(_switch, options, _client);
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 

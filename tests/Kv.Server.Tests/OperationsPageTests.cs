@@ -82,8 +82,10 @@ public class OperationsPageTests
 
     private static async Task<List<string>> MetricNamesAsync()
     {
-        List<string> names =
-            [.. Regex.Matches(await new RequestMetrics().RenderAsync(), @"(?<=# TYPE )\w+").Select(name => name.Value)];
+        var admissions = new PortAdmissions(new ServerOptions());
+        admissions.Shares.Memory.Take(admissions.Shares.OfUser("ann"), 1);
+        string text = await new RequestMetrics().RenderAsync() + await new ShareUsage(admissions).RenderAsync();
+        List<string> names = [.. Regex.Matches(text, @"(?<=# TYPE )\w+").Select(name => name.Value)];
         int thread = Environment.CurrentManagedThreadId;
         using var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, _) =>
@@ -96,9 +98,8 @@ public class OperationsPageTests
         };
         listener.Start();
         using var meters = new MetricsCollector();
-        using var memory = new Ports.CallMemory(1, 1);
         new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch)
-            .AddMemory(1, memory);
+            .AddMemory(1, Observers.Shares.Memory);
         return names;
     }
 

@@ -20,6 +20,7 @@ using Kv.Store.Access;
 using Kv.Store.Lives;
 using Kv.Store.Meta;
 using Kv.Store.Requests;
+using Kv.Store.Sharing;
 using Kv.Testing.Files;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -236,7 +237,7 @@ public sealed class SimStore
         {
             Cluster = _cluster,
             Self = Info,
-            Options = _options.Store,
+            Options = _options.Store with { ApplyBytesMax = ApplyBytesMax },
             Engine = engine,
             Log = log,
             Files = _files,
@@ -281,10 +282,16 @@ public sealed class SimStore
 
         _driver = new PlacementDriver(_options.Placement, Clock, listener, listener, _seed, _logger);
         _store = store;
-        _guard = new AccessGuard(store.Policy, Clock, static _ => { }, ender.Pump.EndTransaction);
+        _guard = new AccessGuard(store.Policy, Clock, static _ => { }, ender.Pump.EndTransaction, store.Shares);
         _callers.Clear();
         AddPumps(store, ender);
     }
+
+    /// <summary>
+    /// In every fourth world the stores have different, tiny bounds, and must still agree (Memory law).
+    /// </summary>
+    private long ApplyBytesMax =>
+        _options.Seed % 4 == 1 ? 16L << (int)(2 * (Id.Value % 4)) : _options.Store.ApplyBytesMax;
 
     private void AddPumps(LocalStore store, StoreEnder ender)
     {
@@ -593,8 +600,10 @@ public sealed class SimStore
             return;
         }
 
+        var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
-        _callers[token].Submit(_store.Door, request, new Sink(_callers[token].Filter + check + answer));
+        var sink = new Sink(_callers[token].Filter + check + answer) { Memory = memory };
+        _callers[token].Submit(_store.Door, request, sink);
     }
 
     private void KeepMail(Action mail)
@@ -685,7 +694,10 @@ public sealed class SimStore
 
     private sealed class Sink(Action<Response> answer) : IResponseSink
     {
-        public void OnResponse(Response response) => answer(Response.Parser.ParseFrom(response.ToByteArray()));
+        public RequestMemory? Memory { get; init; }
+
+        public void OnResponse(Response response) =>
+            answer(Response.Parser.ParseFrom((Memory?.End(response) ?? response).ToByteArray()));
     }
 
     /// <summary>Binds placement to the system region of the store beside it, as the server does.</summary>

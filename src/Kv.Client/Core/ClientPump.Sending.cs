@@ -13,6 +13,9 @@ public sealed partial class ClientPump
     private const int MessageBytesMax = 960 * 1024;
     private const int RequestOverheadBytes = 64;
 
+    // A store that is short of memory rejects a large message whole. Small requests must not share its fate.
+    private const int LargeRequestBytes = 16 * 1024;
+
     // The time for an attempt of one call doubles so often at most.
     private const int AttemptDoublingsMax = 4;
 
@@ -64,6 +67,7 @@ public sealed partial class ClientPump
         {
             PipelineRequest? message = null;
             int bytes = 0;
+            bool hasLarge = false;
             while (lane.Ready.First is { } call)
             {
                 int cost = call.CostBytes + RequestOverheadBytes;
@@ -79,8 +83,10 @@ public sealed partial class ClientPump
                     break;
                 }
 
+                bool isLarge = cost >= LargeRequestBytes;
                 if (message is not null
-                    && (message.Requests.Count == MessageCountMax || bytes + cost > MessageBytesMax))
+                    && (message.Requests.Count == MessageCountMax || bytes + cost > MessageBytesMax
+                        || isLarge != hasLarge))
                 {
                     transport.Send(lane.Address, message);
                     message = null;
@@ -89,6 +95,7 @@ public sealed partial class ClientPump
 
                 message ??= new PipelineRequest();
                 bytes += cost;
+                hasLarge = isLarge;
                 message.Requests.Add(TakeOff(call, lane));
                 any = true;
             }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Health;
 using Kv.Ctl.Output;
+using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
 
@@ -27,6 +28,17 @@ internal static class HealthCommands
             return health.IsHealthy ? ExitCode.Success : ExitCode.Unhealthy;
         });
         return command;
+    }
+
+    /// <summary>The store with this id, or all stores.</summary>
+    public static async Task<StoreInfo[]> FindStoresAsync(
+        CommandContext context, ulong? id, CancellationToken cancellationToken)
+    {
+        ClusterSurvey survey = await SurveyAsync(context, cancellationToken);
+        StoreInfo[] stores = [.. survey.Stores.Where(store => store.Id == (id ?? store.Id))];
+        return stores.Length > 0
+            ? stores
+            : throw CtlException.Failure($"there is no store {id}; 'kvctl store list' lists them");
     }
 
     public static Command BuildCanStop(CommandRunner runner)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Client.Health;
 using Kv.Ctl.Output;
 using Kv.Protocol.V1;
 
@@ -21,13 +20,7 @@ internal static class LogLevelCommand
         runner.Attach(command, async (context, cancellationToken) =>
         {
             ulong? id = context.Parsed.GetValue(only);
-            ClusterSurvey survey = await HealthCommands.SurveyAsync(context, cancellationToken);
-            StoreInfo[] stores = [.. survey.Stores.Where(store => store.Id == (id ?? store.Id))];
-            if (stores.Length == 0)
-            {
-                throw CtlException.Failure($"there is no store {id}; 'kvctl store list' lists them");
-            }
-
+            StoreInfo[] stores = await HealthCommands.FindStoresAsync(context, id, cancellationToken);
             var request = new SetLogLevelRequest { Level = context.Parsed.GetRequiredValue(level) };
             var list = new ReportList("stores", [new("store", "id"), new("before", "before"), new("level", "level")]);
             var failures = new List<string>();

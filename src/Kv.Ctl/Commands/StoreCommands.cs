@@ -11,7 +11,7 @@ internal static class StoreCommands
     {
         var store = new Command("store", "Lists, labels, drains and removes stores.")
         {
-            BuildList(runner), BuildShow(runner), HealthCommands.BuildCanStop(runner),
+            BuildList(runner), BuildShow(runner), StoreUsageCommand.Build(runner), HealthCommands.BuildCanStop(runner),
         };
         foreach (Command command in StoreChangeCommands.Build(runner))
         {

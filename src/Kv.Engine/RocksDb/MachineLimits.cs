@@ -69,6 +69,9 @@ public static partial class MachineLimits
             if (group is [_, "", var path])
             {
                 memory = Math.Min(memory, LimitOf(read, ControlGroups, path, "memory.max"));
+
+                // Above this the kernel throttles the process, which is as bad for a store.
+                memory = Math.Min(memory, LimitOf(read, ControlGroups, path, "memory.high"));
             }
             else if (group is [_, var names, var old] && names.Split(',').Contains("memory"))
             {

@@ -39,11 +39,7 @@ public static class RequestNeeds
         _ => new Need(Need.NoRule),
     };
 
-    private static Need Of(Mutation mutation) => mutation.Kind switch
-    {
-        MutationKind.Check => new Need(AccessRight.Read, mutation.Key),
-        MutationKind.DeleteRange => new Need(AccessRight.DeleteRange, mutation.Key, mutation.EndKey),
-        >= MutationKind.Put and <= MutationKind.PutKeepingTtl => new Need(AccessRight.Write, mutation.Key),
-        _ => new Need(Need.NoRule),
-    };
+    private static Need Of(Mutation mutation) => MutationKinds.Find(mutation.Kind) is { } row
+        ? new Need(row.Right, mutation.Key, row.Takes(MutationFields.EndKey) ? mutation.EndKey : null)
+        : new Need(Need.NoRule);
 }

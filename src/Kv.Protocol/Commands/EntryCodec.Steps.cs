@@ -24,7 +24,8 @@ public static partial class EntryCodec
         Invariant.Require(internalKeys.Count == mutations.Count);
         var output = new ArrayBufferWriter<byte>();
         var writer = new SpanWriter(output);
-        bool keepsTtl = mutations.Any(static mutation => mutation.Kind == MutationKind.PutKeepingTtl);
+        bool keepsTtl = mutations.Any(
+            static mutation => MutationKinds.Of(mutation.Kind).EntryVersion >= KeepingVersion);
         WriteStart(output, writer, CommandKind.Step, keepsTtl ? KeepingStepVersion : StepVersion, identity);
         writer.WriteByte((byte)step.Kind);
         step.Transaction.Session.Write(output.GetSpan(SessionId.Bytes));

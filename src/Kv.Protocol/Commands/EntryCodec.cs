@@ -97,9 +97,9 @@ public static partial class EntryCodec
         {
             Mutation mutation = mutations[i];
             size += 1 + (2 * SpanWriter.VarUInt64BytesMax) + internalKeys[i].Length + mutation.Value.Length;
-            if (mutation.Kind is not (MutationKind.Put or MutationKind.Delete))
+            if (MutationKinds.Of(mutation.Kind) is { IsPlain: false } row)
             {
-                version = Math.Max(version, VersionOf(mutation.Kind));
+                version = Math.Max(version, row.EntryVersion);
                 size += 1 + (2 * SpanWriter.VarUInt64BytesMax) + (internalEnds?[i]?.Length ?? 0)
                     + (mutation.Expected?.Value.Length ?? 0);
             }
@@ -186,10 +186,6 @@ public static partial class EntryCodec
         Invariant.Require(at == size);
         return entry;
     }
-
-    private static byte VersionOf(MutationKind kind) =>
-        kind == MutationKind.PutKeepingTtl ? KeepingVersion
-        : kind > MutationKind.SequenceReset ? ExpiringVersion : GuardedVersion;
 
     private static void WriteStart(
         ArrayBufferWriter<byte> output, SpanWriter writer, CommandKind kind, byte version, CommandIdentity identity)

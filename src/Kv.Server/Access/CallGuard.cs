@@ -2,8 +2,10 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Admission;
 using Kv.Server.Client;
 using Kv.Server.Ports;
+using Kv.Server.Routing;
 using Kv.Store.Access;
 using Microsoft.Extensions.Logging;
 
@@ -17,27 +19,11 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
     /// <summary>The user of a call that needs a right on the cluster.</summary>
     public static Identity UserOf(ServerCallContext context) => (Identity)context.UserState[typeof(Identity)];
 
-    /// <summary>Ends a call that the guard has not admitted.</summary>
-    public static void Require(RegionError? error)
-    {
-        if (error is not null)
-        {
-            throw error switch
-            {
-                { InvalidRequest.Denied: Denial.NoRight } => Refusal.Of(StatusCode.PermissionDenied, error.Message),
-                { InvalidRequest.Denied: Denial.None } => Refusal.Of(StatusCode.InvalidArgument, error.Message),
-                { InvalidRequest: not null } => Refusal.Of(StatusCode.Unauthenticated, error.Message),
-                { ServerIsBusy: not null } => Refusal.Of(StatusCode.ResourceExhausted, error.Message),
-                _ => Refusal.Of(StatusCode.Unavailable, error.Message, new() { { AdminService.LeaderTrailer, "" } }),
-            };
-        }
-    }
-
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
         inner.AddMethod(method, RightOf(method) is not { } right ? handler : (request, context) =>
         {
-            Caller caller = callers.Of(context.GetHttpContext());
+            Caller caller = PortCall.Of(context.GetHttpContext()).User;
             Require(caller.Admit(method.Name, new Need(right)));
             context.UserState[typeof(Identity)] = caller.Identity;
             var act = new AuditEvent(UserOf(context), caller.Address, method.Name, AuditOutcome.Failed, new(right));
@@ -53,6 +39,24 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
         inner.AddMethod(method, RightOf(method) is null ? handler : (_, _, _) => throw NoRule());
+
+    /// <summary>Ends a call that the guard has not admitted. An empty leader says that nothing was begun.</summary>
+    private static void Require(RegionError? error)
+    {
+        if (error is null)
+        {
+            return;
+        }
+
+        var failure = GatewayException.From(error);
+        RpcException status = failure.ToRpc();
+        if (failure.Kind == Failure.Unavailable)
+        {
+            status.Trailers.Add(AdminService.LeaderTrailer, "");
+        }
+
+        throw status;
+    }
 
     private static AccessRight? RightOf(IMethod method) => CallRights.Of(method.ServiceName, method.Name);
 

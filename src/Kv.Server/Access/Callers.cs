@@ -6,6 +6,7 @@ using System.Text;
 using Grpc.Core;
 using Kv.Protocol.Access;
 using Kv.Store.Access;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Access;
@@ -26,14 +27,18 @@ internal sealed class Callers(AccessGuard guard, Func<X509Certificate2, bool> is
 
     public AccessGuard Guard => guard;
 
-    public Caller Of(HttpContext http)
+    /// <summary>The caller of a request; <paramref name="connection"/> is its tenant if it is no user.</summary>
+    public Caller Of(HttpContext http, Tenant connection)
     {
         IHeaderDictionary headers = http.Request.Headers;
         string? token = TokenOf(headers.Authorization);
         return (string?)headers[StoreHeader] is { } store && $"{headers[CallerHeader]}".Split(' ') is var parts
             && guard.Local.Current.Identify(Tokens.Hash(store), [], 0).User.Name == Policy.StoreUser
                 ? new Caller(guard, parts[0], token, [.. parts.Skip(1).Select(Uri.UnescapeDataString)])
-                : new Caller(guard, AddressOf(http), token, NamesOf(http));
+                {
+                    Connection = connection,
+                }
+                : new Caller(guard, AddressOf(http), token, NamesOf(http)) { Connection = connection };
     }
 
     /// <summary>

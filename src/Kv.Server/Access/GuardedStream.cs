@@ -1,5 +1,6 @@
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Routing;
 using Kv.Store.Access;
 
 namespace Kv.Server.Access;
@@ -42,7 +43,7 @@ internal static class GuardedStream
                 {
                     await ending.CancelAsync();
                     await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    CallGuard.Require(error);
+                    GatewayException.ThrowIf(error);
                 }
             }
 

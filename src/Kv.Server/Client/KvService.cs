@@ -5,6 +5,7 @@ using Kv.Placement.Driver;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
+using Kv.Server.Admission;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
@@ -13,16 +14,18 @@ using Kv.Store.Access;
 
 namespace Kv.Server.Client;
 
-internal sealed partial class KvService(
-    DoorSwitch door, ServerOptions options, CallMemory memory, StoreClient client, RequestObserver observer,
-    Func<PlacementDriver?> placement, Callers callers)
+internal sealed class KvService(
+    DoorSwitch door, ServerOptions options, Router router, RequestObserver observer, Func<PlacementDriver?> placement)
     : Protocol.V1.Kv.KvBase
 {
     /// <summary>Pages of routes waiting for one watcher before it counts as too slow.</summary>
     private const int WatchPagesWaitingMax = 256;
 
     public GrpcService Bind() => new(
-        KvReflection.Descriptor.Services[0], binder => Protocol.V1.Kv.BindService(binder, this));
+        KvReflection.Descriptor.Services[0], binder => Protocol.V1.Kv.BindService(binder, this))
+    {
+        AdmitsMessages = true,
+    };
 
     public override async Task<GetResponse> Get(GetRequest call, ServerCallContext context) =>
         UnaryMessages.ToGet(await SubmitAsync(UnaryMessages.Of(call), call.Context, context));
@@ -78,9 +81,23 @@ internal sealed partial class KvService(
         return response.Scan;
     }
 
+    /// <summary>The store's own client runs it, as for the gateway. Only the form of its failures differs.</summary>
+    public override async Task<TransactResponse> Transact(TransactRequest call, ServerCallContext context)
+    {
+        try
+        {
+            return (await router.RunAsync(
+                "transact", context, routed => routed.CommitAsync(call.Mutations, takesKey: false))).Response;
+        }
+        catch (GatewayException failure) when (failure.ToRegionError() is { } error)
+        {
+            return new TransactResponse { Outcome = WriteOutcome.Error, RegionError = error };
+        }
+    }
+
     public override Task Watch(
         WatchRequest call, IServerStreamWriter<WatchResponse> writer, ServerCallContext context) =>
-        RoutedWatch.RunAsync(client, memory, UserOf(context), call, writer.WriteAsync, context.CancellationToken);
+        router.WatchAsync(call, writer, context);
 
     public override async Task<RoutesResponse> Routes(RoutesRequest call, ServerCallContext context)
     {
@@ -95,8 +112,9 @@ internal sealed partial class KvService(
     public override async Task WatchRoutes(
         RoutesRequest call, IServerStreamWriter<RoutesResponse> writer, ServerCallContext context)
     {
-        Caller user = UserOf(context);
-        CallGuard.Require(user.Admit(new Request { Routes = call }));
+        PortCall port = PortCallOf(context);
+        Caller user = port.User;
+        GatewayException.ThrowIf(user.Admit(new Request { Routes = call }));
         if (placement() is not { } driver)
         {
             var error = new RegionError { Message = "the store is starting", NotReady = new NotReady() };
@@ -105,14 +123,19 @@ internal sealed partial class KvService(
         }
 
         var pages = System.Threading.Channels.Channel.CreateBounded<RoutesResponse>(WatchPagesWaitingMax);
-        long watch = driver.Watch(call, page => pages.Writer.TryWrite(page) || !pages.Writer.TryComplete());
+        long watch = driver.Watch(call, page =>
+        {
+            port.Keep(page.CalculateSize());
+            return pages.Writer.TryWrite(page) || !pages.Writer.TryComplete();
+        });
         try
         {
             await foreach (RoutesResponse page in pages.Reader.ReadAllAsync(context.CancellationToken)
                 .WhileAllowedAsync(user, "routes", new Need(AccessRight.Any)))
             {
                 CheckInput(page.RegionError);
-                await writer.WriteAsync(page, context.CancellationToken);
+                await port.AwaitClientAsync(new ValueTask(writer.WriteAsync(page, context.CancellationToken)));
+                port.Forget(page.CalculateSize());
                 if (page.RegionError is not null)
                 {
                     return;
@@ -134,15 +157,7 @@ internal sealed partial class KvService(
     {
         // Clients wait for the headers before they believe in the stream.
         await context.WriteResponseHeadersAsync([]);
-        using var stream = new PipelineStream(
-            door,
-            observer,
-            memory,
-            options.Store.Limits,
-            options.PipelineInFlightMax,
-            options.PipelineWaitingBytesMax,
-            (StreamContext)context,
-            UserOf(context));
+        using var stream = new PipelineStream(door, observer, options, (StreamContext)context);
         await stream.RunAsync(requests, responses);
     }
 
@@ -157,27 +172,23 @@ internal sealed partial class KvService(
             request.TimeoutMs = (uint)Math.Clamp(remaining.TotalMilliseconds, 1, uint.MaxValue);
         }
 
-        var wait = new ResponseWait();
+        PortCall port = PortCallOf(context);
+        var wait = new ResponseWait(port);
         request.Traceparent = context.GetHttpContext().Request.Headers.TraceParent.ToString();
-        new RequestCaller(observer, wait, context.Peer, UserOf(context)).Submit(door, request);
+        new RequestCaller(observer, wait, context.Peer, port.User).Submit(door, request, port.HasReservedRequest);
+        port.SetRequest(0);
         Response response = await wait.Response.WaitAsync(context.CancellationToken);
         if (response.ResultCase == Response.ResultOneofCase.Error)
         {
             CheckInput(response.Error);
         }
 
-        (response, IDisposable? reservation) = memory.Reserve(response, PipelineStream.SizeOf(response));
-        if (reservation is not null)
-        {
-            context.GetHttpContext().Response.RegisterForDispose(reservation);
-        }
-
         return response;
     }
 
-    private Caller UserOf(ServerCallContext context) =>
-        callers.Of(context is StreamContext stream ? stream.Http : context.GetHttpContext());
+    private static PortCall PortCallOf(ServerCallContext context) =>
+        PortCall.Of(context is StreamContext stream ? stream.Http : context.GetHttpContext());
 
     private static void CheckInput(RegionError? error) =>
-        CallGuard.Require(error?.InvalidRequest is null ? null : error);
+        GatewayException.ThrowIf(error?.InvalidRequest is null ? null : error);
 }

@@ -1,6 +1,5 @@
 using Kv.Client.Core;
 using Kv.Protocol.V1;
-using Kv.Server.Ports;
 using Kv.Server.Requests;
 using Kv.Store.Requests;
 
@@ -8,7 +7,7 @@ namespace Kv.Server.Client;
 
 /// <summary>Hands what the store's client sends to its own address straight to request admission.</summary>
 internal sealed class LocalTransport(
-    IClientTransport remote, ClientPump pump, string ownAddress, DoorSwitch door, CallMemory memory,
+    IClientTransport remote, ClientPump pump, string ownAddress, DoorSwitch door,
     Func<IResponseSink, RequestCaller> open, Func<string> token) : IClientTransport, IResponseSink
 {
     private RequestCaller? _caller;
@@ -29,13 +28,6 @@ internal sealed class LocalTransport(
         }
     }
 
-    public void OnResponse(Response response)
-    {
-        (response, IDisposable? reservation) = memory.Reserve(response, PipelineStream.SizeOf(response));
+    public void OnResponse(Response response) =>
         pump.OnResponses(ownAddress, new PipelineResponse { ClusterId = door.ClusterId, Responses = { response } });
-        if (reservation is not null)
-        {
-            pump.Post(reservation.Dispose);
-        }
-    }
 }

@@ -4,12 +4,13 @@
 using System.IO.Pipelines;
 using System.Threading.Channels;
 using Grpc.Core;
-using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Admission;
+using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
-using Kv.Store.Access;
 using Kv.Store.Requests;
+using Kv.Store.Sharing;
 
 namespace Kv.Server.Client;
 
@@ -19,21 +20,24 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private const int MessageBytesTarget = 1024 * 1024;
 
     private const int ResponsesPerMessageMax = 1_024;
-    private const int SmallResponseBytes = 64;
-    private const int TokenCharsMax = 1_024;
+
+    /// <summary>While memory is short, a stream is read only if its client reads: errors take memory too.</summary>
+    private const int ShortWaitingBytesMax = 32 * 1024;
+
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(5);
 
-    private readonly Channel<(Response Response, IDisposable? Reservation)> _ready =
-        Channel.CreateUnbounded<(Response, IDisposable?)>(
-            new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = false });
+    private readonly Channel<Unsent> _ready = Channel.CreateUnbounded<Unsent>(
+        new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = false });
 
-    /// <summary>Of the responses in the message that the writer is building or sending.</summary>
-    private readonly List<IDisposable> _reservations = [];
+    /// <summary>The responses in the message that the writer is building or sending.</summary>
+    private readonly List<Unsent> _sending = [];
 
     private readonly DoorSwitch _door;
+    private readonly PortCall _call;
     private readonly RequestCaller _caller;
-    private readonly CallMemory _memory;
-    private readonly Limits _limits;
+    private readonly FairPool _memory;
+    private readonly int _requestsMax;
+    private readonly int _windowBytes;
     private readonly int _inFlightMax;
     private readonly long _waitingBytesMax;
     private readonly SemaphoreSlim _room = new(0, 1);
@@ -43,25 +47,30 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     // Touched by reader, writer and responders, atomically. Starts at 1 for the reader itself: whoever brings it to
     // zero ends the stream.
     private int _inFlight = 1;
+    private int _enteredCount;
     private int _readerWaits;
     private long _waitingBytes;
 
-    public PipelineStream(
-        DoorSwitch door, RequestObserver observer, CallMemory memory, Limits limits, int inFlightMax,
-        long waitingBytesMax, StreamContext context, Caller user)
+    public PipelineStream(DoorSwitch door, RequestObserver observer, ServerOptions options, StreamContext context)
     {
         _door = door;
-        _caller = new RequestCaller(observer, this, context.Peer, user);
-        _memory = memory;
-        _limits = limits;
-        _inFlightMax = inFlightMax;
-        _waitingBytesMax = waitingBytesMax;
+        _call = PortCall.Of(context.Http);
+        _call.UnsentBytes = () => Interlocked.Read(ref _waitingBytes) * MessageCost.ResponseCopies;
+        _caller = new RequestCaller(observer, this, context.Peer, _call.User);
+        _memory = _call.Admission.Shares.Memory;
+        _requestsMax = options.Store.Limits.PipelineCountMax;
+        _windowBytes = options.Memory.StreamWindowBytes;
+        _inFlightMax = options.PipelineInFlightMax;
+        _waitingBytesMax = options.PipelineWaitingBytesMax;
         _context = context;
     }
 
     /// <summary>One more than are allowed: the reader counts as well.</summary>
     private bool HasRoom => Volatile.Read(ref _inFlight) <= _inFlightMax + 1
-        && Interlocked.Read(ref _waitingBytes) <= _waitingBytesMax / 8;
+        && Interlocked.Read(ref _waitingBytes) <= (IsShortOfMemory ? ShortWaitingBytesMax : _waitingBytesMax / 8);
+
+    /// <summary>Whether even the stream's urgent requests would not fit.</summary>
+    private bool IsShortOfMemory => !_memory.Allows(_call.Tenant, Priority.Urgent);
 
     /// <summary>Runs until the client has ended its requests and has every answer, or either side fails.</summary>
     public async ValueTask RunAsync(
@@ -89,11 +98,13 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         {
             _ready.Writer.TryComplete();
             await EndAsync(reading, writing);
-            _reservations.ForEach(static reservation => reservation.Dispose());
-            while (_ready.Reader.TryRead(out (Response, IDisposable? Reservation) unsent))
+            while (_ready.Reader.TryRead(out Unsent unsent))
             {
-                unsent.Reservation?.Dispose();
+                _sending.Add(unsent);
             }
+
+            ReleaseSent();
+            _call.Connection.Leave(Interlocked.Exchange(ref _enteredCount, 0));
 
             // The call's context is another's once this returns: nothing may abort it then.
             _tooSlow.TrySetCanceled();
@@ -104,14 +115,14 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     public void OnResponse(Response response)
     {
         // Taken first: another thread may send it at once. Fails only when the stream has ended: then nobody wants it.
-        int size = SizeOf(response);
-        (Response Response, IDisposable? Reservation) reserved = _memory.Reserve(response, size);
-        size = ReferenceEquals(reserved.Response, response) ? size : SizeOf(reserved.Response);
-        if (!_ready.Writer.TryWrite(reserved))
+        var unsent = new Unsent(response, _call.Tenant, MessageCost.SizeOf(response));
+        _memory.Take(unsent.Tenant, unsent.ReservedBytes);
+        long waitingBytes = Interlocked.Add(ref _waitingBytes, unsent.Bytes);
+        if (!_ready.Writer.TryWrite(unsent))
         {
-            reserved.Reservation?.Dispose();
+            _memory.Return(unsent.Tenant, unsent.ReservedBytes);
         }
-        else if (Interlocked.Add(ref _waitingBytes, size) > _waitingBytesMax)
+        else if (waitingBytes > _waitingBytesMax)
         {
             _tooSlow.TrySetResult();
         }
@@ -144,46 +155,101 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private async Task ReadAsync(IAsyncStreamReader<PipelineRequest> requests, CancellationToken cancellationToken)
     {
         PipeReader body = _context.Body;
+        MessageGate gate = _context.Gate;
         while (true)
         {
-            using IDisposable? reservation = await _memory.ReserveNextAsync(body, cancellationToken);
-            if (!await requests.MoveNext(cancellationToken))
+            if (await gate.AdmitAsync(_call, body, cancellationToken) is { } rejection)
             {
-                break;
+                await RejectMessageAsync(gate, body, rejection, cancellationToken);
             }
-
-            PipelineRequest batch = requests.Current;
-            if (batch.Requests.Count > _limits.PipelineCountMax)
+            else if (await requests.MoveNext(cancellationToken))
             {
-                throw Refusal.Of(
-                    StatusCode.InvalidArgument,
-                    $"the message holds {batch.Requests.Count} requests, at most {_limits.PipelineCountMax} are "
-                    + $"allowed");
-            }
+                await SubmitAsync(requests.Current, cancellationToken);
 
-            if (batch.Token.Length > 0)
+                // The reader keeps its last message until the next one comes, outside of any reservation.
+                requests.Current.Requests.Clear();
+                _call.SetRequest(0);
+            }
+            else
             {
-                _caller.User.UseToken(batch.Token[..Math.Min(batch.Token.Length, TokenCharsMax)]);
+                return;
             }
-
-            foreach (Request request in batch.Requests)
-            {
-                Interlocked.Increment(ref _inFlight);
-                if (!HasRoom)
-                {
-                    await WaitForRoomAsync(cancellationToken);
-                }
-
-                _caller.Submit(_door, request);
-            }
-
-            // The reader keeps its last message until the next one comes, outside of any reservation.
-            batch.Requests.Clear();
         }
     }
 
+    private async ValueTask SubmitAsync(PipelineRequest batch, CancellationToken cancellationToken)
+    {
+        RegionError? noShare = BeginMessage(batch.Requests.Count, batch.Token);
+        bool isReserved = _call.HasReservedRequest;
+        foreach (Request request in batch.Requests)
+        {
+            Interlocked.Increment(ref _inFlight);
+            if (!HasRoom)
+            {
+                await WaitForRoomAsync(cancellationToken);
+            }
+
+            if (noShare is null)
+            {
+                _caller.Submit(_door, request, isReserved);
+            }
+            else
+            {
+                OnResponse(new Response { Id = request.Id, Error = noShare });
+            }
+        }
+    }
+
+    /// <summary>Gives each request of the next message this error, without decoding the message.</summary>
+    private async Task RejectMessageAsync(
+        MessageGate gate, PipeReader body, RegionError error, CancellationToken cancellationToken)
+    {
+        var ids = new PipelineIds(_requestsMax);
+        await gate.DiscardAsync(body, ids, cancellationToken);
+        _call.SetRequest(0);
+        BeginMessage(ids.Requests.Count, ids.Token ?? "");
+        foreach ((ulong id, bool isAsk) in ids.Requests)
+        {
+            Interlocked.Increment(ref _inFlight);
+            if (!HasRoom)
+            {
+                await WaitForRoomAsync(cancellationToken);
+            }
+
+            // A transaction asks for its status when its commit is in doubt, and stays so (Access law).
+            bool isInDoubt = isAsk && error.InvalidRequest is not null;
+            RegionError own = isInDoubt ? new RegionError(error) { MaybeApplied = true } : error;
+            OnResponse(new Response { Id = id, Error = own });
+        }
+    }
+
+    /// <summary>Null = the connection may have requests in progress.</summary>
+    private RegionError? BeginMessage(int requestCount, string token)
+    {
+        if (requestCount > _requestsMax)
+        {
+            throw Refusal.Of(
+                StatusCode.InvalidArgument,
+                $"the message holds {requestCount} requests, at most {_requestsMax} are allowed "
+                    + "(limits.pipelineCountMax)");
+        }
+
+        if (token.Length > 0)
+        {
+            _caller.User.UseToken(token[..Math.Min(token.Length, PipelineIds.TokenBytesMax)]);
+        }
+
+        _call.UpdateTenant();
+        Interlocked.Add(ref _enteredCount, requestCount);
+        _call.Connection.Enter(requestCount);
+        return _call.TakeConnection();
+    }
+
+    /// <summary>Meanwhile the client can fill the stream's window.</summary>
     private async Task WaitForRoomAsync(CancellationToken cancellationToken)
     {
+        long windowBytes = _windowBytes / MessageCost.ResponseCopies;
+        _call.Keep(windowBytes);
         while (true)
         {
             Interlocked.Exchange(ref _readerWaits, 1);
@@ -191,6 +257,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
             {
                 // A release that came in between is taken by the next wait, which then looks again.
                 Interlocked.Exchange(ref _readerWaits, 0);
+                _call.Forget(windowBytes);
                 return;
             }
 
@@ -214,64 +281,45 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private async Task WriteAsync(
         IServerStreamWriter<PipelineResponse> responses, CancellationToken cancellationToken)
     {
-        ChannelReader<(Response, IDisposable?)> ready = _ready.Reader;
+        ChannelReader<Unsent> ready = _ready.Reader;
         var message = new PipelineResponse();
         while (await ready.WaitToReadAsync(cancellationToken))
         {
-            int taken = 0;
             long bytes = 0;
-            while (ready.TryPeek(out (Response Response, IDisposable? Reservation) next))
+            while (message.Responses.Count < ResponsesPerMessageMax && ready.TryPeek(out Unsent next)
+                && (bytes == 0 || bytes + next.Bytes <= MessageBytesTarget))
             {
-                Response response = next.Response;
-                int size = SizeOf(response);
-                if (message.Responses.Count > 0
-                    && (bytes + size > MessageBytesTarget || message.Responses.Count >= ResponsesPerMessageMax))
-                {
-                    taken += message.Responses.Count;
-                    await SendAsync(responses, message, bytes);
-                    bytes = 0;
-                }
-
                 ready.TryRead(out _);
-                if (next.Reservation is not null)
-                {
-                    _reservations.Add(next.Reservation);
-                }
-
-                message.Responses.Add(response);
-                bytes += size;
+                _sending.Add(next);
+                message.Responses.Add(next.Response);
+                bytes += next.Bytes;
             }
 
-            if (message.Responses.Count > 0)
-            {
-                taken += message.Responses.Count;
-                await SendAsync(responses, message, bytes);
-            }
-
-            Leave(taken);
+            message.ClusterId = _door.ClusterId;
+            await _call.AwaitClientAsync(new ValueTask(responses.WriteAsync(message, CancellationToken.None)));
+            int count = message.Responses.Count;
+            message.Responses.Clear();
+            ReleaseSent();
+            Interlocked.Add(ref _waitingBytes, -bytes);
+            Interlocked.Add(ref _enteredCount, -count);
+            _call.Connection.Leave(count);
+            Leave(count);
         }
     }
 
-    /// <summary>Sends the message, and empties it for the next.</summary>
-    private async ValueTask SendAsync(
-        IServerStreamWriter<PipelineResponse> responses, PipelineResponse message, long bytes)
+    private void ReleaseSent()
     {
-        message.ClusterId = _door.ClusterId;
+        foreach (Unsent sent in _sending)
+        {
+            _memory.Return(sent.Tenant, sent.ReservedBytes);
+        }
 
-        // The connection has the bytes when this returns; what follows waits until the client takes some of them.
-        Task sending = responses.WriteAsync(message);
-        Interlocked.Add(ref _waitingBytes, -bytes);
-        await sending;
-        message.Responses.Clear();
-        _reservations.ForEach(static reservation => reservation.Dispose());
-        _reservations.Clear();
+        _sending.Clear();
     }
 
-    /// <summary>Rough size: exact where values are, so that the bound holds, and cheap where nothing is.</summary>
-    public static int SizeOf(Response response) => response.ResultCase switch
+    /// <summary>A response holds its memory until the client's connection has taken it (Memory law).</summary>
+    private readonly record struct Unsent(Response Response, Tenant Tenant, long Bytes)
     {
-        Response.ResultOneofCase.Get => SmallResponseBytes + response.Get.Value.Length,
-        Response.ResultOneofCase.Write when response.Write.Results.Count == 0 => SmallResponseBytes,
-        _ => SmallResponseBytes + response.CalculateSize(),
-    };
+        public long ReservedBytes => Bytes * MessageCost.ResponseCopies;
+    }
 }

@@ -1,11 +1,8 @@
-using System.Runtime.CompilerServices;
-using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Client.Hosting;
 using Kv.Protocol.V1;
 using Kv.Server.Options;
-using Kv.Server.Ports;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Client;
@@ -17,11 +14,8 @@ namespace Kv.Server.Client;
 internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers, Func<string>? token = null)
     : IAsyncDisposable
 {
-    private const int BudgetBytesPerWatch = 4 << 20;
-
     private readonly Lock _lock = new();
     private volatile KvClient? _client;
-    private int _watchCount;
 
     /// <summary>Wraps the transport, to reach this store without a socket. Set before the ports open.</summary>
     public Func<IClientTransport, ClientPump, IClientTransport> Shortcut { get; set; } = static (remote, _) => remote;
@@ -50,28 +44,9 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
     public ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken) =>
         Client.RunAsync(operation, cancellationToken);
 
-    public async IAsyncEnumerable<KvChanges> WatchAsync(
-        KvRange range, KvWatchOptions wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        long countMax = options.Memory.Bytes / BudgetBytesPerWatch;
-        try
-        {
-            if (Interlocked.Increment(ref _watchCount) > countMax)
-            {
-                throw Refusal.Of(
-                    StatusCode.ResourceExhausted, $"the store serves {countMax} watches, its limit by memory.bytesMax");
-            }
-
-            await foreach (KvChanges batch in Client.WatchAsync(range, wanted, cancellationToken))
-            {
-                yield return batch;
-            }
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _watchCount);
-        }
-    }
+    public IAsyncEnumerable<KvChanges> WatchAsync(
+        KvRange range, KvWatchOptions wanted, CancellationToken cancellationToken) =>
+        Client.WatchAsync(range, wanted, cancellationToken);
 
     public ValueTask DisposeAsync() => _client?.DisposeAsync() ?? ValueTask.CompletedTask;
 

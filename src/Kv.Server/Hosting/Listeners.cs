@@ -3,9 +3,11 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Server.Admission;
 using Kv.Server.Http;
 using Kv.Server.Options;
 using Kv.Server.Ports;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -22,6 +24,12 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     /// <summary>A URL with two of the longest keys, percent-encoded, and a continuation token.</summary>
     private const int HttpHeadBytesMax = 64 << 10;
 
+    /// <summary>Stay free for probes and administration when the tenants have taken all others.</summary>
+    private const int UrgentConnections = 8;
+
+    /// <summary>What a connection keeps of a response after its request has released the memory.</summary>
+    private const int HttpResponseBufferBytes = 16 << 10;
+
     /// <summary>A slow body keeps its share of the memory budget.</summary>
     private static readonly MinDataRate HttpRateMin = new(bytesPerSecond: 16 << 10, TimeSpan.FromSeconds(5));
 
@@ -30,10 +38,19 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     private readonly List<GrpcListener> _grpc = [];
     private WebApplication? _http;
 
+    /// <summary>The connections with a request in progress on one port that serves data.</summary>
+    public static FairPool ConnectionPool(ServerOptions options, Resource port)
+    {
+        long limit = FairShare.LimitOf(ClientConnections(options) - UrgentConnections);
+        string name = $"the {limit} active connections (memory.bytesMax, ulimit -n)";
+        return new FairPool(port, limit, name, TimeProvider.System);
+    }
+
     public Task ListenPeerAsync(
         ServerOptions options,
         GrpcService[] services,
         Func<X509Certificate2, string?> whyNotStore,
+        CallAdmission admission,
         ILoggerFactory loggers) =>
         ListenAsync(
             "listen.peer",
@@ -47,11 +64,12 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 Tls = tls is null ? null : tls.PeerPort with { WhyNotCaller = whyNotStore },
                 ReceiveMessageBytesMax = PeerMessageBytesMax,
                 ConnectionsMax = Share(options).Peer,
+                Admission = admission,
             },
             loggers);
 
     public Task ListenClientAsync(
-        ServerOptions options, GrpcService[] services, CallMemory memory, ILoggerFactory loggers) =>
+        ServerOptions options, GrpcService[] services, CallAdmission admission, ILoggerFactory loggers) =>
         ListenAsync(
             "listen.client",
             new GrpcPort
@@ -66,7 +84,8 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
                 ConnectionsMax = ClientConnections(options),
                 StreamWindowBytes = options.Memory.StreamWindowBytes,
-                Memory = memory,
+                MessageLimitSetting = "limits.messageBytesMax",
+                Admission = admission,
             },
             loggers);
 
@@ -124,9 +143,15 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
     private static FileHandles Share(ServerOptions options) => FileHandles.Share(
         FileHandles.ReadLimit(), (int)Math.Min(options.Store.LogBytesMax / options.LogSegmentBytes, int.MaxValue));
 
-    /// <summary>Of each port that serves data.</summary>
-    private static int ClientConnections(ServerOptions options) =>
-        Math.Min(Share(options).Client, options.Memory.ConnectionsMax) / (options.HasHttpApi ? 2 : 1);
+    /// <summary>
+    /// Of each port that serves data: what a lone tenant may use, and the room that is left for others.
+    /// </summary>
+    private static int ClientConnections(ServerOptions options)
+    {
+        int ports = options.HasHttpApi ? 2 : 1;
+        long byMemory = FairShare.CapacityOf(options.Memory.ConnectionsMax / ports) + UrgentConnections;
+        return (int)Math.Min(Share(options).Client / ports, byMemory);
+    }
 
     private WebApplication BuildHttp(ServerOptions options, int connectionsMax, ILoggerFactory loggers)
     {
@@ -136,11 +161,12 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = 2 * HttpHeadBytesMax);
         builder.Services.AddConnectionLimits(
-            [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System) { EvictsOldest = true }]);
+            [new ConnectionLimit(point, "http", connectionsMax, TimeProvider.System)]);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = 0;
+            kestrel.Limits.MaxResponseBufferSize = HttpResponseBufferBytes;
             kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize = HttpHeadBytesMax;
             if (options.HasHttpApi)
             {

@@ -44,7 +44,7 @@ internal sealed class ServerProcess : IDisposable
     private readonly DataFolder _folder;
     private readonly StoreInfo _self;
     private readonly Readiness _readiness;
-    private readonly CallMemory _memory;
+    private readonly PortAdmissions _admissions;
     private readonly DoorSwitch _door = new();
     private readonly StoreTls? _tls;
     private readonly FoundingCalls _calls;
@@ -76,7 +76,7 @@ internal sealed class ServerProcess : IDisposable
         _calls = new FoundingCalls(tls?.Calls);
         _options = options;
         _readiness = new Readiness { OnState = options.OnState };
-        _memory = new CallMemory(options.Memory.RequestBytesMax, options.Memory.ResponseBytesMax);
+        _admissions = new PortAdmissions(options);
         _access = new StoreAccess(options, folder, loggers.CreateLogger("access"));
         _client = new StoreClient(options, loggers, _access.Token);
         _loggers = loggers;
@@ -140,11 +140,7 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _calls.Dispose();
-        _memory.Dispose();
-    }
+    public void Dispose() => _calls.Dispose();
 
     /// <summary>The faults that a test asked for; null in every other life.</summary>
     private static FaultPlan? ReadFaults(ILogger log)
@@ -171,9 +167,10 @@ internal sealed class ServerProcess : IDisposable
     {
         using var collector = new MetricsCollector();
         var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
-        metrics.AddMemory(_options.Memory.Bytes, _memory);
+        metrics.AddMemory(_options.Memory.Bytes, _admissions.Shares.Memory);
         var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
-        var diagnostics = new StoreDiagnostics(_options, status, metrics, collector, _loggers);
+        var diagnostics = new StoreDiagnostics(
+            _options, status, metrics, collector, new ShareUsage(_admissions), _loggers);
         await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
         await using StoreAccess access = _access;
         var listeners = new Listeners(_tls, collector);
@@ -202,22 +199,25 @@ internal sealed class ServerProcess : IDisposable
     private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, DashboardPages dashboard)
     {
         var callers = new Callers(
-            new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End),
+            new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End, _admissions.Shares),
             certificate => StoreTls.WhyNotStore(certificate, StoreNames()) is null);
         var observer = new RequestObserver(
             BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
         string own = _options.ClientAddress;
         _client.Shortcut = (remote, pump) => new LocalTransport(
-            remote, pump, own, _door, _memory, sink => new(observer, sink, own, new(callers.Guard, own, null, [])),
+            remote, pump, own, _door,
+            sink => new(observer, sink, own, new(callers.Guard, own, null, [])) { IsPaid = true },
             _access.Token);
         var router = new Router(
-            _client, callers, _memory, diagnostics.Requests.Gateway, TimeProvider.System,
+            _client, diagnostics.Requests.Gateway, TimeProvider.System,
             () => _readiness.WhyNotServing, () => _serving?.Store.Protocol.Current ?? 0);
-        var endpoints = new HttpEndpoints(_options, _readiness, diagnostics, dashboard, callers, new(_options, router));
+        var endpoints = new HttpEndpoints(
+            _options, _readiness, diagnostics, dashboard, _admissions.Http(callers), new(_options, router));
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_founding, () => _serving, _calls);
-        await listeners.ListenPeerAsync(_options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _loggers);
-        var kv = new KvService(_door, _options, _memory, _client, observer, () => _serving?.Placement, callers);
+        await listeners.ListenPeerAsync(
+            _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
+        var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
             _options, _founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
@@ -227,7 +227,7 @@ internal sealed class ServerProcess : IDisposable
             Guarded(kv.Bind()), Guarded(new GatewayService(router).Bind()), Forwarded(Guarded(admin.Bind())),
             Forwarded(Guarded(new AccessService(admin).Bind())), Guarded(health),
         ];
-        await listeners.ListenClientAsync(_options, services, _memory, _loggers);
+        await listeners.ListenClientAsync(_options, services, _admissions.Client(callers), _loggers);
 
         GrpcService Guarded(GrpcService service) =>
             service with { Bind = binder => service.Bind(new CallGuard(binder, callers, log)) };
@@ -435,8 +435,8 @@ internal sealed class ServerProcess : IDisposable
         try
         {
             store = ServingStore.Start(
-                _options, _folder, _self, known, _calls, _tls, _client, _access.Policy, _readiness, OnPumpFailed,
-                _loggers);
+                _options, _folder, _self, known, _calls, _tls, _client, _access.Policy, _admissions.Shares, _readiness,
+                OnPumpFailed, _loggers);
         }
         catch (StoreLostException e)
         {

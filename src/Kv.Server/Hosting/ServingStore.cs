@@ -77,6 +77,7 @@ internal sealed class ServingStore : IAsyncDisposable
         StoreTls? tls,
         StoreClient client,
         Kv.Store.Access.LocalPolicy policy,
+        Kv.Store.Sharing.Shares shares,
         Readiness readiness,
         Action<Pump, Exception> onFailure,
         ILoggerFactory loggers)
@@ -107,6 +108,7 @@ internal sealed class ServingStore : IAsyncDisposable
             Transport = transport,
             Protocol = identity.Protocol,
             Policy = policy,
+            Shares = shares,
             Clock = BootTimeProvider.Instance,
             Seed = RandomSeed.Next(),
             Logger = loggers.CreateLogger("store"),

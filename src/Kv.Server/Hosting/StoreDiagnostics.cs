@@ -11,7 +11,8 @@ namespace Kv.Server.Hosting;
 
 /// <summary>What a store reports about itself, by HTTP and by gRPC. Nothing in it is user data.</summary>
 internal sealed class StoreDiagnostics(
-    ServerOptions options, StatusPage status, ServerMetrics metrics, MetricsCollector collector, StoreLoggers loggers)
+    ServerOptions options, StatusPage status, ServerMetrics metrics, MetricsCollector collector, ShareUsage usage,
+    StoreLoggers loggers)
 {
     private const int BriefCount = 50;
 
@@ -24,7 +25,7 @@ internal sealed class StoreDiagnostics(
     public async Task<string> MetricsAsync()
     {
         await metrics.RefreshAsync();
-        return await collector.RenderAsync() + await Requests.RenderAsync();
+        return await collector.RenderAsync() + await Requests.RenderAsync() + await usage.RenderAsync();
     }
 
     public async Task<DiagnoseResponse> DiagnoseAsync(bool isBrief)
@@ -35,6 +36,7 @@ internal sealed class StoreDiagnostics(
             Metrics = await (isBrief ? Requests.RenderAsync() : MetricsAsync()),
             Events = { loggers.Events.Last(count) },
             SlowRequests = { Slow.Newest.Last(count) },
+            Usage = { usage.Describe() },
         };
         if (!isBrief)
         {

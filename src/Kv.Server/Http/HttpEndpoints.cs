@@ -4,23 +4,30 @@ using System.Net;
 using System.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
-using Kv.Server.Access;
+using Kv.Server.Admission;
 using Kv.Server.Dashboard;
 using Kv.Server.Hosting;
 using Kv.Server.Http.Api;
 using Kv.Server.Options;
 using Kv.Server.Ports;
+using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http;
 
 internal sealed class HttpEndpoints(
-    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard, Callers callers,
-    HttpApi api)
+    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard,
+    CallAdmission admission, HttpApi api)
 {
     private const string Plain = "text/plain; charset=utf-8";
 
-    public Task HandleAsync(HttpContext http)
+    public async Task HandleAsync(HttpContext http)
+    {
+        using var call = new PortCall(admission, http);
+        await RouteAsync(http, call);
+    }
+
+    private Task RouteAsync(HttpContext http, PortCall call)
     {
         if (!http.Request.IsHttps && IsLoopback(http.Connection.LocalIpAddress) && !IsOurHost(http.Request.Host.Host))
         {
@@ -45,16 +52,14 @@ internal sealed class HttpEndpoints(
                 "tls.clients asks for a client's certificate here; /healthz and /readyz do without\n");
         }
 
-        if (!isOpen && callers.Of(http).Admit("http", new Need(AccessRight.Monitor)) is { } error)
+        // Probes cost next to nothing, and are never rejected.
+        RegionError? error = call.Begin(isOpen ? 0 : PortCall.AdministrationBytes, isUrgent: true);
+        if (!isOpen && (call.User.Admit("http", new Need(AccessRight.Monitor)) ?? error) is { } rejection)
         {
+            var failure = GatewayException.From(rejection);
             http.Response.Headers.WWWAuthenticate = "Basic realm=\"KvStore: the password is your token\"";
-            int code = error.InvalidRequest?.Denied switch
-            {
-                null => StatusCodes.Status503ServiceUnavailable,
-                Denial.NoRight => StatusCodes.Status403Forbidden,
-                _ => StatusCodes.Status401Unauthorized,
-            };
-            return WriteAsync(http, code, Plain, error.Message + "\n");
+            http.Response.Headers.RetryAfter = failure.Kind == Failure.Limited ? "1" : null;
+            return WriteAsync(http, failure.Status.Http, Plain, failure.Message + "\n");
         }
 
         return http.Request.Path.Value switch
@@ -92,8 +97,13 @@ internal sealed class HttpEndpoints(
         http.Response.ContentType = type;
         byte[] bytes = Encoding.UTF8.GetBytes(text);
         http.Response.ContentLength = bytes.Length;
-        return HttpMethods.IsHead(http.Request.Method)
-            ? Task.CompletedTask
-            : http.Response.Body.WriteAsync(bytes, http.RequestAborted).AsTask();
+        if (HttpMethods.IsHead(http.Request.Method))
+        {
+            return Task.CompletedTask;
+        }
+
+        var call = PortCall.Of(http);
+        call.Keep(bytes.Length);
+        return call.AwaitClientAsync(http.Response.Body.WriteAsync(bytes, http.RequestAborted)).AsTask();
     }
 }

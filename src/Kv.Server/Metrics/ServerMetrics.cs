@@ -1,9 +1,7 @@
 using System.Diagnostics.Metrics;
-using Kv.Base;
 using Kv.Placement;
 using Kv.Protocol.Raft.V1;
 using Kv.Server.Hosting;
-using Kv.Server.Ports;
 using Kv.Store;
 using Kv.Store.Disk;
 using MutationKind = Kv.Protocol.V1.MutationKind;
@@ -100,13 +98,13 @@ internal sealed class ServerMetrics
         }
     }
 
-    public void AddMemory(long budgetBytes, CallMemory calls)
+    public void AddMemory(long budgetBytes, Kv.Store.Sharing.FairPool requests)
     {
         _meter.CreateObservableGauge("kv.memory.budget", () => budgetBytes, "By", "The store's memory budget.");
         _meter.CreateObservableGauge(
             "kv.memory.resident", static () => Environment.WorkingSet, "By", "Resident memory of the process.");
         _meter.CreateObservableCounter(
-            "kv.memory.rejected", () => calls.RejectedCount, null, "Large messages rejected for lack of memory.");
+            "kv.memory.rejected", () => requests.RejectedCount, null, "Requests rejected for lack of memory.");
     }
 
     private void AddSnapshots()
@@ -200,30 +198,11 @@ internal sealed class ServerMetrics
     {
         foreach ((MutationKind kind, long count) in _status?.GuardedMutations ?? [])
         {
-            yield return new Measurement<long>(count, new KeyValuePair<string, object?>("kind", NameOf(kind)));
+            yield return new Measurement<long>(
+                count,
+                new KeyValuePair<string, object?>("kind", Protocol.MutationKinds.Of(kind).Name));
         }
     }
-
-    private static string NameOf(MutationKind kind) => kind switch
-    {
-        MutationKind.Put => "put",
-        MutationKind.Delete => "delete",
-        MutationKind.PutIfAbsent => "put_if_absent",
-        MutationKind.CompareAndPut => "compare_and_put",
-        MutationKind.CompareAndDelete => "compare_and_delete",
-        MutationKind.GetAndPut => "get_and_put",
-        MutationKind.DeleteRange => "delete_range",
-        MutationKind.Sequence => "sequence",
-        MutationKind.SequenceReset => "sequence_reset",
-        MutationKind.PutExpiring => "put_expiring",
-        MutationKind.Add => "add",
-        MutationKind.Append => "append",
-        MutationKind.Check => "check",
-        MutationKind.PutLease => "put_lease",
-        MutationKind.Touch => "touch",
-        MutationKind.PutKeepingTtl => "put_keeping_ttl",
-        _ => throw Invariant.Unreachable(kind),
-    };
 
     private IEnumerable<Measurement<long>> Now(Func<StoreStatus, long> value) =>
         _status is { } status ? [new Measurement<long>(value(status))] : [];

@@ -15,16 +15,12 @@ internal sealed record MemoryBudget(long Bytes)
     /// <summary>Program code, thread stacks, and RocksDB's compactions.</summary>
     private const long NativeBytes = 192 * Mebi;
 
+    private const long BytesPerRoutedWatch = 4 * Mebi;
+
     /// <summary>.NET gives its heap this share of a container's limit.</summary>
     private const double HeapShareMax = 0.75;
 
     public static MemoryBudget Unlimited { get; } = new(1L << 50);
-
-    /// <summary>Large requests between their first byte and their hand-over to the store.</summary>
-    public long RequestBytesMax => Bytes / 32;
-
-    /// <summary>Large responses that clients have yet to read.</summary>
-    public long ResponseBytesMax => Bytes / 16;
 
     /// <summary>On the client port.</summary>
     public int ConnectionsMax => (int)Math.Min(Bytes / (512 * Kibi), int.MaxValue);
@@ -48,6 +44,10 @@ internal sealed record MemoryBudget(long Bytes)
             Memory = new MemoryBudget(bytes),
             Store = store with
             {
+                RequestBytesMax = bytes / 8,
+                RewriteBytesMax = Math.Min(store.RewriteBytesMax, bytes / 4),
+                RoutedWatchesMax = bytes / BytesPerRoutedWatch,
+                ApplyBytesMax = Math.Min(store.ApplyBytesMax, Math.Max(8 * Mebi, bytes / 64)),
                 ProposalBytesMax = Follow("raft.proposalBytesMax", store.ProposalBytesMax),
                 ProposalBytesPerRegionMax = Follow("raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax),
                 EnvelopeBytesMax = Math.Min(store.EnvelopeBytesMax, Math.Max(32 * Mebi, bytes / 16)),

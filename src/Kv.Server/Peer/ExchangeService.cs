@@ -22,7 +22,10 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
     private Action<StoreId, Incarnation>? _onCalled;
 
     public GrpcService Bind() => new(
-        RaftReflection.Descriptor.Services[0], binder => Protocol.Raft.V1.Raft.BindService(binder, this));
+        RaftReflection.Descriptor.Services[0], binder => Protocol.Raft.V1.Raft.BindService(binder, this))
+    {
+        AdmitsMessages = true,
+    };
 
     /// <summary>
     /// From now on streams are taken; before, callers are told to come again. Each that is taken is told to
@@ -58,6 +61,8 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
     public override async Task Exchange(
         IAsyncStreamReader<StoreEnvelope> requests, IServerStreamWriter<Welcome> responses, ServerCallContext context)
     {
+        // Later messages come from a known store, and the raft loop bounds them.
+        await ((StreamContext)context).AdmitNextAsync(context.CancellationToken);
         StoreEnvelope? first = await requests.MoveNext(context.CancellationToken) ? requests.Current : null;
         if (first?.Hello is not { } hello)
         {

@@ -10,7 +10,9 @@ namespace Kv.Server.Ports;
 /// </summary>
 internal sealed class BoundedGzip(int messageBytesMax) : ICompressionProvider
 {
-    public string EncodingName => "gzip";
+    public const string Name = "gzip";
+
+    public string EncodingName => Name;
 
     public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) =>
         new GZipStream(stream, compressionLevel ?? CompressionLevel.Fastest, leaveOpen: true);
@@ -52,7 +54,9 @@ internal sealed class BoundedGzip(int messageBytesMax) : ICompressionProvider
 
             _read += read;
             return _read <= bytesMax ? read : throw Refusal.Of(
-                StatusCode.ResourceExhausted, $"a message decompresses to over the limit of {bytesMax} bytes");
+                StatusCode.ResourceExhausted,
+                $"a message decompresses to over the limit of {bytesMax} bytes (limits.messageBytesMax)",
+                new Metadata { { GrpcCalls.ErrorTrailer, GrpcCalls.TooLargeKind } });
         }
 
         public override void Flush() => throw new NotSupportedException();

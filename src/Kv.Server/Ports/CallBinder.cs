@@ -3,6 +3,7 @@
 // client does not.
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -12,6 +13,9 @@ namespace Kv.Server.Ports;
 internal sealed class CallBinder(
     ServerServiceDefinition.Builder target, ILogger log, CancellationToken stopping) : ServiceBinderBase
 {
+    /// <summary>Whether each message of a stream is admitted before the handler reads it.</summary>
+    public bool AdmitsMessages { get; init; }
+
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
         target.AddMethod(Checked(method), async (request, context) =>
@@ -33,7 +37,7 @@ internal sealed class CallBinder(
             using var stream = new StreamContext(context, stopping);
             try
             {
-                return await handler!(new StreamReader<TRequest>(requests, stream.CancellationToken), stream);
+                return await handler!(ReaderOf(requests, stream), stream);
             }
             catch (Exception e) when (!context.CancellationToken.IsCancellationRequested)
             {
@@ -66,13 +70,16 @@ internal sealed class CallBinder(
             using var stream = new StreamContext(context, stopping);
             try
             {
-                await handler!(new StreamReader<TRequest>(requests, stream.CancellationToken), responses, stream);
+                await handler!(ReaderOf(requests, stream), responses, stream);
             }
             catch (Exception e) when (!context.CancellationToken.IsCancellationRequested)
             {
                 throw ToStatus(e, context);
             }
         });
+
+    private StreamReader<T> ReaderOf<T>(IAsyncStreamReader<T> requests, StreamContext stream) =>
+        new(requests, stream, AdmitsMessages);
 
     /// <summary>The method with requests that name what is wrong with them.</summary>
     private static Method<TRequest, TResponse> Checked<TRequest, TResponse>(Method<TRequest, TResponse> method)
@@ -104,6 +111,8 @@ internal sealed class CallBinder(
     {
         switch (failure)
         {
+            case GatewayException classified:
+                return ToStatus(classified.ToRpc(), context);
             case RpcException rpc:
                 SendEmpty(rpc.Trailers, context.GetHttpContext());
                 string text = StatusText.Cut(rpc.Status.Detail);

@@ -1,6 +1,7 @@
-// Owns how many connections one listening address holds at once. The limit stands where connections are accepted: one
-// that is over it is closed before the next is taken, so that a crowd of callers never holds more file handles than
-// were meant for it. Kestrel's own limit closes them later, on threads that may be busy with that very crowd.
+// Owns how many connections one listening address holds at once. The limit stands where connections are accepted: an
+// idle one, or else the new one, is closed before the next is taken, so that a crowd of callers never holds more file
+// handles than were meant for it. Kestrel's own limit closes them later, on threads that may be busy with that very
+// crowd.
 using System.Diagnostics.Metrics;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
@@ -13,6 +14,9 @@ internal sealed class ConnectionLimit
 {
     /// <summary>Between two log lines about refused connections.</summary>
     public static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(10);
+
+    /// <summary>Connections that never sent a request are closed first once they take this part of the limit.</summary>
+    private const int UnusedParts = 8;
 
     private static readonly Meter Meter = new("Kv.Rpc");
 
@@ -28,8 +32,8 @@ internal sealed class ConnectionLimit
     private readonly TimeProvider _time;
     private readonly KeyValuePair<string, object?> _port;
 
-    // The oldest first. Locked: the threads that close connections remove them.
-    private readonly LinkedList<ConnectionContext> _open = [];
+    // Locked: the threads that close connections remove them.
+    private readonly HashSet<PortConnection> _open = [];
 
     // Of the one loop that accepts.
     private long _refused;
@@ -55,12 +59,6 @@ internal sealed class ConnectionLimit
 
     public int Max { get; }
 
-    /// <summary>
-    /// At the limit the oldest connection is closed instead of the new one. For a port with short requests, where idle
-    /// connections must not block health checks.
-    /// </summary>
-    public bool EvictsOldest { get; init; }
-
     /// <summary>Shows the port in the metrics from its beginning, with nothing refused yet.</summary>
     public void Begin()
     {
@@ -72,30 +70,48 @@ internal sealed class ConnectionLimit
     /// <summary>The connection with its place, which it keeps until it is disposed; null when there is none.</summary>
     public ConnectionContext? TryTake(ConnectionContext accepted, ILogger logger)
     {
-        ConnectionContext? evicted = null;
-        LinkedListNode<ConnectionContext>? place = null;
+        var connection = new PortConnection(accepted, _time);
+        PortConnection? evicted = null;
+        bool isTaken = false;
         lock (_open)
         {
-            if (_open.Count == Max && EvictsOldest)
+            if (_open.Count == Max)
             {
-                evicted = _open.First!.Value;
-                Leave(_open.First);
+                evicted = FindIdle();
+            }
+
+            if (evicted is not null)
+            {
+                Leave(evicted);
             }
 
             if (_open.Count < Max)
             {
-                place = _open.AddLast(accepted);
+                isTaken = _open.Add(connection);
                 Open.Add(1, _port);
             }
         }
 
         evicted?.Abort();
-        if (place is null || evicted is not null)
+        if (!isTaken || evicted is not null)
         {
             NoteRefused(logger);
         }
 
-        return place is null ? null : new CountedConnection(accepted, () => Leave(place));
+        if (!isTaken)
+        {
+            return null;
+        }
+
+        accepted.Features.Set(connection);
+        return new CountedConnection(accepted, () => Leave(connection));
+    }
+
+    /// <summary>The connection that has been idle for longest; null = each has a request in progress.</summary>
+    private PortConnection? FindIdle()
+    {
+        bool prefersUnused = _open.Count(static one => !one.WasUsed) > Max / UnusedParts;
+        return _open.Where(one => one.IsIdle && !(prefersUnused && one.WasUsed)).MinBy(static one => one.IdleSince);
     }
 
     private void NoteRefused(ILogger logger)
@@ -110,13 +126,13 @@ internal sealed class ConnectionLimit
         }
     }
 
-    private void Leave(LinkedListNode<ConnectionContext> place)
+    private void Leave(PortConnection connection)
     {
+        connection.OnClosed();
         lock (_open)
         {
-            if (place.List is not null)
+            if (_open.Remove(connection))
             {
-                _open.Remove(place);
                 Open.Add(-1, _port);
             }
         }

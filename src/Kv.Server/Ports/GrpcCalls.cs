@@ -14,6 +14,12 @@ namespace Kv.Server.Ports;
 /// </summary>
 internal sealed class GrpcCalls
 {
+    /// <summary>Has the kind of a failure.</summary>
+    public const string ErrorTrailer = "kv-error";
+
+    /// <summary>Of a message over the limit: sending it again does not help.</summary>
+    public const string TooLargeKind = "invalid";
+
     private const string ContentType = "application/grpc";
 
     // Grpc.AspNetCore's own texts, which say what no code does; a test meets each of them.
@@ -25,8 +31,9 @@ internal sealed class GrpcCalls
     private readonly FrozenDictionary<string, RequestDelegate> _calls;
     private readonly FrozenSet<string> _services;
     private readonly int _messageBytesMax;
+    private readonly string _limitName;
 
-    public GrpcCalls(IEnumerable<RouteEndpoint> endpoints, int messageBytesMax)
+    public GrpcCalls(IEnumerable<RouteEndpoint> endpoints, int messageBytesMax, string? limitSetting)
     {
         _calls = endpoints.ToFrozenDictionary(
             static endpoint => endpoint.RoutePattern.RawText!,
@@ -34,6 +41,7 @@ internal sealed class GrpcCalls
             StringComparer.Ordinal);
         _services = _calls.Keys.Select(ServiceOf).ToFrozenSet(StringComparer.Ordinal);
         _messageBytesMax = messageBytesMax;
+        _limitName = limitSetting is null ? "" : $" ({limitSetting})";
     }
 
     /// <summary>Ends a call before its handler has run.</summary>
@@ -42,6 +50,17 @@ internal sealed class GrpcCalls
         http.Response.Headers.ContentType = ContentType;
         Set(http.Response.Headers, code, Uri.EscapeDataString(text));
         return Task.CompletedTask;
+    }
+
+    /// <summary>The same, with trailers.</summary>
+    public static Task RejectAsync(HttpContext http, RpcException failure)
+    {
+        foreach (Metadata.Entry trailer in failure.Trailers)
+        {
+            http.Response.Headers[trailer.Key] = trailer.Value;
+        }
+
+        return RejectAsync(http, failure.StatusCode, StatusText.Cut(failure.Status.Detail));
     }
 
     public Task AnswerAsync(HttpContext http)
@@ -91,7 +110,12 @@ internal sealed class GrpcCalls
             case null:
                 break;
             case TooLarge:
-                Set(place!, StatusCode.ResourceExhausted, $"a message is over the limit of {_messageBytesMax} bytes");
+                // The Python package of 0.3.0 matches the start of this text.
+                Set(
+                    place!,
+                    StatusCode.ResourceExhausted,
+                    $"a message is over the limit of {_messageBytesMax} bytes{_limitName}");
+                place![ErrorTrailer] = TooLargeKind;
                 break;
             case TooMany:
                 Set(place!, StatusCode.Unimplemented, "the call takes one message, and more came");

@@ -3,6 +3,7 @@
 using System.Net;
 using Grpc.Core;
 using Grpc.Reflection;
+using Kv.Server.Admission;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -68,7 +69,9 @@ internal sealed class GrpcListener : IAsyncDisposable
         WebApplication application = builder.Build();
         try
         {
-            GrpcCalls calls = new(Map(application, port, log), port.ReceiveMessageBytesMax);
+            GrpcService[] services = [.. port.HasReflection ? WithReflection(port.Services) : port.Services];
+            GrpcCalls calls = new(
+                Map(application, services, log), port.ReceiveMessageBytesMax, port.MessageLimitSetting);
             if (port.Tls?.WhyNotCaller is { } whyNotCaller)
             {
                 application.Use((http, next) => whyNotCaller(http.Connection.ClientCertificate!) is { } whyNot
@@ -76,11 +79,9 @@ internal sealed class GrpcListener : IAsyncDisposable
                     : next(http));
             }
 
-            if (port.Memory is { } memory)
-            {
-                application.Use(memory.AdmitAsync);
-            }
-
+            var admission = new GrpcAdmission(
+                port.Admission, services.Select(static service => service.Descriptor), port.ReceiveMessageBytesMax);
+            application.Use(admission.RunAsync);
             application.Run(calls.AnswerAsync);
             await application.StartAsync(cancellationToken);
         }
@@ -110,16 +111,16 @@ internal sealed class GrpcListener : IAsyncDisposable
         return GrpcCalls.RejectAsync(http, StatusCode.PermissionDenied, $"the caller's certificate {whyNot}");
     }
 
-    private static IEnumerable<RouteEndpoint> Map(WebApplication application, GrpcPort port, ILogger log)
+    private static IEnumerable<RouteEndpoint> Map(WebApplication application, GrpcService[] services, ILogger log)
     {
         // Kestrel waits for its calls when it stops; streams would keep it waiting for ever.
         CancellationToken stopping = application.Services.GetRequiredService<IHostApplicationLifetime>()
             .ApplicationStopping;
         IEndpointRouteBuilder endpoints = application;
-        foreach (GrpcService service in port.HasReflection ? WithReflection(port.Services) : port.Services)
+        foreach (GrpcService service in services)
         {
             ServerServiceDefinition.Builder definition = ServerServiceDefinition.CreateBuilder();
-            service.Bind(new CallBinder(definition, log, stopping));
+            service.Bind(new CallBinder(definition, log, stopping) { AdmitsMessages = !service.AdmitsMessages });
             endpoints.MapGrpcService(definition.Build());
         }
 

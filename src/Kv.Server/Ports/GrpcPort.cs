@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Net;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
+using Kv.Server.Admission;
 using Kv.Server.Hosting;
 
 namespace Kv.Server.Ports;
@@ -28,10 +29,13 @@ internal sealed record GrpcPort
     /// <summary>Bytes that the client of one call may send before the server has read them.</summary>
     public int StreamWindowBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>Limits the memory of all calls together; null = no limit.</summary>
-    public CallMemory? Memory { get; init; }
+    /// <summary>The setting of <see cref="ReceiveMessageBytesMax"/>; null = it has none.</summary>
+    public string? MessageLimitSetting { get; init; }
 
-    /// <summary>Connections at once; more are closed at once.</summary>
+    /// <summary>Limits what all calls together hold.</summary>
+    public CallAdmission Admission { get; init; } = CallAdmission.WithDefaults();
+
+    /// <summary>Connections at once. For a further one an idle one is closed, or else the new one.</summary>
     public int ConnectionsMax { get; init; } = 10_000;
 
     /// <summary>How long a new connection may stay silent before it is closed.</summary>
@@ -48,4 +52,8 @@ internal sealed record GrpcPort
 }
 
 /// <summary>A service for a port: its contract, and how protoc's code binds its methods to an object.</summary>
-internal sealed record GrpcService(ServiceDescriptor Descriptor, Action<ServiceBinderBase> Bind);
+internal sealed record GrpcService(ServiceDescriptor Descriptor, Action<ServiceBinderBase> Bind)
+{
+    /// <summary>Whether its handlers admit the messages of their streams themselves.</summary>
+    public bool AdmitsMessages { get; init; }
+}

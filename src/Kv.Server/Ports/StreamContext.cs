@@ -1,6 +1,9 @@
 using System.IO.Pipelines;
 using Grpc.Core;
+using Kv.Server.Admission;
+using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Server.Ports;
 
@@ -18,6 +21,8 @@ internal sealed class StreamContext(ServerCallContext inner, CancellationToken s
 
     /// <summary>The bytes of the requests.</summary>
     public PipeReader Body => inner.GetHttpContext().Request.BodyReader;
+
+    public MessageGate Gate => Http.Features.GetRequiredFeature<MessageGate>();
 
     protected override string MethodCore => inner.Method;
 
@@ -55,6 +60,14 @@ internal sealed class StreamContext(ServerCallContext inner, CancellationToken s
     /// </summary>
     public void Abort() => inner.GetHttpContext().Abort();
 
+    /// <summary>Reserves the next message in the place of the one before, or ends the call.</summary>
+    public async ValueTask AdmitNextAsync(CancellationToken cancellationToken)
+    {
+        var call = PortCall.Of(Http);
+        call.SetRequest(0);
+        GatewayException.ThrowIf(await Gate.AdmitAsync(call, Body, cancellationToken));
+    }
+
     public void Dispose() => _ended.Dispose();
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
@@ -65,11 +78,21 @@ internal sealed class StreamContext(ServerCallContext inner, CancellationToken s
 }
 
 /// <summary>The requests of a stream, read until its end or the process's.</summary>
-internal sealed class StreamReader<T>(IAsyncStreamReader<T> inner, CancellationToken ended) : IAsyncStreamReader<T>
+internal sealed class StreamReader<T>(IAsyncStreamReader<T> inner, StreamContext stream, bool admits)
+    : IAsyncStreamReader<T>
 {
     public T Current => inner.Current;
 
     /// <summary>A token other than the call's ends the read alone.</summary>
-    public Task<bool> MoveNext(CancellationToken cancellationToken) =>
-        inner.MoveNext(cancellationToken.CanBeCanceled ? cancellationToken : ended);
+    public Task<bool> MoveNext(CancellationToken cancellationToken)
+    {
+        cancellationToken = cancellationToken.CanBeCanceled ? cancellationToken : stream.CancellationToken;
+        return admits ? AdmitAndMoveAsync(cancellationToken) : inner.MoveNext(cancellationToken);
+    }
+
+    private async Task<bool> AdmitAndMoveAsync(CancellationToken cancellationToken)
+    {
+        await stream.AdmitNextAsync(cancellationToken);
+        return await inner.MoveNext(cancellationToken);
+    }
 }

@@ -24,7 +24,11 @@ internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink
 
     public string Address => address;
 
-    public void Submit(IRequestDoor door, Request request)
+    /// <summary>Whether its requests come from routed calls of this store, which have reserved their memory.</summary>
+    public bool IsPaid { get; init; }
+
+    /// <inheritdoc cref="Caller.Submit"/>
+    public void Submit(IRequestDoor door, Request request, bool isReserved = false)
     {
         TimedRequest? timed = _free ?? Interlocked.Exchange(ref _returned, null);
         if (timed is null)
@@ -35,7 +39,7 @@ internal sealed class RequestCaller(RequestObserver observer, IResponseSink sink
 
         _free = timed.NextFree;
         observer.OnRequest(timed, request);
-        user.Submit(door, request, timed);
+        user.Submit(door, request, timed, isReserved);
     }
 
     public void Return(TimedRequest timed)

@@ -3,6 +3,7 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Store.Requests;
+using Kv.Store.Sharing;
 using Kv.Store.Timing;
 
 namespace Kv.Server.Requests;
@@ -15,6 +16,8 @@ internal sealed class TimedRequest(RequestCaller caller) : RequestTimes, IRespon
     public IResponseSink Caller => caller.Sink;
 
     public RequestTimes Times => this;
+
+    public RequestMemory Memory { get; } = new(caller.User.Shares, caller.IsPaid);
 
     public RequestKind Kind { get; private set; }
 
@@ -34,6 +37,7 @@ internal sealed class TimedRequest(RequestCaller caller) : RequestTimes, IRespon
 
     public void OnResponse(Response response)
     {
+        response = Memory.End(response);
         caller.Observer.OnResponse(this, response, caller);
         Span = null;
         Clear();

@@ -1,6 +1,8 @@
 using Grpc.Core;
 using Kv.Client;
+using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Ports;
 
 namespace Kv.Server.Routing;
 
@@ -26,12 +28,20 @@ internal enum Failure
     DiskFull,
 }
 
-/// <summary>A failure of a routed call, with its statuses in gRPC and HTTP.</summary>
+/// <summary>
+/// A failure of a call. It is classified here, once; only the edges convert it to gRPC, HTTP or an error.
+/// </summary>
 internal sealed class GatewayException(Failure kind, string message) : Exception(message)
 {
+    private const uint DiskFullRetryMs = 1_000;
+
     public Failure Kind => kind;
 
-    public uint RetryAfterMs { get; init; }
+    /// <summary>A full disk needs an administrator, so gRPC must not retry it by itself.</summary>
+    public uint RetryAfterMs => kind == Failure.Limited ? Error?.ServerIsBusy?.RetryAfterMs ?? 0 : 0;
+
+    /// <summary>What it was classified from, if that was a store's error.</summary>
+    private RegionError? Error { get; init; }
 
     /// <summary>For <see cref="Failure.FirstSent"/>: the cluster's time.</summary>
     public ulong UnixMs { get; init; }
@@ -58,42 +68,90 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
 
     public static GatewayException Invalid(string message) => new(Failure.Invalid, message);
 
-    /// <summary>Ends a call that the guard or the memory budget has rejected.</summary>
+    /// <summary>Ends a call that the guard or a share has rejected.</summary>
     public static void ThrowIf(RegionError? error)
     {
         if (error is not null)
         {
-            Failure kind = error switch
-            {
-                { InvalidRequest.Denied: Denial.NoRight } => Failure.Denied,
-                { InvalidRequest: not null } => Failure.Unauthenticated,
-                { ServerIsBusy: not null } => Failure.Limited,
-                _ => Failure.Unavailable,
-            };
-            throw new GatewayException(kind, error.Message) { RetryAfterMs = error.ServerIsBusy?.RetryAfterMs ?? 0 };
+            throw From(error);
         }
     }
 
-    /// <summary>Null = a cancellation or a defect.</summary>
+    /// <summary>Classifies the rejection of a request that was not executed.</summary>
+    public static GatewayException From(RegionError error)
+    {
+        Failure kind = error switch
+        {
+            { InvalidRequest.Denied: Denial.None } => Failure.Invalid,
+            { InvalidRequest.Denied: Denial.NoRight } => Failure.Denied,
+            { InvalidRequest: not null } => Failure.Unauthenticated,
+            { ServerIsBusy.DiskFull: not null } => Failure.DiskFull,
+            { ServerIsBusy: not null } => Failure.Limited,
+            { NotReady.DataDamaged: not null } => Failure.Corrupt,
+            _ => Failure.Unavailable,
+        };
+        return new GatewayException(kind, error.Message) { Error = error };
+    }
+
+    /// <summary>Classifies what the store's client has thrown. Null = a cancellation or a defect.</summary>
     public static GatewayException? From(Exception cause) => cause switch
     {
         GatewayException own => own,
         KvException { MaybeApplied: true } => new(Failure.InDoubt, cause.Message),
         KvInvalidRequestException or KvSeveralRegionsException => Invalid(cause.Message),
         KvValueException => new(Failure.WrongValue, cause.Message),
-        KvDiskFullException => new(Failure.DiskFull, cause.Message),
-        KvDataDamagedException or { InnerException: KvDataDamagedException } => new(Failure.Corrupt, cause.Message),
+        KvDiskFullException full => From(ErrorOf(full)),
+        KvDataDamagedException damaged => From(ErrorOf(damaged, cause.Message)),
+        { InnerException: KvDataDamagedException damaged } => From(ErrorOf(damaged, cause.Message)),
         KvException => new(Failure.Unavailable, cause.Message),
-        RpcException rpc => new(
-            rpc.StatusCode switch
-            {
-                StatusCode.InvalidArgument => Failure.Invalid,
-                StatusCode.Unauthenticated => Failure.Unauthenticated,
-                StatusCode.PermissionDenied => Failure.Denied,
-                StatusCode.ResourceExhausted => Failure.Limited,
-                _ => Failure.Unavailable,
-            },
-            rpc.Status.Detail),
         _ => null,
+    };
+
+    /// <summary>The edge to gRPC.</summary>
+    public RpcException ToRpc()
+    {
+        var trailers = new Metadata { { GrpcCalls.ErrorTrailer, RequestNames.Of(kind) } };
+        if (RetryAfterMs > 0)
+        {
+            trailers.Add("grpc-retry-pushback-ms", $"{RetryAfterMs}");
+        }
+
+        if (UnixMs > 0)
+        {
+            trailers.Add("kv-time", $"{UnixMs}");
+        }
+
+        return Refusal.Of(Status.Grpc, Message, trailers);
+    }
+
+    /// <summary>The edge to kv.v1.Kv. Null = the failure is the caller's, which is a status there too.</summary>
+    public RegionError? ToRegionError() => kind switch
+    {
+        Failure.InDoubt => new RegionError
+        {
+            Message = Message,
+            MaybeApplied = true,
+            Undetermined = new Undetermined { Reason = "no response" },
+        },
+        Failure.Limited or Failure.DiskFull or Failure.Corrupt or Failure.Unavailable =>
+            Error ?? new RegionError { Message = Message, DeadlineExceeded = new DeadlineExceeded() },
+        _ => null,
+    };
+
+    private static RegionError ErrorOf(KvDiskFullException full) => new()
+    {
+        Message = full.Message,
+        ServerIsBusy = new ServerIsBusy
+        {
+            Reason = full.Message,
+            RetryAfterMs = DiskFullRetryMs,
+            DiskFull = new DiskFull { StoreIds = { full.StoreIds } },
+        },
+    };
+
+    private static RegionError ErrorOf(KvDataDamagedException damaged, string message) => new()
+    {
+        Message = message,
+        NotReady = new NotReady { DataDamaged = new DataDamaged { StoreId = damaged.StoreId } },
     };
 }

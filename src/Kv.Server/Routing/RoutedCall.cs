@@ -3,24 +3,19 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
+using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
-using Kv.Server.Client;
-using Kv.Server.Metrics;
-using Kv.Server.Ports;
+using Kv.Server.Admission;
 using Kv.Server.Requests;
 using Kv.Store.Access;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Routing;
-
-/// <summary>What all routed calls of a store share.</summary>
-internal sealed record Router(
-    StoreClient Client, Callers Callers, CallMemory Memory, GatewayMetrics Metrics, TimeProvider Clock,
-    Func<string?> WhyNotServing, Func<uint> Protocol);
 
 internal sealed class RoutedCall(
     Router router, HttpContext http, string protocol, string operation, CancellationToken cancellationToken)
@@ -42,7 +37,9 @@ internal sealed class RoutedCall(
 
     private string? _error;
 
-    public Caller User { get; } = router.Callers.Of(http);
+    public PortCall Port { get; } = PortCall.Of(http);
+
+    public Caller User => Port.User;
 
     public int TimeoutMs { get; set; } = TimeoutMsDefault;
 
@@ -60,35 +57,52 @@ internal sealed class RoutedCall(
 
     public async ValueTask AdmitAsync(Request request)
     {
-        RequireServing();
+        if (router.WhyNotServing() is { } why)
+        {
+            GatewayException.ThrowIf(new() { Message = $"this store does not serve: {why}", NotReady = new() });
+        }
+
         GatewayException.ThrowIf(await User.AdmitAsync(request, LeftMs, cancellationToken));
+
+        // The store's client takes small responses without asking.
+        long bytes = MessageCost.Of(request) + IResponseBudget.SmallBytes;
+        GatewayException.ThrowIf(Port.ReserveRequest(bytes, isSmall: bytes < FairShare.LargeBytesMin));
     }
 
     public async ValueTask<T> RunAsync<T>(T work)
-        where T : ClientOperation
+        where T : RegionOperation
     {
         work.Span = _span;
-        await router.Client.RunAsync(work, cancellationToken);
+        work.Budget = Port;
+        try
+        {
+            await router.Client.RunAsync(work, cancellationToken);
+        }
+        catch (KvException e) when (IsForMemory(e))
+        {
+            throw GatewayException.From(Port.Reject());
+        }
+
         return work;
     }
 
-    public Task WatchAsync(
+    public async Task WatchAsync(
         WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)
     {
-        RequireServing();
-        return RoutedWatch.RunAsync(router.Client, router.Memory, User, asked, send, until);
+        try
+        {
+            await RoutedWatch.RunAsync(this, router.Client, asked, send, until);
+        }
+        catch (KvException e) when (IsForMemory(e))
+        {
+            throw GatewayException.From(Port.Reject());
+        }
     }
 
-    public ValueTask<IDisposable> ReserveAsync(long bytes) =>
-        router.Memory.ReserveGatheringAsync(bytes, LeftMs, cancellationToken);
-
-    /// <summary>Counts the response to a read against the memory budget and the user's limit.</summary>
+    /// <summary>Counts the response to a read against the user's limit.</summary>
     public T Charge<T>(T response)
         where T : IMessage
     {
-        // The connection has a copy, and JSON is a further, larger one.
-        long bytes = response.CalculateSize() * (protocol == "http" && operation != "get" ? 6L : 2);
-        GatewayException.ThrowIf(router.Memory.Reserve(http.Response, bytes, isRequest: false));
         User.Charge(response);
         return response;
     }
@@ -134,11 +148,7 @@ internal sealed class RoutedCall(
         StoreSpans.End(_span, [], _error);
     }
 
-    private void RequireServing()
-    {
-        if (router.WhyNotServing() is { } why)
-        {
-            throw new GatewayException(Failure.Unavailable, $"this store does not serve: {why}");
-        }
-    }
+    /// <summary>Whether an operation ran out of time while it waited for the memory of its response.</summary>
+    private bool IsForMemory(KvException cause) =>
+        Port.IsShortOfMemory && cause is KvTimeoutException or KvMultiGetException;
 }

@@ -22,7 +22,6 @@ internal static class RoutedReads
     public static async ValueTask<MultiGetResponse> MultiGetAsync(this RoutedCall call, MultiGetRequest asked)
     {
         await call.AdmitAsync(new Request { MultiGet = asked });
-        using IDisposable reservation = await call.ReserveAsync(Math.Min(asked.Keys.Count, 4) * (long)ValueBytesMax);
         GetOptions? options = asked.Mode != ReadMode.ReadIndex ? null
             : new() { From = KvReadFrom.Nearest, MaxStaleness = TimeSpan.FromMilliseconds(asked.MaxStalenessMs) };
         for (int count = asked.Keys.Count; ;)
@@ -39,6 +38,7 @@ internal static class RoutedReads
                 return call.Charge(new MultiGetResponse { Results = { read.Values.Select(ToResult) } });
             }
 
+            call.Port.Forget(read.ReadBytes);
             count = Math.Max(1, read.ReadCount / 2);
         }
     }
@@ -49,7 +49,6 @@ internal static class RoutedReads
         await call.AdmitAsync(new Request { Scan = asked });
         long rows = asked.Limit is 0 or > PageRowsMax ? PageRowsMax : asked.Limit;
         long bytes = asked.BytesMax is 0 or > PageBytesMax ? PageBytesMax : asked.BytesMax;
-        using IDisposable reservation = await call.ReserveAsync(2 * bytes);
         (ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) = (asked.StartKey.Memory, asked.EndKey.Memory);
         var response = new ScanResponse { More = true };
         while (response.More && rows > 0 && bytes > 0 && (response.Rows.Count == 0 || call.LeftMs > call.TimeoutMs / 2))

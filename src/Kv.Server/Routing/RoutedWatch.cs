@@ -1,10 +1,8 @@
-using Grpc.Core;
 using Kv.Client;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
 using Kv.Server.Client;
-using Kv.Server.Ports;
 using Kv.Store.Access;
 
 namespace Kv.Server.Routing;
@@ -15,28 +13,27 @@ internal static class RoutedWatch
     private const int BufferBytes = 128 << 10;
     private const int LimitedMsMax = 500;
 
-    /// <summary>A stalled reader keeps the batch, the next one, and its encoded copies.</summary>
-    private const int CopiesPerBatch = 6;
-
     public static async Task RunAsync(
-        StoreClient client, CallMemory memory, Caller user, WatchRequest call,
-        Func<WatchResponse, CancellationToken, Task> send, CancellationToken cancellationToken)
+        RoutedCall call, StoreClient client, WatchRequest watch, Func<WatchResponse, CancellationToken, Task> send,
+        CancellationToken cancellationToken)
     {
-        var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = call.StartKey } } } };
-        asked.Changes.EndKey = call.EndKey;
-        CallGuard.Require(await user.AdmitAsync(asked, int.MaxValue, cancellationToken));
-        Action? ended = user.BeginWatch(out RegionError? limited);
+        var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = watch.StartKey } } } };
+        asked.Changes.EndKey = watch.EndKey;
+        await call.AdmitAsync(asked);
+        Caller user = call.User;
+        Action? ended = user.BeginWatch(call.Port.Admission.Shares.Watches, out RegionError? limited);
+        GatewayException.ThrowIf(limited);
         try
         {
-            CallGuard.Require(limited);
             var wanted = new KvWatchOptions
             {
-                From = call.Cursor.Length == 0 ? null : KvCursor.Parse(call.Cursor),
-                FromNow = call.FromNow,
-                KeysOnly = call.KeysOnly,
+                From = CursorOf(watch),
+                FromNow = watch.FromNow,
+                KeysOnly = watch.KeysOnly,
                 BufferBytes = BufferBytes,
+                Budget = call.Port,
             };
-            var range = new KvRange(call.StartKey.Memory, call.EndKey.Memory);
+            var range = new KvRange(watch.StartKey.Memory, watch.EndKey.Memory);
             await foreach (KvChanges batch in client.WatchAsync(range, wanted, cancellationToken)
                 .WhileAllowedAsync(user, "watch", RequestNeeds.At(asked, 0)!.Value))
             {
@@ -47,27 +44,32 @@ internal static class RoutedWatch
                     IsCurrent = batch.IsCurrent,
                     IsFolded = batch.IsFolded,
                 };
-                using (memory.ReserveMessage(CopiesPerBatch * batch.Bytes))
-                {
-                    await send(response, cancellationToken);
-                }
+                await call.Port.AwaitClientAsync(new ValueTask(send(response, cancellationToken)));
 
                 // Each batch counts as a poll of the user's own would.
                 user.Charge(response);
+                call.Port.Forget(batch.Bytes);
                 while (user.Admit(asked)?.ServerIsBusy is { } busy)
                 {
                     await Task.Delay((int)Math.Min(busy.RetryAfterMs, LimitedMsMax), cancellationToken);
                 }
             }
         }
-        catch (Exception e) when (e is KvException or FormatException)
-        {
-            bool isInvalid = e is KvInvalidRequestException or FormatException;
-            throw Refusal.Of(isInvalid ? StatusCode.InvalidArgument : StatusCode.Unavailable, e.Message);
-        }
         finally
         {
-            ended?.Invoke();
+            ended!();
+        }
+    }
+
+    private static KvCursor? CursorOf(WatchRequest watch)
+    {
+        try
+        {
+            return watch.Cursor.Length == 0 ? null : KvCursor.Parse(watch.Cursor);
+        }
+        catch (FormatException e)
+        {
+            throw GatewayException.Invalid(e.Message);
         }
     }
 }

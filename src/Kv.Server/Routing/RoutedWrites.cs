@@ -41,9 +41,20 @@ internal static class RoutedWrites
 
     public static async ValueTask<TransactResponse> TransactAsync(this RoutedCall call, IList<Mutation> mutations)
     {
+        (TransactResponse response, Exception? wrongValue) = await call.CommitAsync(mutations, takesKey: true);
+        return wrongValue is null ? response : throw wrongValue;
+    }
+
+    /// <summary>A value that does not allow an add or an append is both an outcome and an exception.</summary>
+    /// <param name="call">Of the transaction.</param>
+    /// <param name="mutations">In any regions.</param>
+    /// <param name="takesKey">Whether the call's idempotency key counts.</param>
+    public static async ValueTask<(TransactResponse Response, Exception? WrongValue)> CommitAsync(
+        this RoutedCall call, IList<Mutation> mutations, bool takesKey)
+    {
         var request = new Request { Step = new TransactionStep { Kind = StepKind.Decide, Mutations = { mutations } } };
         await call.AdmitAsync(request);
-        TransactionId? once = call.OnceOf(request);
+        TransactionId? once = takesKey ? call.OnceOf(request) : null;
         if (once is not null && call.Protocol < ProtocolVersion.CommitOnce)
         {
             throw GatewayException.Invalid(
@@ -56,18 +67,22 @@ internal static class RoutedWrites
         {
             await call.RunAsync(commit);
         }
-        catch (KvValueException) when (once is not null)
+        catch (KvValueException)
         {
             // The value may be the work of an earlier copy.
         }
 
-        return commit.Committed || (once is not null && await HasCommittedAsync(call, commit)) ? new TransactResponse()
-            : commit.Error is { } error ? throw error
-            : new TransactResponse
-            {
-                Outcome = WriteOutcome.ConditionFailed,
-                FailedKeys = { commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)) },
-            };
+        if (commit.Committed || (once is not null && await HasCommittedAsync(call, commit)))
+        {
+            return (new TransactResponse(), null);
+        }
+
+        var failed = new TransactResponse
+        {
+            Outcome = commit.Error is null ? WriteOutcome.ConditionFailed : commit.Outcome,
+            FailedKeys = { commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)) },
+        };
+        return (failed, commit.Error);
     }
 
     /// <summary>Whether another copy has committed. If none has, none will (Once law).</summary>

@@ -25,8 +25,9 @@ public sealed record AuditEvent(Identity Who, string Address, string Call, Audit
 /// <param name="Clock">For limits, and for tokens that expire.</param>
 /// <param name="Audit">Must not block.</param>
 /// <param name="EndTransaction">Ends a late transaction for a caller who is not told its id. Must not block.</param>
+/// <param name="Shares">What the callers share.</param>
 public sealed record AccessGuard(
-    LocalPolicy Local, TimeProvider Clock, Action<AuditEvent> Audit, Action<KeyHeld> EndTransaction)
+    LocalPolicy Local, TimeProvider Clock, Action<AuditEvent> Audit, Action<KeyHeld> EndTransaction, Shares Shares)
 {
     private const int LimitsMax = 10_000;
 
@@ -34,7 +35,7 @@ public sealed record AccessGuard(
 
     /// <summary>Null = the user has none. A changed rate begins with a full bucket.</summary>
     internal UserLimits? LimitsOf(Identity who) =>
-        who.Policy.Mode != AccessMode.On || who.User is { RequestsPerSecond: 0, BytesPerSecond: 0, Watches: 0 }
+        who.Policy.Mode != AccessMode.On || who.User is { RequestsPerSecond: 0, BytesPerSecond: 0 }
             ? null
             : _limits.GetOrAdd((who.User.Name, who.User.RequestsPerSecond, who.User.BytesPerSecond), _ =>
             {

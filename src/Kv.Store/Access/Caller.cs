@@ -16,17 +16,29 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
 
     public string Address => address;
 
+    public Shares Shares => guard.Shares;
+
     public Identity Identity => Resolve().Identity;
+
+    /// <summary>The tenant of a caller who is no user.</summary>
+    public Tenant Connection { get; init; } = guard.Shares.Store;
+
+    /// <summary>Whose shares the caller uses (Share law).</summary>
+    public Tenant Tenant => guard.Local.Current.Mode == AccessMode.Off ? Connection : Resolve().Tenant;
 
     public void UseToken(string next) => _token = next;
 
-    /// <summary>Submits an admitted request, or responds. The sink has to call <see cref="Filter"/>.</summary>
-    public void Submit(IRequestDoor door, Request request, IResponseSink sink)
+    /// <summary>
+    /// Submits an admitted request, or responds. The sink has to call <see cref="Filter"/>, and to end its memory.
+    /// With <paramref name="isReserved"/>, the request's message has reserved that memory.
+    /// </summary>
+    public void Submit(IRequestDoor door, Request request, IResponseSink sink, bool isReserved = false)
     {
-        RegionError? error = Admit(request);
+        RegionError? error = Admit(request) ?? sink.Memory?.Begin(Tenant, request, isReserved);
         if (error is null && request.Changes is not null)
         {
-            sink = new PollSink(this, RequestNeeds.At(request, 0)!.Value, sink, BeginWatch(out error));
+            Action? ended = BeginWatch(guard.Shares.Polls, out error);
+            sink = new PollSink(this, RequestNeeds.At(request, 0)!.Value, sink, ended);
         }
 
         if (error is null)
@@ -52,7 +64,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
             return null;
         }
 
-        (_, Identity who, UserLimits? limits) = Resolve();
+        (_, Identity who, UserLimits? limits, _) = Resolve();
         if (who.Rights.FindMissing(request) is { } missing)
         {
             // A transaction asks for its status when its commit is in doubt, and stays so.
@@ -86,12 +98,26 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
             ? Deny(who, call, need)
         : null;
 
-    /// <summary>Counts a watch until the returned action is called, which it must be after an error too.</summary>
-    public Action? BeginWatch(out RegionError? error)
+    /// <summary>Counts a poll or a routed watch until the returned action is called. Null = it is rejected.</summary>
+    public Action? BeginWatch(FairPool pool, out RegionError? error)
     {
-        (_, Identity who, UserLimits? limits) = Resolve();
-        error = limits?.BeginWatch(who.User);
-        return limits is null ? null : limits.EndWatch;
+        Tenant tenant = Tenant;
+        if (!pool.TryTake(tenant, 1))
+        {
+            error = pool.Reject(tenant);
+            return null;
+        }
+
+        error = guard.Local.Current.Mode == AccessMode.On
+            ? UserLimits.CheckWatches(Identity.User, tenant.Used(Resource.Polls) + tenant.Used(Resource.Watches))
+            : null;
+        if (error is not null)
+        {
+            pool.Return(tenant, 1);
+            return null;
+        }
+
+        return () => pool.Return(tenant, 1);
     }
 
     /// <summary>Charges a response to the user's limit of bytes.</summary>
@@ -133,7 +159,16 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         }
 
         Identity who = policy.Identify(shown is null ? null : Tokens.Hash(shown), certificateNames, UnixMs());
-        return _resolved = new Resolved(shown, who, guard.LimitsOf(who));
+        return _resolved = new Resolved(shown, who, guard.LimitsOf(who), TenantOf(who));
+    }
+
+    /// <summary>
+    /// A store routes for many users, who have their shares there. Mode audit rejects no unknown caller.
+    /// </summary>
+    private Tenant TenantOf(Identity who)
+    {
+        bool isUser = who.Credential.Length > 0 || who.Policy.Mode == AccessMode.On;
+        return isUser && who.User.Name != Policy.StoreUser ? guard.Shares.OfUser(who.User.Name) : Connection;
     }
 
     private long UnixMs() => guard.Clock.GetUtcNow().ToUnixTimeMilliseconds();
@@ -160,12 +195,14 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
             };
     }
 
-    private sealed record Resolved(string? Token, Identity Identity, UserLimits? Limits);
+    private sealed record Resolved(string? Token, Identity Identity, UserLimits? Limits, Tenant Tenant);
 
     /// <summary>A poll may have waited through a revocation.</summary>
     private sealed class PollSink(Caller caller, Need need, IResponseSink inner, Action? ended) : IResponseSink
     {
         public IResponseSink Caller => inner.Caller;
+
+        public RequestMemory? Memory => inner.Memory;
 
         public void OnResponse(Response response)
         {

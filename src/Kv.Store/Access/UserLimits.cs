@@ -11,24 +11,18 @@ internal sealed class UserLimits
     /// <summary>Retries cost the store too.</summary>
     private const long RetryMsMin = 100;
 
-    private const int RenewalBytesMax = 32 << 10;
-
     private readonly Lock _lock = new();
 
     // The time at which each bucket is full again.
     private long _requests;
     private long _renewals;
     private long _bytes;
-    private int _watches;
 
     /// <summary>Charges a request, or names the limit that it exceeds.</summary>
     public RegionError? Take(AccessUser user, Request request, Instant now)
     {
         int size = request.CalculateSize();
-        bool isRenewal = size <= RenewalBytesMax && request is { Routes: not null }
-            or { Step.Kind: StepKind.Settle or StepKind.Forget or StepKind.Ask }
-            or { Write.Mutations: [{ Kind: MutationKind.Touch }] }
-            or { View.Kind: ViewStepKind.Keep or ViewStepKind.Close };
+        bool isRenewal = MessageCost.IsRenewal(request);
         lock (_lock)
         {
             ref long requests = ref isRenewal ? ref _renewals : ref _requests;
@@ -58,13 +52,9 @@ internal sealed class UserLimits
         }
     }
 
-    /// <summary><see cref="EndWatch"/> has to follow, also after an error.</summary>
-    public RegionError? BeginWatch(AccessUser user) =>
-        Interlocked.Increment(ref _watches) > user.Watches && user.Watches > 0
-            ? Exceeded(user, $"{user.Watches} watches", SecondNs)
-            : null;
-
-    public void EndWatch() => Interlocked.Decrement(ref _watches);
+    /// <summary>Null = the user may have so many watches.</summary>
+    public static RegionError? CheckWatches(AccessUser user, long count) =>
+        user.Watches > 0 && count > user.Watches ? Exceeded(user, $"{user.Watches} watches", SecondNs) : null;
 
     private static void Add(ref long fullAt, long amount, ulong perSecond, Instant now) =>
         fullAt = perSecond == 0 ? 0 : Math.Max(fullAt, now.Nanoseconds) + (long)((double)amount * SecondNs / perSecond);

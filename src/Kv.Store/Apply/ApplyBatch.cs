@@ -1,32 +1,47 @@
 // Owns the engine batch that apply is building, and what reads through it (Apply law). Only writes with conditions
 // read; so that all others stay free of cost, a batch begins blind and is made readable, while it is empty, for the
-// first entry that reads. From then on the overlay follows everything that goes in.
+// first entry that reads. From then on its data and aux go into the overlay, which keeps one row per key, and spills
+// into the engine when it exceeds its bound (Memory law).
 //
-// Invariant: a readable batch's overlay holds all that the batch holds of data and aux.
+// Invariant: of a readable batch, the engine's batch holds only rows of meta until it is written.
 using Kv.Base;
 using Kv.Engine;
+using Kv.Protocol;
 
 namespace Kv.Store.Apply;
 
-internal sealed class ApplyBatch(IEngine engine) : IDisposable
+/// <param name="engine">The store's.</param>
+/// <param name="bytesMax">The most bytes of rows that stay in memory.</param>
+internal sealed class ApplyBatch(IEngine engine, long bytesMax) : IDisposable
 {
     private readonly IEngineBatch _batch = engine.NewBatch();
     private readonly Overlay _overlay = new();
+    private readonly Spill _spill = new(engine, bytesMax / 4);
+    private readonly List<RegionHandle> _regions = [];
     private SharedView? _view;
+
+    /// <summary>All that went into the overlay, including rows that were replaced since.</summary>
+    private long _overlaidBytes;
+
+    // One stored value at a time: the one that is being put, or the one that was peeked at.
+    private byte[] _scratch = new byte[512];
+    private int _peekedBytes;
 
     public IEngine Engine => engine;
 
     /// <summary>For rows of meta, which nothing reads through the batch.</summary>
     public IEngineBatch Inner => _batch;
 
-    public int Count => _batch.Count;
+    public long BytesMax => bytesMax;
 
-    public long ByteCount => _batch.ByteCount;
+    public int Count => _batch.Count + _overlay.Count + (_spill.IsOpen ? 1 : 0);
+
+    public long ByteCount => _batch.ByteCount + _overlaidBytes;
 
     public bool IsReadable { get; private set; }
 
     /// <summary>The region whose commands are being applied. All its effects on keys pass through here.</summary>
-    public RegionApplier? Writer { get; set; }
+    public RegionApplier? Writer { get; private set; }
 
     /// <summary>For tests: revision, key, the end of a deleted range, and the row that was put.</summary>
     public Action<ulong, byte[], byte[]?, byte[]?>? Observer { get; set; }
@@ -34,22 +49,50 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
     /// <summary>From now on it can be read through. It must be empty: write it first.</summary>
     public void MakeReadable()
     {
-        Invariant.Require(_batch.Count == 0);
+        Invariant.Require(Count == 0);
         IsReadable = true;
     }
 
-    public void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>The effects that follow are those of this region.</summary>
+    public void SetWriter(RegionApplier writer)
     {
-        if (family == ColumnFamily.Data && Writer is not null)
+        Writer = writer;
+        if (IsReadable && (_regions.Count == 0 || _regions[^1] != writer.Handle))
         {
-            Writer.Changes?.OnPut(key, value);
-            Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, value.ToArray());
+            _regions.Add(writer.Handle);
         }
+    }
 
-        _batch.Put(family, key, value);
+    /// <summary>Puts a value without a TTL.</summary>
+    public void PutPlain(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong revision)
+    {
         if (IsReadable)
         {
-            _overlay.Set(family, key.ToArray(), value.ToArray());
+            Put(ColumnFamily.Data, key.ToArray(), StoredValue.Of(revision, value, expiry: 0));
+            return;
+        }
+
+        Span<byte> stored = Scratch(StoredValue.HeaderBytes + value.Length);
+        StoredValue.Write(stored, revision, value);
+        OnPut(key, stored);
+        _batch.Put(ColumnFamily.Data, key, stored);
+    }
+
+    /// <summary>The arrays are kept: they must not change afterwards.</summary>
+    public void Put(ColumnFamily family, byte[] key, byte[] value)
+    {
+        if (family == ColumnFamily.Data)
+        {
+            OnPut(key, value);
+        }
+
+        if (IsReadable)
+        {
+            SetInOverlay(family, key, value);
+        }
+        else
+        {
+            _batch.Put(family, key, value);
         }
     }
 
@@ -61,10 +104,13 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
             Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, null);
         }
 
-        _batch.Delete(family, key);
         if (IsReadable)
         {
-            _overlay.Set(family, key.ToArray(), value: null);
+            SetInOverlay(family, key.ToArray(), value: null);
+        }
+        else
+        {
+            _batch.Delete(family, key);
         }
     }
 
@@ -76,18 +122,39 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
             Observer?.Invoke(Writer.State.Revision, start.ToArray(), end.ToArray(), null);
         }
 
-        _batch.DeleteRange(family, start, end);
         if (IsReadable)
         {
             _overlay.DeleteRange(family, start.ToArray(), end.ToArray());
+            _overlaidBytes += start.Length + end.Length;
+        }
+        else
+        {
+            _batch.DeleteRange(family, start, end);
         }
     }
 
     /// <summary>What the key holds once the batch is written; null = absent.</summary>
-    public byte[]? Read(ColumnFamily family, byte[] key)
+    public byte[]? Read(ColumnFamily family, byte[] key) =>
+        TryFind(family, key, out byte[]? value) ? value : engine.Get(family, key);
+
+    /// <summary>
+    /// The key's stored value once the batch is written, without allocating it; empty = absent. Valid until the next
+    /// peek or plain put.
+    /// </summary>
+    public ReadOnlySpan<byte> Peek(byte[] key)
     {
-        Invariant.Require(IsReadable);
-        return _overlay.TryFind(family, key, out byte[]? value) ? value : engine.Get(family, key);
+        if (TryFind(ColumnFamily.Data, key, out byte[]? value))
+        {
+            return value;
+        }
+
+        _peekedBytes = 0;
+        engine.TryRead(ColumnFamily.Data, key, this, static (stored, batch) =>
+        {
+            stored.CopyTo(batch.Scratch(stored.Length));
+            batch._peekedBytes = stored.Length;
+        });
+        return _scratch.AsSpan(0, _peekedBytes);
     }
 
     /// <summary>
@@ -96,7 +163,7 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
     /// </summary>
     public SharedView View()
     {
-        Invariant.Require(_batch.Count == 0);
+        Invariant.Require(Count == 0);
         _view ??= new SharedView(engine.Snapshot());
         return _view.Share();
     }
@@ -106,22 +173,93 @@ internal sealed class ApplyBatch(IEngine engine) : IDisposable
     {
         _view?.Release();
         _view = null;
-        if (_batch.Count > 0)
+        if (_spill.IsOpen)
         {
+            _spill.Take(_overlay);
+            _spill.Commit(_batch, [.. _regions.Distinct()], sync);
+            _batch.Clear();
+        }
+        else if (Count > 0)
+        {
+            AddOverlay();
             engine.Write(_batch, sync);
             _batch.Clear();
         }
 
-        if (IsReadable)
-        {
-            _overlay.Clear();
-            IsReadable = false;
-        }
+        _regions.Clear();
+        _overlaidBytes = 0;
+        IsReadable = false;
     }
 
     public void Dispose()
     {
         _view?.Release();
         _batch.Dispose();
+    }
+
+    private void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
+    {
+        if (Writer is not null)
+        {
+            Writer.Changes?.OnPut(key, stored, bytesMax);
+            Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, stored.ToArray());
+        }
+    }
+
+    private bool TryFind(ColumnFamily family, byte[] key, out byte[]? value)
+    {
+        Invariant.Require(IsReadable);
+        return _overlay.TryFind(family, key, out value) || _spill.TryFind(family, key, out value);
+    }
+
+    private void SetInOverlay(ColumnFamily family, byte[] key, byte[]? value)
+    {
+        _overlay.Set(family, key, value);
+        _overlaidBytes += key.Length + (value?.Length ?? 0);
+        if (_overlay.RowBytes > bytesMax)
+        {
+            _spill.Take(_overlay);
+        }
+    }
+
+    /// <summary>Moves the overlay into the engine's batch.</summary>
+    private void AddOverlay()
+    {
+        if (_overlay.Count == 0)
+        {
+            return;
+        }
+
+        foreach (ColumnFamily family in Overlay.Families)
+        {
+            foreach (Overlay.DeletedRange range in _overlay.Ranges(family))
+            {
+                _batch.DeleteRange(family, range.Start, range.End);
+            }
+
+            foreach (Overlay.Row row in _overlay.Rows(family))
+            {
+                if (row.Value is null)
+                {
+                    _batch.Delete(family, row.Key);
+                }
+                else
+                {
+                    _batch.Put(family, row.Key, row.Value);
+                }
+            }
+        }
+
+        _overlay.Clear();
+    }
+
+    private Span<byte> Scratch(int length)
+    {
+        if (_scratch.Length < length)
+        {
+            _scratch = new byte[Math.Max(length, _scratch.Length * 2)];
+        }
+
+        return _scratch.AsSpan(0, length);
     }
 }

@@ -57,13 +57,13 @@ internal sealed partial class ApplyLoop
     }
 
     /// <summary>False = what the entry had to read is damaged: the region has given its data up.</summary>
-    private bool TryApply(RegionApplier applier, in Entry entry)
+    private bool TryApply(RegionApplier applier, in Entry entry, ProposalBatch? proposal)
     {
         int firstResult = _results.Count;
         AppliedState before = applier.State;
         try
         {
-            applier.Apply(entry, _batch, _guarded, _results, Observer);
+            applier.Apply(entry, _batch, _guarded, _results, proposal?.Writes, Observer);
             return true;
         }
         catch (EngineDamagedException e)

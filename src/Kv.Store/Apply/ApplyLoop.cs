@@ -39,18 +39,22 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private long _commandCount;
     private long _unsyncedBytes;
 
+    // Raised by the raft loop, lowered by this one.
+    private long _waitingBytes;
+
     public ApplyLoop(
-        IEngine engine, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch, Action<ApplyDone> done)
+        IEngine engine, long bytesMax, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch,
+        Action<ApplyDone> done)
     {
         _content = content;
         _views = views;
         _watch = watch;
         _engine = engine;
-        _batch = new ApplyBatch(engine);
+        _batch = new ApplyBatch(engine, bytesMax);
         _table = table;
         _done = done;
 
-        // Bounded by proposals' credits and raft's pages of committed entries, one page per region (Queue law).
+        // Bounded by proposals' credits, and for other entries by ApplyDelays (Queue law).
         _mailbox = new Mailbox<ApplyWork>(this, int.MaxValue);
     }
 
@@ -61,6 +65,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
     /// <summary>Bytes written to the engine since the last call of <see cref="TakeUnsyncedBytes"/>.</summary>
     public long UnsyncedBytes => Volatile.Read(ref _unsyncedBytes);
+
+    /// <summary>Bytes of the entries that were posted and are not applied yet.</summary>
+    public long WaitingBytes => Volatile.Read(ref _waitingBytes);
 
     /// <summary>Mutations beyond puts and deletes, and what became of their writes.</summary>
     public OperationCounts Operations => _guarded.Counts;
@@ -84,7 +91,15 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     /// </summary>
     public void Dispose() => _batch.Dispose();
 
-    public void Post(ApplyWork work) => _mailbox.Post(work);
+    public void Post(ApplyWork work)
+    {
+        if (work is CommittedEntries entries)
+        {
+            Interlocked.Add(ref _waitingBytes, entries.Bytes);
+        }
+
+        _mailbox.Post(work);
+    }
 
     public override bool RunOnce()
     {
@@ -94,9 +109,12 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             return false;
         }
 
-        foreach (ApplyWork work in works)
+        for (int i = 0; i < works.Count; i++)
         {
-            Run(work);
+            Run(works[i]);
+
+            // The list outlives the turn, and must not keep the entries.
+            works[i] = null!;
             if (_batch.ByteCount >= BatchBytesTarget || Buggify.At("store.apply.batchEarly"))
             {
                 WriteBatch();
@@ -113,6 +131,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         {
             case CommittedEntries entries:
                 Apply(entries);
+                Interlocked.Add(ref _waitingBytes, -entries.Bytes);
                 break;
             case ApplyPing ping:
                 _reports.Add(new ApplyDone(null, default, default, ping.Number, null));
@@ -192,7 +211,8 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             MakeReady(needs);
             Touch(applier);
             int firstResult = _results.Count;
-            if (!TryApply(applier, entry))
+            ProposalBatch? proposal = ProposalOf(work, nextProposal, entry.Index);
+            if (!TryApply(applier, entry, proposal))
             {
                 FailFrom(work, nextProposal);
                 return;
@@ -204,18 +224,27 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             }
 
             _commandCount += _results.Count - firstResult;
-            if (nextProposal < work.Proposals.Count && work.Proposals[nextProposal].Index == entry.Index)
+            if (proposal is not null)
             {
-                _answers.Add((work.Proposals[nextProposal++], applier, firstResult));
+                _answers.Add((proposal, applier, firstResult));
+                nextProposal++;
             }
         }
 
         Touch(applier);
     }
 
-    /// <summary>What has gathered is written first where an entry needs that.</summary>
+    private static ProposalBatch? ProposalOf(CommittedEntries work, int next, LogIndex index) =>
+        next < work.Proposals.Count && work.Proposals[next].Index == index ? work.Proposals[next] : null;
+
+    /// <summary>What has gathered is written first where an entry needs that, or where it is large.</summary>
     private void MakeReady(EntryNeeds needs)
     {
+        if (_batch.ByteCount >= BatchBytesTarget)
+        {
+            WriteBatch();
+        }
+
         if (needs == EntryNeeds.Reads && !_batch.IsReadable)
         {
             WriteBatch();
@@ -248,6 +277,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         foreach (PendingWrite write in work.Proposals.Skip(proposal).SelectMany(static each => each.Writes))
         {
             write.Fail(Errors.PeerGone(work.Applier.Handle));
+            write.ReleaseValues();
         }
     }
 
@@ -361,6 +391,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             for (int i = 0; i < proposal.Writes.Length; i++)
             {
                 Answer(proposal.Writes[i], applier.Handle, _results[firstResult + i]);
+                proposal.Writes[i].ReleaseValues();
             }
         }
 

@@ -15,7 +15,10 @@ internal abstract record ApplyWork;
 
 /// <summary>Committed entries, and the writes of this store that wait for them.</summary>
 internal sealed record CommittedEntries(
-    RegionApplier Applier, IReadOnlyList<Entry> Entries, IReadOnlyList<ProposalBatch> Proposals) : ApplyWork;
+    RegionApplier Applier, IReadOnlyList<Entry> Entries, IReadOnlyList<ProposalBatch> Proposals) : ApplyWork
+{
+    public long Bytes { get; } = Entries.Sum(static entry => (long)entry.Data.Length);
+}
 
 /// <summary>Nothing to do but to answer: shows that the loop turns (Progress law).</summary>
 internal sealed record ApplyPing(ulong Number) : ApplyWork;

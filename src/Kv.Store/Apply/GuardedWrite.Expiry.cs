@@ -2,7 +2,6 @@
 // that ends has its end in its own header, and again beside the key, where leaders look for what is due.
 using Google.Protobuf;
 using Kv.Base;
-using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
@@ -64,7 +63,7 @@ internal sealed partial class GuardedWrite
     private void PutKeepingTtl(byte[] key, ReadOnlySpan<byte> value, ulong ttlMs)
     {
         ulong expiry = 0;
-        if (ReadValue(key) is { } stored)
+        if (ReadValue(key) is { IsEmpty: false } stored)
         {
             StoredValue.Read(stored, out _, out expiry);
         }
@@ -87,10 +86,10 @@ internal sealed partial class GuardedWrite
 
     private void Add(byte[] key, long by, ulong ttlMs, uint index)
     {
-        byte[]? stored = ReadValue(key);
+        ReadOnlySpan<byte> stored = ReadValue(key);
         ulong expiry = 0;
         long number = 0;
-        if (stored is not null && !DecimalText.TryParse(StoredValue.Read(stored, out _, out expiry), out number))
+        if (!stored.IsEmpty && !DecimalText.TryParse(StoredValue.Read(stored, out _, out expiry), out number))
         {
             Refuse(index, stored, WriteOutcome.NotANumber);
             return;
@@ -103,7 +102,7 @@ internal sealed partial class GuardedWrite
             return;
         }
 
-        if (stored is null && ttlMs > 0)
+        if (stored.IsEmpty && ttlMs > 0)
         {
             expiry = EndAfter(key, ttlMs);
         }
@@ -121,16 +120,16 @@ internal sealed partial class GuardedWrite
 
     private void Append(byte[] key, ReadOnlySpan<byte> more, uint index)
     {
-        byte[]? stored = ReadValue(key);
+        ReadOnlySpan<byte> stored = ReadValue(key);
         ulong expiry = 0;
-        ReadOnlySpan<byte> held = stored is null ? default : StoredValue.Read(stored, out _, out expiry);
+        ReadOnlySpan<byte> held = stored.IsEmpty ? default : StoredValue.Read(stored, out _, out expiry);
         if (held.Length + more.Length > StoredValue.AppendedBytesMax)
         {
-            Refuse(index, stored: null, WriteOutcome.ValueTooLarge);
+            Refuse(index, stored: default, WriteOutcome.ValueTooLarge);
             return;
         }
 
-        Put(key, [.. held, .. more], expiry);
+        _staged.Put(key, StoredValue.Of(_revision, held, more, expiry), keptBytes: held.Length);
         _result.Results.Add(new MutationResult { Index = index, Start = held.Length + more.Length });
     }
 
@@ -141,12 +140,12 @@ internal sealed partial class GuardedWrite
     private void Sweep(byte[] key, ulong revision)
     {
         ulong expiry = 0;
-        byte[]? beside = Read(ColumnFamily.Aux, key);
+        byte[]? beside = _staged.ReadAux(key);
         if (AuxRecord.ReadNote(beside) is { Revision: > 0 } note && note.Until <= _regionTime)
         {
             // Change law.
             _batch!.Writer!.Changes?.Forget(note.Revision);
-            Stage(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, default));
+            _staged.SetAux(key, AuxRecord.WithNote(beside, default));
         }
 
         if (KeyMarks.IsHeld(beside))
@@ -156,7 +155,7 @@ internal sealed partial class GuardedWrite
             return;
         }
 
-        if (Read(ColumnFamily.Data, key) is { } stored)
+        if (_staged.Peek(key) is { IsEmpty: false } stored)
         {
             StoredValue.Read(stored, out ulong now, out expiry);
             if ((expiry & StoredValue.Lease) != 0)
@@ -166,7 +165,7 @@ internal sealed partial class GuardedWrite
 
             if (now == revision && expiry > 0 && expiry <= _regionTime)
             {
-                Stage(ColumnFamily.Data, key, value: null);
+                _staged.Delete(key);
                 Counts.CountExpired();
                 expiry = 0;
             }
@@ -179,9 +178,9 @@ internal sealed partial class GuardedWrite
     }
 
     /// <summary>The write takes no effect, because of what the key holds.</summary>
-    private void Refuse(uint index, byte[]? stored, WriteOutcome outcome)
+    private void Refuse(uint index, ReadOnlySpan<byte> stored, WriteOutcome outcome)
     {
-        Tell(index, stored).Failed = true;
+        Tell(index, stored, isReplaced: false).Failed = true;
         _result.Outcome = _result.Outcome == WriteOutcome.Applied ? outcome : _result.Outcome;
     }
 }

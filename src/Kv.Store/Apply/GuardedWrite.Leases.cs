@@ -1,6 +1,5 @@
 // Values under a lease. Apply never finds one dead: the leader judges by its own clock, and what it finds is removed by
 // a command of its own (Expiry law). When the lease ends unless it is renewed stands beside the key.
-using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
@@ -32,7 +31,7 @@ internal sealed partial class GuardedWrite
         ulong kept = isLease ? StoredValue.Lease | ttlMs : end;
         if (kept != expiry)
         {
-            Stage(ColumnFamily.Data, key, StoredValue.Of(revision, value, kept));
+            _staged.Put(key, StoredValue.Of(revision, value, kept), keptBytes: value.Length);
         }
     }
 
@@ -41,7 +40,7 @@ internal sealed partial class GuardedWrite
     /// </summary>
     private void EndLease(byte[] key, ulong revision, ulong end)
     {
-        byte[]? beside = Read(ColumnFamily.Aux, key);
+        byte[]? beside = _staged.ReadAux(key);
         if (KeyMarks.IsHeld(beside))
         {
             // The next look finds it again.
@@ -49,7 +48,7 @@ internal sealed partial class GuardedWrite
             return;
         }
 
-        if (AuxRecord.ReadExpiry(beside) != end || Read(ColumnFamily.Data, key) is not { } stored)
+        if (AuxRecord.ReadExpiry(beside) != end || _staged.Peek(key) is not { IsEmpty: false } stored)
         {
             return;
         }
@@ -57,7 +56,7 @@ internal sealed partial class GuardedWrite
         StoredValue.Read(stored, out ulong now, out ulong expiry);
         if (now == revision && (expiry & StoredValue.Lease) != 0)
         {
-            Stage(ColumnFamily.Data, key, value: null);
+            _staged.Delete(key);
             StageAux(key, AuxRecord.ReadSequence(beside), expiry: 0);
             Counts.CountExpired();
         }

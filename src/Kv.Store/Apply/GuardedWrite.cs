@@ -4,7 +4,6 @@
 // Invariant: nothing goes into the batch before the last mutation was looked at.
 using Google.Protobuf;
 using Kv.Base;
-using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
@@ -20,8 +19,12 @@ internal sealed partial class GuardedWrite
     /// </summary>
     public const int ValueBytesMax = 1024 * 1024;
 
-    private readonly Overlay _staged = new();
-    private readonly List<Effect> _effects = [];
+    private readonly StagedWrite _staged = new();
+
+    /// <summary>The results that have only the start of their value.</summary>
+    private readonly List<MutationResult> _shortened = [];
+
+    private IAwaitedResponse? _awaited;
     private ApplyBatch? _batch;
     private WriteResult _result = new();
     private long _valueBytes;
@@ -34,6 +37,23 @@ internal sealed partial class GuardedWrite
     /// <summary>The earliest end that the last write gave to a value; 0 = it gave none.</summary>
     public ulong Expiry { get; private set; }
 
+    /// <summary>Before each command; <paramref name="awaited"/> null = no caller of this store waits for it.</summary>
+    public void BeginCommand(IAwaitedResponse? awaited)
+    {
+        _awaited = awaited;
+        _shortened.Clear();
+    }
+
+    /// <summary>After the command's outcome was remembered: marks the values that its response omits.</summary>
+    public void OmitShortenedValues()
+    {
+        foreach (MutationResult result in _shortened)
+        {
+            result.Value = ByteString.Empty;
+            result.ValueDropped = true;
+        }
+    }
+
     /// <summary>
     /// Executes what is left of <paramref name="command"/>, whose keys lie in the region. The answer is the whole truth
     /// about the write; its revision is set. Values that are dead at <paramref name="regionTime"/> are absent.
@@ -41,9 +61,22 @@ internal sealed partial class GuardedWrite
     public WriteResult Execute(
         scoped ref CommandReader command, ulong revision, ulong regionTime, ApplyBatch batch)
     {
-        // What came before may have ended in the middle, on damaged data.
-        _staged.Clear();
-        _effects.Clear();
+        WriteResult result = Evaluate(ref command, revision, regionTime, batch);
+        if (result.Outcome == WriteOutcome.Applied)
+        {
+            _staged.Commit();
+        }
+
+        return result;
+    }
+
+    /// <summary>
+    /// The same as <see cref="Execute"/>, but nothing takes effect: <see cref="TryFindEffect"/> returns what would.
+    /// </summary>
+    public WriteResult Evaluate(
+        scoped ref CommandReader command, ulong revision, ulong regionTime, ApplyBatch batch)
+    {
+        _staged.Begin(batch);
         _batch = batch;
         _result = new WriteResult { Revision = revision };
         _valueBytes = 0;
@@ -64,28 +97,17 @@ internal sealed partial class GuardedWrite
             Look(mutation, index++);
         }
 
-        if (_result.Outcome == WriteOutcome.Applied)
-        {
-            if (_aside is null)
-            {
-                Commit(batch);
-            }
-            else
-            {
-                KeepAside(_aside);
-            }
-        }
-        else
+        if (_result.Outcome != WriteOutcome.Applied)
         {
             Counts.CountRefused();
             KeepFailures();
         }
 
-        _staged.Clear();
-        _effects.Clear();
-        _batch = null;
         return _result;
     }
+
+    /// <inheritdoc cref="StagedWrite.TryFind"/>
+    public bool TryFindEffect(byte[] key, out byte[]? stored) => _staged.TryFind(key, out stored);
 
     private void Look(in CommandMutation mutation, uint index)
     {
@@ -96,7 +118,7 @@ internal sealed partial class GuardedWrite
                 Put(key, mutation.Value);
                 break;
             case MutationKind.Delete:
-                Stage(ColumnFamily.Data, key, value: null);
+                _staged.Delete(key);
                 break;
             case MutationKind.PutIfAbsent:
             case MutationKind.CompareAndPut:
@@ -109,25 +131,23 @@ internal sealed partial class GuardedWrite
             case MutationKind.CompareAndDelete:
                 if (Holds(mutation, key, index))
                 {
-                    Stage(ColumnFamily.Data, key, value: null);
+                    _staged.Delete(key);
                 }
 
                 break;
             case MutationKind.GetAndPut:
-                Tell(index, ReadValue(key));
+                Tell(index, ReadValue(key), isReplaced: true);
                 Put(key, mutation.Value);
                 break;
             case MutationKind.DeleteRange:
-                byte[] end = mutation.End.ToArray();
-                _staged.DeleteRange(ColumnFamily.Data, key, end);
-                _effects.Add(new Effect(ColumnFamily.Data, key, Value: null, end));
+                _staged.DeleteRange(key, mutation.End.ToArray());
                 break;
             case MutationKind.Sequence:
                 Advance(key, mutation.Number, index);
                 break;
             case MutationKind.SequenceReset:
                 _result.Results.Add(new MutationResult { Index = index, Start = StandOf(key) });
-                StageAux(key, mutation.Number, AuxRecord.ReadExpiry(Read(ColumnFamily.Aux, key)));
+                StageAux(key, mutation.Number, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
                 break;
             default:
                 throw Invariant.Unreachable(mutation.Kind);
@@ -137,22 +157,22 @@ internal sealed partial class GuardedWrite
     /// <summary>Whether the mutation's condition holds; if not, what was found is told.</summary>
     private bool Holds(in CommandMutation mutation, byte[] key, uint index)
     {
-        byte[]? stored = ReadValue(key);
+        ReadOnlySpan<byte> stored = ReadValue(key);
         ExpectationKind expected =
             mutation.Kind == MutationKind.PutIfAbsent ? ExpectationKind.Absent : mutation.Expected;
         ulong revision = 0;
-        ReadOnlySpan<byte> value = stored is null ? default : StoredValue.Read(stored, out revision);
+        ReadOnlySpan<byte> value = stored.IsEmpty ? default : StoredValue.Read(stored, out revision);
         bool holds = expected switch
         {
-            ExpectationKind.Absent => stored is null,
-            ExpectationKind.Value => stored is not null && value.SequenceEqual(mutation.ExpectedValue),
-            ExpectationKind.Revision => stored is not null && revision == mutation.ExpectedRevision,
+            ExpectationKind.Absent => stored.IsEmpty,
+            ExpectationKind.Value => !stored.IsEmpty && value.SequenceEqual(mutation.ExpectedValue),
+            ExpectationKind.Revision => !stored.IsEmpty && revision == mutation.ExpectedRevision,
             ExpectationKind.None => throw Invariant.Unreachable(expected),
             _ => throw Invariant.Unreachable(expected),
         };
         if (!holds)
         {
-            Tell(index, stored).Failed = true;
+            Tell(index, stored, isReplaced: false).Failed = true;
             _result.Outcome = WriteOutcome.ConditionFailed;
         }
 
@@ -174,23 +194,23 @@ internal sealed partial class GuardedWrite
         }
         else if (step > 0)
         {
-            StageAux(key, next + step, AuxRecord.ReadExpiry(Read(ColumnFamily.Aux, key)));
+            StageAux(key, next + step, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
         }
     }
 
-    private long StandOf(byte[] key) => AuxRecord.ReadSequence(Read(ColumnFamily.Aux, key));
+    private long StandOf(byte[] key) => AuxRecord.ReadSequence(_staged.ReadAux(key));
 
-    private MutationResult Tell(uint index, byte[]? stored)
+    private MutationResult Tell(uint index, ReadOnlySpan<byte> stored, bool isReplaced)
     {
-        var told = new MutationResult { Index = index, Found = stored is not null };
-        if (stored is not null)
+        var told = new MutationResult { Index = index, Found = !stored.IsEmpty };
+        if (!stored.IsEmpty)
         {
             ReadOnlySpan<byte> value = StoredValue.Read(stored, out ulong revision);
             told.Revision = revision;
             told.ValueDropped = _valueBytes > 0 && _valueBytes + value.Length > ValueBytesMax;
             if (!told.ValueDropped)
             {
-                told.Value = ByteString.CopyFrom(value);
+                SetValue(told, value, isReplaced);
                 _valueBytes += value.Length;
             }
         }
@@ -199,54 +219,43 @@ internal sealed partial class GuardedWrite
         return told;
     }
 
-    private byte[]? Read(ColumnFamily family, byte[] key) =>
-        _staged.TryFind(family, key, out byte[]? value) ? value : _batch!.Read(family, key);
-
-    /// <summary>Null also for a value that is dead, whether or not it was removed.</summary>
-    private byte[]? ReadValue(byte[] key)
+    /// <summary>
+    /// A large value is copied only for a response that has memory for it. Otherwise the result keeps just enough to be
+    /// too large to remember, so that the outcome is the same on every peer (Memory law).
+    /// </summary>
+    private void SetValue(MutationResult told, ReadOnlySpan<byte> value, bool isReplaced)
     {
-        if (Read(ColumnFamily.Data, key) is not { } stored)
+        if (value.Length > RememberedResult.ResultBytesMax
+            && _awaited?.TryReserveValue(value.Length, isReplaced) != true)
         {
-            return null;
+            value = value[..(RememberedResult.ResultBytesMax + 1)];
+            _shortened.Add(told);
+        }
+
+        told.Value = ByteString.CopyFrom(value);
+    }
+
+    /// <summary>Empty also for a value that is dead, whether or not it was removed. Valid until the next.</summary>
+    private ReadOnlySpan<byte> ReadValue(byte[] key)
+    {
+        ReadOnlySpan<byte> stored = _staged.Peek(key);
+        if (stored.IsEmpty)
+        {
+            return default;
         }
 
         StoredValue.Read(stored, out _, out ulong expiry);
-        return expiry > 0 && expiry <= _regionTime ? null : stored;
+        return expiry > 0 && expiry <= _regionTime ? default : stored;
     }
 
     private void Put(byte[] key, ReadOnlySpan<byte> value, ulong expiry = 0) =>
-        Stage(ColumnFamily.Data, key, StoredValue.Of(_revision, value, expiry));
+        _staged.Put(key, StoredValue.Of(_revision, value, expiry));
 
     private void StageAux(byte[] key, long next, ulong expiry)
     {
-        byte[]? beside = Read(ColumnFamily.Aux, key);
+        byte[]? beside = _staged.ReadAux(key);
         DeleteNote note = AuxRecord.ReadNote(beside);
-        Stage(ColumnFamily.Aux, key, AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(beside), note));
-    }
-
-    private void Stage(ColumnFamily family, byte[] key, byte[]? value)
-    {
-        _staged.Set(family, key, value);
-        _effects.Add(new Effect(family, key, value, End: null));
-    }
-
-    private void Commit(ApplyBatch batch)
-    {
-        foreach (Effect effect in _effects)
-        {
-            if (effect.End is not null)
-            {
-                batch.DeleteRange(effect.Family, effect.Key, effect.End);
-            }
-            else if (effect.Value is not null)
-            {
-                batch.Put(effect.Family, effect.Key, effect.Value);
-            }
-            else
-            {
-                batch.Delete(effect.Family, effect.Key);
-            }
-        }
+        _staged.SetAux(key, AuxRecord.Of(next, expiry, AuxRecord.ReadMarks(beside), note));
     }
 
     /// <summary>Of a write that took no effect, what its other mutations saw means nothing.</summary>
@@ -262,6 +271,4 @@ internal sealed partial class GuardedWrite
             }
         }
     }
-
-    private readonly record struct Effect(ColumnFamily Family, byte[] Key, byte[]? Value, byte[]? End);
 }

@@ -1,3 +1,4 @@
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Apply;
@@ -8,7 +9,7 @@ namespace Kv.Store.Apply;
 /// </summary>
 internal sealed class OperationCounts
 {
-    private readonly long[] _byKind = new long[(int)MutationKind.PutKeepingTtl + 1];
+    private readonly long[] _byKind = new long[MutationKinds.All.Count];
     private long _refused;
     private long _expired;
 

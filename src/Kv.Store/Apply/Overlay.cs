@@ -13,6 +13,15 @@ internal sealed class Overlay
     private readonly Layer _data = new();
     private readonly Layer _aux = new();
 
+    /// <summary>The families that it covers.</summary>
+    public static ReadOnlySpan<ColumnFamily> Families => [ColumnFamily.Data, ColumnFamily.Aux];
+
+    /// <summary>Rows and ranges.</summary>
+    public int Count => _data.Count + _aux.Count;
+
+    /// <summary>Keys and values of the rows.</summary>
+    public long RowBytes => _data.RowBytes + _aux.RowBytes;
+
     /// <summary>The array is kept: it must not change afterwards. A null value is a delete.</summary>
     public void Set(ColumnFamily family, byte[] key, byte[]? value) => LayerOf(family).Set(key, value);
 
@@ -24,6 +33,13 @@ internal sealed class Overlay
     /// what lies below the overlay holds.
     /// </summary>
     public bool TryFind(ColumnFamily family, byte[] key, out byte[]? value) => LayerOf(family).TryFind(key, out value);
+
+    /// <summary>
+    /// By rising keys. Deleting the ranges first and then writing the rows gives the overlay's state.
+    /// </summary>
+    public IEnumerable<Row> Rows(ColumnFamily family) => LayerOf(family).Rows;
+
+    public IEnumerable<DeletedRange> Ranges(ColumnFamily family) => LayerOf(family).Ranges;
 
     public void Clear()
     {
@@ -43,14 +59,25 @@ internal sealed class Overlay
         private readonly SortedSet<Row> _rows = new(RowOrder.Instance);
         private readonly SortedSet<DeletedRange> _ranges = new(RangeOrder.Instance);
 
+        public IEnumerable<Row> Rows => _rows;
+
+        public IEnumerable<DeletedRange> Ranges => _ranges;
+
+        public int Count => _rows.Count + _ranges.Count;
+
+        public long RowBytes { get; private set; }
+
         public void Set(byte[] key, byte[]? value)
         {
             var row = new Row(key, value);
             if (!_rows.Add(row))
             {
-                _rows.Remove(row);
+                _rows.TryGetValue(row, out Row? earlier);
+                Remove(earlier!);
                 _rows.Add(row);
             }
+
+            RowBytes += row.Bytes;
         }
 
         public bool TryFind(byte[] key, out byte[]? value)
@@ -94,10 +121,17 @@ internal sealed class Overlay
         {
             _rows.Clear();
             _ranges.Clear();
+            RowBytes = 0;
         }
 
         private static byte[] Greater(byte[] one, byte[] other) =>
             one.AsSpan().SequenceCompareTo(other) > 0 ? one : other;
+
+        private void Remove(Row row)
+        {
+            _rows.Remove(row);
+            RowBytes -= row.Bytes;
+        }
 
         private void RemoveRows(byte[] start, byte[] end)
         {
@@ -111,7 +145,7 @@ internal sealed class Overlay
             {
                 if (row.Key.AsSpan().SequenceCompareTo(end) < 0)
                 {
-                    _rows.Remove(row);
+                    Remove(row);
                 }
             }
         }
@@ -121,9 +155,12 @@ internal sealed class Overlay
             : _ranges.GetViewBetween(new DeletedRange([], []), new DeletedRange(key, [])).Max;
     }
 
-    private sealed record Row(byte[] Key, byte[]? Value);
+    internal sealed record Row(byte[] Key, byte[]? Value)
+    {
+        public int Bytes => Key.Length + (Value?.Length ?? 0);
+    }
 
-    private sealed record DeletedRange(byte[] Start, byte[] End);
+    internal sealed record DeletedRange(byte[] Start, byte[] End);
 
     private sealed class RowOrder : IComparer<Row>
     {

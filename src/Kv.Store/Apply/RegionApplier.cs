@@ -94,7 +94,6 @@ internal sealed partial class RegionApplier
     private AppliedState _state;
     private OnceTable? _once;
     private Action<AppliedCommand>? _observer;
-    private byte[] _scratch = new byte[512];
 
     // The earliest end that values were given since the last Publish; 0 = none.
     private ulong _expiry;
@@ -230,10 +229,11 @@ internal sealed partial class RegionApplier
 
     /// <summary>
     /// Applies an entry that was looked at by <see cref="Check"/> into the batch; adds one result per command.
+    /// <paramref name="awaited"/> has the responses to its commands; null = no caller of this store waits for them.
     /// </summary>
     public void Apply(
         in Entry entry, ApplyBatch batch, GuardedWrite guarded, List<CommandResult> results,
-        Action<AppliedCommand>? observer)
+        IReadOnlyList<IAwaitedResponse>? awaited, Action<AppliedCommand>? observer)
     {
         Invariant.Require(entry.Index == _state.Index.Next() && StoppedBy is null);
         if (entry.Kind == EntryKind.Empty)
@@ -257,7 +257,7 @@ internal sealed partial class RegionApplier
             return;
         }
 
-        ApplyCommands(entry, batch, guarded, results);
+        ApplyCommands(entry, batch, guarded, results, awaited);
     }
 
     /// <summary>
@@ -274,7 +274,9 @@ internal sealed partial class RegionApplier
         }
     }
 
-    private void ApplyCommands(in Entry entry, ApplyBatch batch, GuardedWrite guarded, List<CommandResult> results)
+    private void ApplyCommands(
+        in Entry entry, ApplyBatch batch, GuardedWrite guarded, List<CommandResult> results,
+        IReadOnlyList<IAwaitedResponse>? awaited)
     {
         var reader = new EntryReader(entry.Data.Span);
         RegionDescriptor descriptor = Handle.Descriptor;
@@ -282,13 +284,15 @@ internal sealed partial class RegionApplier
         _state = _state with { Index = entry.Index, Term = entry.Term, RegionTime = regionTime };
         bool versionHolds = reader.Header.RegionVersion == descriptor.Epoch.Version;
         _once ??= OnceTable.Load(batch.Engine, descriptor, _outcomeBytesMax, _state.Floor, _state.Tail);
-        batch.Writer = this;
+        batch.SetWriter(this);
         Changes?.BeginEntry(_state.Revision);
-        while (reader.TryRead(out CommandReader command))
+        for (int place = 0; reader.TryRead(out CommandReader command); place++)
         {
-            results.Add(versionHolds
+            guarded.BeginCommand(awaited?[place]);
+            CommandResult result = versionHolds
                 ? ApplyCommand(ref command, descriptor, entry.Index, batch, guarded)
-                : new CommandResult(CommandStatus.EpochNotMatch, 0, 0, regionTime));
+                : new CommandResult(CommandStatus.EpochNotMatch, 0, 0, regionTime);
+            results.Add(awaited is null ? result with { Told = null } : result);
             Changes?.EndCommand(batch);
         }
 
@@ -341,7 +345,7 @@ internal sealed partial class RegionApplier
             }
         }
 
-        return Remember(identity, index, span, told);
+        return Remember(identity, index, span, told, guarded);
     }
 
     /// <summary>Each command that is decided has a revision of its own (Revision law).</summary>
@@ -353,13 +357,16 @@ internal sealed partial class RegionApplier
 
     /// <summary>
     /// Keeps the outcome of a command that was decided now, under the newest revision, and answers it.
+    /// <paramref name="guarded"/> has built <paramref name="told"/>; null = that holds no stored value.
     /// </summary>
     public CommandResult Remember(
-        in CommandIdentity identity, LogIndex index, scoped CommandSpan span, WriteResult? told)
+        in CommandIdentity identity, LogIndex index, scoped CommandSpan span, WriteResult? told,
+        GuardedWrite? guarded = null)
     {
         _once!.Record(
             identity, index, span.First, span.Last, _state.Revision, span.EndsBeforeLast,
             told is null ? null : RememberedResult.Of(told));
+        guarded?.OmitShortenedValues();
         _observer?.Invoke(new AppliedCommand(
             Handle.Id, index, identity, _state.Revision, told, span.First.ToArray(), span.Last.ToArray(),
             span.EndsBeforeLast));
@@ -399,20 +406,13 @@ internal sealed partial class RegionApplier
     public void NoteExpiry(ulong expiry) =>
         _expiry = expiry == 0 ? _expiry : _expiry == 0 ? expiry : Math.Min(_expiry, expiry);
 
-    private void Mutate(ApplyBatch batch, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
+    private static void Mutate(ApplyBatch batch, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
         ulong revision)
     {
         switch (kind)
         {
             case MutationKind.Put:
-                int length = StoredValue.HeaderBytes + value.Length;
-                if (_scratch.Length < length)
-                {
-                    _scratch = new byte[Math.Max(length, _scratch.Length * 2)];
-                }
-
-                StoredValue.Write(_scratch, revision, value);
-                batch.Put(ColumnFamily.Data, key, _scratch.AsSpan(0, length));
+                batch.PutPlain(key, value, revision);
                 break;
             case MutationKind.Delete:
                 batch.Delete(ColumnFamily.Data, key);

@@ -27,8 +27,7 @@ internal sealed class DiskRoom
     public DiskPicture Picture => Volatile.Read(ref _picture);
 
     /// <summary>Whether a mutation makes what is stored less, in the end.</summary>
-    public static bool FreesSpace(MutationKind kind) =>
-        kind is MutationKind.Delete or MutationKind.CompareAndDelete or MutationKind.DeleteRange;
+    public static bool FreesSpace(MutationKind kind) => Protocol.MutationKinds.Find(kind)?.Deletes == true;
 
     /// <summary>
     /// Takes in what is free now, what all data takes, and what others tell. True = the own state has changed.

@@ -47,7 +47,13 @@ public static class MetaRescue
             }
 
             rows.AddTo(batch);
-            regions.AddRange(kind == (byte)'R' ? rows.Found.Select(static row => PeerRecord.Decode(row.Value)) : []);
+            if (kind == (byte)'R')
+            {
+                regions.AddRange(rows.Found
+                    .Where(static row => !row.Key.AsSpan().SequenceEqual(MetaKeys.Spill))
+                    .Select(static row => PeerRecord.Decode(row.Value)));
+            }
+
             if (!rows.IsWhole && kind != Applied && !Spare.Contains(kind))
             {
                 lostKinds.Add((char)kind);

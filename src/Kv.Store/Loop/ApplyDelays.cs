@@ -7,7 +7,8 @@ namespace Kv.Store.Loop;
 /// <summary>
 /// Lets committed writes gather on a follower, where nobody waits for them. Applied together, the entries of a region
 /// share one row of applied state, one hand-over, and their way through the engine's memory table. To consensus this
-/// is an apply loop that is slow, on whose speed no law rests.
+/// is an apply loop that is slow, on whose speed no law rests. While the apply loop is far behind, entries that no
+/// caller waits for stay in the log, so that many regions can catch up in bounded memory (Memory law).
 /// </summary>
 internal sealed class ApplyDelays(LoopParts loop)
 {
@@ -19,6 +20,27 @@ internal sealed class ApplyDelays(LoopParts loop)
 
     // Oldest first. Each came with an entry, so LogBytesMax bounds them.
     private readonly Queue<(StorePeer Peer, Instant Since, long LogBytes)> _delays = new();
+
+    private readonly HashSet<StorePeer> _heldBack = [];
+
+    // Read by the apply loop.
+    private volatile bool _waitsForApply;
+
+    /// <summary>Whether peers wait for the apply loop to catch up.</summary>
+    public bool WaitsForApply => _waitsForApply;
+
+    private bool IsApplyBehind => loop.Apply.WaitingBytes > loop.Options.ApplyBytesMax;
+
+    /// <summary>Before the peer's core hands out committed entries.</summary>
+    public void HoldBackWhileBehind(StorePeer peer)
+    {
+        if (IsApplyBehind && peer.Writes.Proposed.Count == 0 && peer.Handle.Id != RegionId.System)
+        {
+            peer.Core.DelaysApply = true;
+            _heldBack.Add(peer);
+            _waitsForApply = true;
+        }
+    }
 
     /// <summary>The peer's core has taken this message.</summary>
     public void OnMessage(StorePeer peer, Message message)
@@ -59,6 +81,18 @@ internal sealed class ApplyDelays(LoopParts loop)
     /// <summary>Ends the delays that have lasted long enough.</summary>
     public void EndDue()
     {
+        if (_waitsForApply && !IsApplyBehind)
+        {
+            foreach (StorePeer peer in _heldBack)
+            {
+                peer.Core.DelaysApply = false;
+                loop.Peers.Touch(peer);
+            }
+
+            _heldBack.Clear();
+            _waitsForApply = false;
+        }
+
         while (_delays.TryPeek(out (StorePeer Peer, Instant Since, long LogBytes) oldest)
             && (loop.Now.MsSince(oldest.Since) >= loop.Options.ApplyDelayMs
                 || loop.Log.TotalBytes - oldest.LogBytes >= LogBytesMax))

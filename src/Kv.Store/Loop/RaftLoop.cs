@@ -98,7 +98,7 @@ internal sealed class RaftLoop : Pump
 
         _applyDoneMail.PostQuietly(done);
         Interlocked.MemoryBarrier();
-        if (done.Applier is { Handle.WakesOnApply: true })
+        if (done.Applier is { Handle.WakesOnApply: true } || Parts.Delays.WaitsForApply)
         {
             _applyDoneMail.WakeFor();
         }

@@ -43,6 +43,7 @@ internal sealed class Readies(LoopParts loop)
             }
 
             loop.Leaderships.Update(peer);
+            loop.Delays.HoldBackWhileBehind(peer);
             while (peer.Core.HasReady)
             {
                 Ready ready = peer.Core.TakeReady(loop.Now);

@@ -10,6 +10,9 @@ internal static class MetaKeys
     /// <summary>'R' region: descriptor and life state of this store's peer.</summary>
     public static byte[] Region(RegionId region) => WithRegion((byte)'R', region);
 
+    /// <summary>'R' 0, which is no region: a batch that was applied in parts must be finished (Memory law).</summary>
+    public static byte[] Spill => Region(new RegionId(0));
+
     public const int AppliedBytes = 9;
 
     /// <summary>'A' region: applied index and term, revision, region time, floor, newest outcomes.</summary>
@@ -100,7 +103,7 @@ internal static class MetaKeys
 
     public static byte[] InstallsEnd => [(byte)'P' + 1];
 
-    public static byte[] RegionsStart => [(byte)'R'];
+    public static byte[] RegionsStart => Region(RegionId.System);
 
     public static byte[] RegionsEnd => [(byte)'R' + 1];
 

@@ -54,19 +54,6 @@ public static class StoreMeta
         batch.Delete(ColumnFamily.Meta, MetaKeys.DataDamage(region));
     }
 
-    /// <summary>Regions with a record in meta, dead ones included.</summary>
-    public static int CountRegions(IEngineReader engine)
-    {
-        int count = 0;
-        using IEngineIterator rows = engine.Iterate(ColumnFamily.Meta, MetaKeys.RegionsStart, MetaKeys.RegionsEnd);
-        for (rows.SeekToFirst(); rows.Valid; rows.Next())
-        {
-            count++;
-        }
-
-        return count;
-    }
-
     internal static IEnumerable<PeerRecord> ReadRegions(IEngineReader engine)
     {
         using IEngineIterator rows = engine.Iterate(ColumnFamily.Meta, MetaKeys.RegionsStart, MetaKeys.RegionsEnd);

@@ -14,6 +14,9 @@ internal sealed class WriteProposals(LoopParts loop)
     private const int GatherMsMax = 5;
     private const int GatherCountMax = 64;
 
+    /// <summary>Small writes can rewrite large values. An entry of this cost is applied without a spill.</summary>
+    private const long EntryCostTarget = 4 * 1024 * 1024;
+
     private readonly List<StorePeer> _proposers = [];
     private readonly List<byte[]> _commands = [];
     private readonly List<PendingWrite> _batch = [];
@@ -136,6 +139,7 @@ internal sealed class WriteProposals(LoopParts loop)
         loop.Sleep.Wake(peer);
         ulong version = peer.Handle.Descriptor.Epoch.Version;
         int bytes = 0;
+        long cost = 0;
         foreach (PendingWrite write in peer.Writes.Gathered)
         {
             if (WhyNot(peer, write) is { } refused)
@@ -146,15 +150,18 @@ internal sealed class WriteProposals(LoopParts loop)
 
             if (_batch.Count > 0
                 && (bytes + write.Command.Length > loop.Options.EntryBytesTarget
+                    || cost + write.Cost > EntryCostTarget
                     || _batch.Count == EntryCodec.CommandCountMax
                     || Buggify.At("store.entry.single")))
             {
                 ProposeBatch(peer, version);
                 bytes = 0;
+                cost = 0;
             }
 
             _batch.Add(write);
             bytes += write.Command.Length;
+            cost += write.Cost;
         }
 
         if (_batch.Count > 0)

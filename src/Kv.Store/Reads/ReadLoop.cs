@@ -1,7 +1,6 @@
 // Owns scans, multi-gets, confirmed reads and gets that need the disk: work that may take long, kept off the raft and
 // apply loops and off the threads that receive. Each page of a scan is a read of its own. A read under lease is checked
 // by the gate around the moment its view is taken (Read law).
-using System.Buffers;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
@@ -24,28 +23,12 @@ internal sealed class ReadLoop : Pump
     /// <summary>Dead values that a page passes over; the next one goes on from there.</summary>
     private const int DeadPerPageMax = 10_000;
 
-    private static readonly ReadOnlySpanAction<byte, GetResult> FillWhole = static (stored, result) =>
-    {
-        ReadOnlySpan<byte> value = StoredValue.Read(stored, out ulong revision, out ulong expiry);
-        result.Found = true;
-        result.Value = ByteString.CopyFrom(value);
-        result.Revision = revision;
-        result.TtlMs = expiry;
-    };
-
-    private static readonly ReadOnlySpanAction<byte, GetResult> FillExists = static (stored, result) =>
-    {
-        StoredValue.Read(stored, out ulong revision, out ulong expiry);
-        result.Found = true;
-        result.Revision = revision;
-        result.TtlMs = expiry;
-    };
-
     private readonly IEngine _engine;
     private readonly TimeProvider _clock;
     private readonly RegionClock _regionClock;
     private readonly Limits _limits;
-    private readonly Mailbox<ReadRequest> _mailbox;
+    private readonly FairMailbox<ReadRequest> _mailbox;
+    private readonly Action<ReadRequest> _serve;
     private Func<ReadRequest, bool>? _askRaft;
     private Action<ReadRequest, byte[], ulong>? _endDue;
     private Action<RegionHandle, byte[]>? _lookAt;
@@ -58,7 +41,8 @@ internal sealed class ReadLoop : Pump
         _clock = clock;
         _regionClock = regionClock;
         _limits = limits;
-        _mailbox = new Mailbox<ReadRequest>(this, waitingMax);
+        _mailbox = new FairMailbox<ReadRequest>(waitingMax, Wake);
+        _serve = Serve;
     }
 
     public override string Name { get; }
@@ -77,25 +61,21 @@ internal sealed class ReadLoop : Pump
     /// <summary>Told of keys whose lease may be over. Set once while the store is composed.</summary>
     public void SetLookAt(Action<RegionHandle, byte[]> lookAt) => _lookAt = lookAt;
 
-    public bool TryPost(ReadRequest read) => _mailbox.TryPost(read);
+    public bool TryPost(ReadRequest read) => _mailbox.TryPost(read.Sink.Memory?.Tenant, read);
 
-    public override bool RunOnce()
+    public override bool RunOnce() => _mailbox.Serve(_serve);
+
+    private void Serve(ReadRequest read)
     {
-        List<ReadRequest> reads = _mailbox.Drain();
-        foreach (ReadRequest read in reads)
+        try
         {
-            try
-            {
-                Run(read);
-            }
-            catch (EngineDamagedException)
-            {
-                // The raft loop hears of it from the engine (Damage law).
-                read.Fail(Errors.DataDamaged(read.Region));
-            }
+            Run(read);
         }
-
-        return reads.Count > 0;
+        catch (EngineDamagedException)
+        {
+            // The raft loop hears of it from the engine (Damage law).
+            read.Fail(Errors.DataDamaged(read.Region));
+        }
     }
 
     private void Run(ReadRequest read)
@@ -107,7 +87,18 @@ internal sealed class ReadLoop : Pump
             return;
         }
 
+        if (read.Measure is not null)
+        {
+            if (read.Measure() is { } error)
+            {
+                read.Fail(error);
+            }
+
+            return;
+        }
+
         RegionHandle region = read.Region;
+        read.CopyCount = region.CopyCount;
         ReadGate? before = read.GateSeen ?? region.Gate;
         RegionDescriptor descriptor = region.Descriptor;
         if (read.Version != 0 && descriptor.Epoch.Version != read.Version)
@@ -199,7 +190,7 @@ internal sealed class ReadLoop : Pump
     private bool IsPutOff(ReadRequest read, ReadGate? before)
     {
         read.GateSeen = before;
-        return Buggify.At("store.read.lateView") && _mailbox.TryPost(read);
+        return Buggify.At("store.read.lateView") && TryPost(read);
     }
 
     /// <summary>
@@ -227,6 +218,12 @@ internal sealed class ReadLoop : Pump
             return false;
         }
 
+        if (region.WasCopiedSince(read.CopyCount))
+        {
+            read.Fail(Errors.Copying(region));
+            return false;
+        }
+
         if (read.Key is not null && !descriptor.Contains(read.Key))
         {
             // It was routed by no version, and the region has become smaller since.
@@ -236,6 +233,21 @@ internal sealed class ReadLoop : Pump
 
         return true;
     }
+
+    /// <summary>Memory law: if the response did not fit, the read was answered.</summary>
+    private static bool FailsForMemory(ReadRequest read)
+    {
+        if (read.Sink.Memory?.Rejection is not { } rejection)
+        {
+            return false;
+        }
+
+        read.Fail(rejection);
+        return true;
+    }
+
+    private static ValueTarget TargetOf(ReadRequest read, GetResult result) =>
+        new(result, read.ExistsOnly, read.Sink.Memory);
 
     private void FailHeld(ReadRequest read, byte[] key, Hold hold) => read.Fail(
         Errors.KeyHeld(key, hold, Math.Max(_regionClock.Now(), read.Region.RegionTime)));
@@ -254,8 +266,13 @@ internal sealed class ReadLoop : Pump
         // Verdict law: before the view.
         Hold? hold = read.Region.Holds?.Blocking(read.Key);
         var result = new GetResult();
-        _engine.TryRead(ColumnFamily.Data, read.Key, result, FillerOf(read.ExistsOnly));
+        _engine.TryRead(ColumnFamily.Data, read.Key, TargetOf(read, result), ValueTarget.Fill);
         bool isDue = result.TtlMs > 0 && IsDue(read, ref result);
+        if (FailsForMemory(read))
+        {
+            return;
+        }
+
         if (!read.Confirmed && !ReadGate.Holds(before, read.Region.Gate, Instant.Now(_clock)))
         {
             AskRaft(read);
@@ -288,7 +305,7 @@ internal sealed class ReadLoop : Pump
     {
         using IEngineSnapshot view = _engine.Snapshot();
         result = new GetResult();
-        view.TryRead(ColumnFamily.Data, read.Key, result, FillerOf(read.ExistsOnly));
+        view.TryRead(ColumnFamily.Data, read.Key, TargetOf(read, result), ValueTarget.Fill);
         if ((result.TtlMs & StoredValue.Lease) != 0
             && AuxRecord.ReadExpiry(view.Get(ColumnFamily.Aux, read.Key)) <= _regionClock.Now(read.Region))
         {
@@ -298,10 +315,6 @@ internal sealed class ReadLoop : Pump
 
         return new ViewTime(view, read.Region, _regionClock).Judge(result) == Ending.Due;
     }
-
-    /// <summary>What makes a result of a stored value.</summary>
-    internal static ReadOnlySpanAction<byte, GetResult> FillerOf(bool existsOnly) =>
-        existsOnly ? FillExists : FillWhole;
 
     /// <summary>All keys from one view, under one look at the gate; a prefix of them when they are too many.</summary>
     private void RunMultiGet(ReadRequest read, byte[][] keys, ReadGate? before, RegionDescriptor descriptor)
@@ -345,7 +358,17 @@ internal sealed class ReadLoop : Pump
             }
 
             var result = new GetResult();
-            view.TryRead(ColumnFamily.Data, keys[i], result, FillerOf(read.ExistsOnly));
+            ValueTarget target = TargetOf(read, result) with
+            {
+                BytesBefore = bytes + ((long)i * MessageCost.ResponseItemBytes),
+                BytesAfter = i + 1 < most ? _limits.ScanPageBytesMax - bytes : 0,
+            };
+            view.TryRead(ColumnFamily.Data, keys[i], target, ValueTarget.Fill);
+            if (FailsForMemory(read))
+            {
+                return;
+            }
+
             if (time.Judge(result) == Ending.Due)
             {
                 _endDue!(read, keys[i], result.Revision);
@@ -376,10 +399,8 @@ internal sealed class ReadLoop : Pump
     {
         ScanRequest scan = read.Scan!;
         var page = new ScanResponse { RegionTime = read.Region.RegionTime };
-        int rowsMax = scan.Limit == 0 ? _limits.ScanPageRowsMax : (int)Math.Min(scan.Limit, (
-            uint)_limits.ScanPageRowsMax);
-        long bytesMax = scan.BytesMax == 0 ? _limits.ScanPageBytesMax : Math.Min(scan.BytesMax, (
-            uint)_limits.ScanPageBytesMax);
+        int rowsMax = Bound(scan.Limit, _limits.ScanPageRowsMax);
+        int bytesMax = Bound(scan.BytesMax, _limits.ScanPageBytesMax);
         long bytes = 0;
         if (scan.Reverse)
         {
@@ -419,8 +440,14 @@ internal sealed class ReadLoop : Pump
 
             if (passed is null)
             {
-                row.Value = scan.KeysOnly ? ByteString.Empty : ByteString.CopyFrom(value);
-                bytes += rows.Key.Length + row.Value.Length;
+                value = scan.KeysOnly ? default : value;
+                bytes += rows.Key.Length + value.Length;
+                if (!read.TryFitPage(bytes, page.Rows.Count, bytesMax))
+                {
+                    return true;
+                }
+
+                row.Value = ByteString.CopyFrom(value);
                 page.Rows.Add(row);
             }
             else
@@ -437,6 +464,9 @@ internal sealed class ReadLoop : Pump
         read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, Scan = page });
         return true;
     }
+
+    /// <summary>The caller's bound of a page, where it is below the store's; 0 = it has named none.</summary>
+    internal static int Bound(uint asked, int most) => asked == 0 ? most : (int)Math.Min(asked, (uint)most);
 
     private static void Move(IEngineIterator rows, bool reverse)
     {

@@ -39,6 +39,14 @@ internal sealed class ReadRequest
     /// </summary>
     public Action? Then { get; set; }
 
+    /// <summary>
+    /// Called inside a read loop in place of a read: measures a write, and proposes it or returns why not.
+    /// </summary>
+    public Func<RegionError?>? Measure { get; init; }
+
+    /// <summary>The region's <see cref="RegionHandle.CopyCount"/> before the view was taken.</summary>
+    public int CopyCount { get; set; }
+
     /// <summary>A ReadIndex round has shown that a view taken from now on is linearizable.</summary>
     public bool Confirmed { get; set; }
 
@@ -47,6 +55,19 @@ internal sealed class ReadRequest
 
     /// <summary>The gate that a read loop saw first, while its view is still to be taken.</summary>
     public ReadGate? GateSeen { get; set; }
+
+    /// <inheritdoc cref="RequestMemory.TryFitPage"/>
+    /// <returns>False = the read has failed.</returns>
+    public bool TryFitPage(long bytes, int rowCount, long bytesMax)
+    {
+        if (Sink.Memory is not { } memory || memory.TryFitPage(bytes, rowCount, bytesMax))
+        {
+            return true;
+        }
+
+        Fail(memory.Rejection!);
+        return false;
+    }
 
     public void Fail(RegionError error)
     {

@@ -33,6 +33,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     private long _stampTime;
     private long _applied;
     private long _appliedTerm;
+    private int _copyCount;
 
     // Written by the apply loop; null = there were none since the peer was loaded.
     private volatile Transactions.HoldSet? _holds;
@@ -268,6 +269,18 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// From now on, what is applied is noted again. To be called before <see cref="Applied"/> is read.
     /// </summary>
     public void ClearNoted() => Interlocked.Exchange(ref _isNoted, 0);
+
+    /// <summary>
+    /// Odd while the engine has only a part of an applied batch (Memory law). A reader notes it before it takes its
+    /// view, and passes it to <see cref="WasCopiedSince"/> afterwards.
+    /// </summary>
+    public int CopyCount => Volatile.Read(ref _copyCount);
+
+    public bool WasCopiedSince(int copyCount) => int.IsOddInteger(copyCount) || CopyCount != copyCount;
+
+    public void BeginCopy() => Invariant.Require(int.IsOddInteger(Interlocked.Increment(ref _copyCount)));
+
+    public void EndCopy() => Invariant.Require(int.IsEvenInteger(Interlocked.Increment(ref _copyCount)));
 
     public long AddProposalBytes(long bytes) => Interlocked.Add(ref _proposalBytes, bytes);
 

@@ -99,6 +99,18 @@ internal static class Errors
         ServerIsBusy = new ServerIsBusy { Reason = reason, RetryAfterMs = retryAfterMs },
     };
 
+    /// <summary>The caller has to reserve more memory, and ask again.</summary>
+    public static RegionError ResponseTooLarge(long bytes)
+    {
+        RegionError error = Busy("the response would be larger than response_bytes_max", 0);
+        error.ServerIsBusy.ResponseBytes = (uint)Math.Min(bytes, uint.MaxValue);
+        return error;
+    }
+
+    /// <summary>The region's rows are being copied to their places (Memory law).</summary>
+    public static RegionError Copying(RegionHandle region) =>
+        Busy($"a large write to region {region.Id} is being applied", 20);
+
     public static RegionError Merging(RegionHandle region) =>
         Busy($"region {region.Id} is being merged with its neighbour", MergingRetryMs);
 

@@ -72,7 +72,7 @@ internal sealed class Forwarding(
 
             if (ids.Incarnation == incarnation.Value && ids.TryAdd(message.Id))
             {
-                submitHere(request, new Reply(context.Transport, from, incarnation, message.Id));
+                Submit(request, new Reply(context, from, incarnation, message.Id));
             }
         }
         else if (message.Response is { } response && _waiting.GetValueOrDefault(message.Id) is { } waiting
@@ -103,6 +103,18 @@ internal sealed class Forwarding(
         }
     }
 
+    private void Submit(Request request, Reply reply)
+    {
+        if (reply.Memory.Begin(context.Shares.Store, request) is { } busy)
+        {
+            reply.OnResponse(new Response { Id = request.Id, Error = busy });
+        }
+        else
+        {
+            submitHere(request, reply);
+        }
+    }
+
     private void Answer(Waiting waiting, Response response)
     {
         _waiting.Remove(waiting.Sent.Id);
@@ -113,11 +125,14 @@ internal sealed class Forwarding(
     private sealed record Waiting(
         Forwarded Sent, StoreId Leader, IResponseSink Sink, RegionHandle Region, int Bytes, Instant Deadline);
 
-    private sealed class Reply(ITransport transport, StoreId to, Incarnation incarnation, ulong id) : IResponseSink
+    private sealed class Reply(StoreContext context, StoreId to, Incarnation incarnation, ulong id) : IResponseSink
     {
-        public void OnResponse(Response response) => transport.TrySend(to, Lane.Append, new StoreEnvelope
+        public RequestMemory Memory { get; } = new(context.Shares);
+
+        public void OnResponse(Response response) => context.Transport.TrySend(to, Lane.Append, new StoreEnvelope
         {
-            Forwarded = { new Forwarded { Id = id, ToIncarnation = incarnation.Value, Response = response } },
+            Forwarded =
+                { new Forwarded { Id = id, ToIncarnation = incarnation.Value, Response = Memory.End(response) } },
         });
     }
 

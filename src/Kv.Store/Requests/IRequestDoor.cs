@@ -26,5 +26,8 @@ public interface IResponseSink
     /// <summary>Where the store notes the request's progress; null = nobody measures it.</summary>
     RequestTimes? Times => null;
 
+    /// <summary>Where the store reserves the response before it builds it; null = the store's own request.</summary>
+    RequestMemory? Memory => null;
+
     void OnResponse(Response response);
 }

@@ -30,7 +30,8 @@ internal static class MutationChecks
         if (write.Mutations.Count > limits.BatchCountMax)
         {
             return Errors.Invalid("mutations",
-                $"the write holds {write.Mutations.Count} mutations, at most {limits.BatchCountMax} are allowed");
+                $"the write holds {write.Mutations.Count} mutations, at most {limits.BatchCountMax} are allowed "
+                    + "(limits.batchCountMax)");
         }
 
         if (write.FirstIndex > int.MaxValue - (uint)write.Mutations.Count)
@@ -53,7 +54,9 @@ internal static class MutationChecks
         }
 
         return bytes > limits.BatchBytesMax
-            ? Errors.Invalid("mutations", $"the write has {bytes} bytes, at most {limits.BatchBytesMax} are allowed")
+            ? Errors.Invalid(
+                "mutations",
+                $"the write has {bytes} bytes, at most {limits.BatchBytesMax} are allowed (limits.batchBytesMax)")
             : null;
     }
 
@@ -65,75 +68,69 @@ internal static class MutationChecks
         }
 
         return key.Length > bytesMax
-            ? Errors.Invalid("key", $"the key has {key.Length} bytes, at most {bytesMax} are allowed")
+            ? Errors.Invalid(
+                "key", $"the key has {key.Length} bytes, at most {bytesMax} are allowed (limits.keyBytesMax)")
             : null;
     }
 
     private static RegionError? Check(Mutation mutation, Limits limits, ProtocolInForce protocol)
     {
-        if (mutation.Kind is < MutationKind.Put or > MutationKind.SequenceReset
-            && Newer(mutation, protocol) is { } refused)
+        if (MutationKinds.Find(mutation.Kind) is not { } row)
         {
-            return refused;
+            return Errors.Invalid("mutations", $"mutation kind {(int)mutation.Kind} is not known to this store");
         }
 
-        if (mutation.Kind == MutationKind.DeleteRange)
+        if (row.Protocol > ProtocolVersion.Oldest && protocol.Current < row.Protocol)
         {
-            return Range(mutation, limits) ?? Unused(mutation);
+            return Errors.Invalid(
+                "mutations",
+                $"a mutation of kind {mutation.Kind} needs protocol {row.Protocol}, and protocol {protocol.Current} is "
+                    + "active: finish the rolling upgrade; 'kvctl upgrade status' lists the stores");
         }
 
-        bool deletes = mutation.Kind is MutationKind.Delete or MutationKind.CompareAndDelete;
-        if (Key(mutation.Key.Span, deletes ? limits.KnownKeyBytesMax : limits.KeyBytesMax) is { } wrong)
+        if (row.Takes(MutationFields.TtlMs) && Ttl(mutation) is { } wrongTtl)
+        {
+            return wrongTtl;
+        }
+
+        if (row.Takes(MutationFields.EndKey))
+        {
+            return Range(mutation, limits) ?? Unused(mutation, row);
+        }
+
+        if (Key(mutation.Key.Span, row.Deletes ? limits.KnownKeyBytesMax : limits.KeyBytesMax) is { } wrong)
         {
             return wrong;
         }
 
         if (mutation.Value.Length > limits.ValueBytesMax)
         {
-            return Errors.Invalid("value",
-                $"the value has {mutation.Value.Length} bytes, at most {limits.ValueBytesMax} are allowed");
+            return TooLarge("value", "value", mutation.Value.Length, limits);
         }
 
-        if (mutation.Kind is MutationKind.CompareAndPut or MutationKind.CompareAndDelete or MutationKind.Check
-                or MutationKind.Touch
-            && Expected(mutation, limits) is { } unexpected)
+        if (row.Takes(MutationFields.Expected) && Expected(mutation, limits) is { } unexpected)
         {
             return unexpected;
         }
 
         return mutation.Number < 0 && mutation.Kind != MutationKind.Add
             ? Errors.Invalid("number", $"a sequence cannot go by or to {mutation.Number}; 0 is the least")
-            : Unused(mutation);
+            : Unused(mutation, row);
     }
 
-    /// <summary>Kinds that not every store of the cluster may know.</summary>
-    private static RegionError? Newer(Mutation mutation, ProtocolInForce protocol)
+    private static RegionError TooLarge(string field, string what, int bytes, Limits limits) => Errors.Invalid(
+        field, $"the {what} has {bytes} bytes, at most {limits.ValueBytesMax} are allowed (limits.valueBytesMax)");
+
+    private static RegionError? Ttl(Mutation mutation) => mutation.Kind switch
     {
-        if (mutation.Kind is < MutationKind.Put or > MutationKind.PutKeepingTtl)
-        {
-            return Errors.Invalid("mutations", $"mutation kind {(int)mutation.Kind} is not known to this store");
-        }
-
-        uint needed = mutation.Kind == MutationKind.PutKeepingTtl ? ProtocolVersion.KeptTtl : ProtocolVersion.Expiry;
-        if (protocol.Current < needed)
-        {
-            return Errors.Invalid(
-                "mutations",
-                $"a mutation of kind {mutation.Kind} needs protocol {needed}, and protocol {protocol.Current} is "
-                    + "active: finish the rolling upgrade; 'kvctl upgrade status' lists the stores");
-        }
-
-        return mutation.Kind switch
-        {
-            MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs is 0 or > TtlMsMax => Errors.Invalid(
-                "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
-            MutationKind.Add or MutationKind.PutKeepingTtl when mutation.TtlMs > TtlMsMax => Errors.Invalid(
-                "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; at most 100 years are allowed"),
-            MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
-                "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
-            _ => null,
-        };
-    }
+        MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs is 0 or > TtlMsMax => Errors.Invalid(
+            "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
+        MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
+            "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
+        _ when mutation.TtlMs > TtlMsMax => Errors.Invalid(
+            "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; at most 100 years are allowed"),
+        _ => null,
+    };
 
     private static RegionError? Expected(Mutation mutation, Limits limits)
     {
@@ -141,8 +138,7 @@ internal static class MutationChecks
         switch (expected?.KindCase)
         {
             case Expectation.KindOneofCase.Value when expected.Value.Length > limits.ValueBytesMax:
-                return Errors.Invalid("expected", $"the expected value has {expected.Value.Length} bytes, at most"
-                    + $" {limits.ValueBytesMax} are allowed");
+                return TooLarge("expected", "expected value", expected.Value.Length, limits);
             case Expectation.KindOneofCase.Value:
                 return null;
             case Expectation.KindOneofCase.Revision:
@@ -183,24 +179,19 @@ internal static class MutationChecks
     }
 
     /// <summary>A field that the kind has no use for: whoever set it expects something that would not happen.</summary>
-    private static RegionError? Unused(Mutation mutation)
+    private static RegionError? Unused(Mutation mutation, MutationRow row)
     {
-        MutationKind kind = mutation.Kind;
-        string? field =
-            mutation.Expected is not null && kind is not (MutationKind.CompareAndPut or MutationKind.CompareAndDelete
-                or MutationKind.Check or MutationKind.Touch)
-                ? "expected"
-            : !mutation.EndKey.IsEmpty && kind != MutationKind.DeleteRange ? "end_key"
-            : mutation.Number != 0 && kind is not (MutationKind.Sequence or MutationKind.SequenceReset
-                or MutationKind.Add) ? "number"
-            : mutation.TtlMs != 0 && kind is not (MutationKind.PutExpiring or MutationKind.PutLease
-                or MutationKind.Touch or MutationKind.Add or MutationKind.PutKeepingTtl) ? "ttl_ms"
-            : !mutation.Value.IsEmpty && kind is not (MutationKind.Put or MutationKind.PutIfAbsent
-                or MutationKind.CompareAndPut or MutationKind.GetAndPut or MutationKind.PutExpiring
-                or MutationKind.Append or MutationKind.PutLease or MutationKind.PutKeepingTtl) ? "value"
-            : null;
+        string? field = mutation switch
+        {
+            { Expected: not null } when !row.Takes(MutationFields.Expected) => "expected",
+            { EndKey.IsEmpty: false } when !row.Takes(MutationFields.EndKey) => "end_key",
+            { Number: not 0 } when !row.Takes(MutationFields.Number) => "number",
+            { TtlMs: not 0 } when !row.Takes(MutationFields.TtlMs) => "ttl_ms",
+            { Value.IsEmpty: false } when !row.Takes(MutationFields.Value) => "value",
+            _ => null,
+        };
         return field is null
             ? null
-            : Errors.Invalid(field, $"a mutation of kind {kind} has no use for the field {field}");
+            : Errors.Invalid(field, $"a mutation of kind {row.Kind} has no use for the field {field}");
     }
 }

@@ -10,9 +10,20 @@ namespace Kv.Store.Requests;
 /// </summary>
 internal sealed class PendingWrite(
     ulong requestId, IResponseSink sink, RegionHandle region, ulong version, byte[] command, Instant deadline,
-        ProposalCredits credits)
+        ProposalCredits credits) : IAwaitedResponse
 {
+    private readonly Tenant _tenant = sink.Memory?.Tenant ?? credits.Shares.Store;
     private int _answered;
+
+    // Of the apply loop, which must not touch the sink: the write may expire at any time.
+    private long _valueBytes;
+    private long _unforeseenBytes;
+
+    /// <summary>The credits that it holds.</summary>
+    public long Cost { get; init; }
+
+    /// <summary>The stored values for which its response has memory.</summary>
+    public long ReservedValueBytes { get; init; }
 
     public RegionHandle Region => region;
 
@@ -46,6 +57,44 @@ internal sealed class PendingWrite(
 
     public bool IsAnswered => Volatile.Read(ref _answered) != 0;
 
+    /// <summary>Values have grown since admission only by writes in flight, which bounds what is taken here.</summary>
+    public bool TryReserveValue(int bytes, bool isReplaced)
+    {
+        if (IsAnswered)
+        {
+            return false;
+        }
+
+        FairPool memory = credits.Shares.Memory;
+        long missing = _valueBytes + bytes - ReservedValueBytes - _unforeseenBytes;
+        if (missing > 0)
+        {
+            if (isReplaced)
+            {
+                memory.Take(_tenant, missing);
+            }
+            else if (!memory.TryTake(_tenant, missing, FairShare.PriorityOf(missing, isUrgent: false)))
+            {
+                return false;
+            }
+
+            _unforeseenBytes += missing;
+        }
+
+        _valueBytes += bytes;
+        return true;
+    }
+
+    /// <summary>The apply loop is done with it.</summary>
+    public void ReleaseValues()
+    {
+        if (_unforeseenBytes > 0)
+        {
+            credits.Shares.Memory.Return(_tenant, _unforeseenBytes);
+            _unforeseenBytes = 0;
+        }
+    }
+
     /// <summary>
     /// Answers that it was decided; <paramref name="told"/> is the answer of a write with more to tell than its
     /// revision.
@@ -75,7 +124,7 @@ internal sealed class PendingWrite(
             return;
         }
 
-        credits.Return(region, command.Length);
+        credits.Return(region, _tenant, Cost);
         sink.Times?.Entry = Entry;
         sink.OnResponse(response);
     }

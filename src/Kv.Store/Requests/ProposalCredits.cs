@@ -1,42 +1,57 @@
 using Kv.Base;
+using Kv.Protocol.V1;
 
 namespace Kv.Store.Requests;
 
 /// <summary>
-/// Bytes of proposals that a store has let in and not yet answered. The system region draws on a share of its own, so
-/// that user work cannot starve it (System region law).
+/// The cost of the proposals that a store has let in and not yet answered. Tenants share it, in the store and in each
+/// region. The system region draws on a share of its own, so that user work cannot starve it (System region law).
 /// </summary>
-internal sealed class ProposalCredits(long bytesMax, long bytesPerRegionMax)
+internal sealed class ProposalCredits(Shares shares, long bytesPerRegionMax)
 {
-    private long _bytes;
+    private readonly FairPool _pool = shares.Writes;
 
-    public long Bytes => Volatile.Read(ref _bytes);
+    public long Bytes => _pool.Used;
 
-    public bool TryTake(RegionHandle region, int bytes)
+    public Shares Shares => shares;
+
+    /// <summary>
+    /// What a write counts: its bytes and the work that it causes, so far as that still lets it pass.
+    /// </summary>
+    public long CostOf(int commandBytes, long workBytes) =>
+        Math.Max(commandBytes, Math.Min(commandBytes + workBytes, Math.Min(_pool.Limit, bytesPerRegionMax) / 2));
+
+    /// <summary>Null = the credits were taken.</summary>
+    public RegionError? Take(RegionHandle region, Tenant tenant, long cost, bool isUrgent)
     {
-        if (region.AddProposalBytes(bytes) > bytesPerRegionMax)
+        Priority priority = FairShare.PriorityOf(cost, isUrgent);
+        bool isSystem = region.Descriptor.IsSystem;
+        if (!isSystem && !_pool.TryTake(tenant, cost, priority))
         {
-            region.AddProposalBytes(-bytes);
-            return false;
+            return _pool.Reject(tenant);
         }
 
-        if (!region.Descriptor.IsSystem && Interlocked.Add(ref _bytes, bytes) > bytesMax)
+        // A region's own limit matters only where it is below the store's.
+        long inRegion = region.AddProposalBytes(cost);
+        long own = isSystem ? inRegion : Math.Min(inRegion, tenant.Used(Resource.Writes));
+        bool isLimited = isSystem || bytesPerRegionMax < _pool.Limit;
+        if (isLimited && !FairShare.Allows(own, inRegion, FairShare.LimitFor(priority, bytesPerRegionMax)))
         {
-            Interlocked.Add(ref _bytes, -bytes);
-            region.AddProposalBytes(-bytes);
-            return false;
+            Return(region, tenant, cost);
+            return Errors.Busy(
+                $"too many bytes of writes wait in region {region.Id} (raft.proposalBytesPerRegionMax)", 50);
         }
 
-        return true;
+        return null;
     }
 
-    public void Return(RegionHandle region, int bytes)
+    public void Return(RegionHandle region, Tenant tenant, long cost)
     {
-        long left = region.AddProposalBytes(-bytes);
+        long left = region.AddProposalBytes(-cost);
         Invariant.Require(left >= 0);
         if (!region.Descriptor.IsSystem)
         {
-            Interlocked.Add(ref _bytes, -bytes);
+            _pool.Return(tenant, cost);
         }
     }
 }

@@ -79,8 +79,7 @@ internal static class StepChecks
     {
         foreach (Mutation mutation in step.Mutations)
         {
-            if (mutation.Kind is not (MutationKind.Check or MutationKind.Put or MutationKind.Delete
-                or MutationKind.PutExpiring or MutationKind.PutKeepingTtl or MutationKind.Add or MutationKind.Append))
+            if (MutationKinds.Find(mutation.Kind) is not { IsInTransactions: true })
             {
                 return Errors.Invalid("mutations", $"a transaction has no mutation of kind {mutation.Kind}");
             }

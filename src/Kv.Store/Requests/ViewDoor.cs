@@ -119,6 +119,11 @@ internal sealed class ViewDoor(
             return Errors.Busy(full, 1_000);
         }
 
+        if (views.Owners.WhyNoRoom(TenantOf(sink), Instant.Now(context.Clock)) is { } limited)
+        {
+            return limited;
+        }
+
         ReadRequest read = NewRound(region, request, sink);
         read.Then = () => sink.OnResponse(new Response
         {
@@ -134,7 +139,8 @@ internal sealed class ViewDoor(
         ViewStep step = request.View;
         return views.WhyNotOpen() is { } full
             ? Errors.Busy(full, 1_000)
-            : Order(region, request, new RegionCommand
+            : views.Owners.Open(step.ViewId, TenantOf(sink), Instant.Now(context.Clock))
+            ?? Order(region, request, new RegionCommand
             {
                 OpenView = new OpenView
                 {
@@ -162,8 +168,9 @@ internal sealed class ViewDoor(
         AnyPeer = false,
     };
 
-    private Instant DeadlineOf(Request request) =>
-        Instant.Now(context.Clock).PlusMs(context.Options.TimeOf(request.TimeoutMs));
+    private Tenant TenantOf(IResponseSink sink) => sink.Memory?.Tenant ?? context.Shares.Store;
+
+    private Instant DeadlineOf(Request request) => context.DeadlineOf(request.TimeoutMs);
 
     private RegionError? Order(
         RegionHandle region, Request request, RegionCommand order, int pauseMs, IResponseSink sink)

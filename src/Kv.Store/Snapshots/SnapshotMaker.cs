@@ -41,6 +41,9 @@ internal sealed class SnapshotMaker : IDisposable
 
     public LogIndex Index => _applied.Index;
 
+    /// <summary>Whether the view may lack rows of an applied entry (Memory law).</summary>
+    public bool IsIncomplete => Spill.IsCopying(_view);
+
     /// <summary>Takes the view; null when no live peer of the region is in it.</summary>
     public static SnapshotMaker? Begin(IEngine engine, SnapshotFiles files, ulong number, RegionId region)
     {

@@ -182,6 +182,12 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
                 return false;
             }
 
+            if (outgoing.Maker?.IsIncomplete == true)
+            {
+                Fail(outgoing, "a large write is being applied here");
+                return false;
+            }
+
             if (outgoing.Maker?.Record.Descriptor.PeerOf(outgoing.Wish.To.Id) is null)
             {
                 Fail(outgoing, $"peer {outgoing.Wish.To.Id} does not belong to it here");

@@ -1,6 +1,6 @@
 // Owns what transactions have left in one region, as apply knows it: the batch being built included. A copy of what aux
-// says, read from there when the region has any (Verdict law). Invariant: both indexes name exactly what the marks
-// hold.
+// says, without the values, read from there when the region has any (Verdict law). Invariant: both indexes name exactly
+// what the marks hold.
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
@@ -98,7 +98,7 @@ internal sealed class HoldTable
             return;
         }
 
-        _marks.Add(key, marks);
+        _marks.Add(key, marks.WithoutValues());
         foreach (Hold hold in marks.Holds)
         {
             if (!_held.TryGetValue(hold.Transaction, out SortedSet<byte[]>? keys))

@@ -19,6 +19,9 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts)
     /// <summary>The hold that keeps others from reading the key; null = they may.</summary>
     public Hold? Blocking => Array.Find(holds, static hold => hold.Blocks);
 
+    /// <summary>Whether a hold will put a value.</summary>
+    public bool HasValues => Array.Exists(holds, static hold => hold.Kind == HoldKind.Put);
+
     /// <summary>
     /// Whether a transaction holds the key, by the record beside it: then time stands still for its value.
     /// </summary>
@@ -87,6 +90,10 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts)
 
     public static KeyMarks With(KeyMarks? marks, Verdict verdict) =>
         new([.. marks?.Holds ?? []], [.. marks?.Verdicts ?? [], verdict]);
+
+    /// <summary>The same marks, as memory keeps them: without the values of the holds.</summary>
+    public KeyMarks WithoutValues() =>
+        HasValues ? new KeyMarks(Array.ConvertAll(holds, static hold => hold with { Stored = [] }), verdicts) : this;
 
     /// <summary>Null = nothing is left.</summary>
     public KeyMarks? WithoutHolds(TransactionIdentity of) =>

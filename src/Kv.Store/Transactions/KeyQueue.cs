@@ -73,9 +73,9 @@ internal sealed class KeyQueue(RegionHandle region)
 
     /// <summary>
     /// Adds the requests whose turn has come to <paramref name="ready"/>, and rejects those that may not wait longer,
-    /// or that cost more than <paramref name="room"/> together.
+    /// or that exceed their share of <paramref name="costs"/>.
     /// </summary>
-    public void Serve(Instant now, ulong regionTime, long room, List<KeyWaiter> ready)
+    public void Serve(Instant now, ulong regionTime, KeyWaitCosts costs, List<KeyWaiter> ready)
     {
         IsChanged = false;
         _admitted.RemoveAll(one => one.ReservedUntil is { } end && end <= now);
@@ -94,7 +94,7 @@ internal sealed class KeyQueue(RegionHandle region)
                 ready.Add(waiter);
                 Take(waiter, isAdmitted: true);
             }
-            else if (waiter.Deadline <= now || hold?.IsLate(regionTime) == true || waiter.Cost > room
+            else if (waiter.Deadline <= now || hold?.IsLate(regionTime) == true || !costs.Allows(waiter)
                 || _callerCosts.GetValueOrDefault(waiter.Caller) >= CallerCostMax)
             {
                 RegionError error =
@@ -103,7 +103,7 @@ internal sealed class KeyQueue(RegionHandle region)
             }
             else
             {
-                room -= waiter.Cost;
+                costs.Add(waiter);
                 _callerCosts[waiter.Caller] =
                     _callerCosts.GetValueOrDefault(waiter.Caller) + Math.Max(waiter.Cost, CallerCostMin);
                 waiter.HasWaited = true;

@@ -11,8 +11,7 @@ internal sealed class KeyQueues : Pump
     /// <summary>For deadlines, late holds and lost leadership. The end of a hold wakes the pump by itself.</summary>
     private const int LookMs = 20;
 
-    /// <summary>Beyond these bounds a request gets key_held at once, and its caller retries (Queue law).</summary>
-    private const long CostMax = 16L << 20;
+    /// <summary>Beyond this bound a request gets key_held at once, and its caller retries (Queue law).</summary>
     private const int MailMax = 16_384;
 
     private readonly TimeProvider _clock;
@@ -23,6 +22,7 @@ internal sealed class KeyQueues : Pump
     private readonly Mailbox<(KeyWaiter Waiter, bool? Succeeded)> _mailbox;
     private readonly List<KeyQueue> _queues = [];
     private readonly List<KeyWaiter> _ready = [];
+    private readonly KeyWaitCosts _costs = new();
     private Instant _nextLook = Instant.Never;
 
     // Written by the pump, read by metrics.
@@ -76,16 +76,21 @@ internal sealed class KeyQueues : Pump
             }
         }
 
-        long room = CostMax;
+        _costs.Clear();
         foreach (KeyQueue queue in _queues)
         {
             if (queue.IsChanged || isDue)
             {
-                queue.Serve(now, Math.Max(_regionClock.Now(), queue.Region.RegionTime), room, _ready);
+                queue.Serve(now, Math.Max(_regionClock.Now(), queue.Region.RegionTime), _costs, _ready);
                 queue.Region.IsContended = queue.IsContended;
             }
-
-            room -= queue.Waiting.Sum(static waiter => waiter.Cost);
+            else
+            {
+                foreach (KeyWaiter waiter in queue.Waiting)
+                {
+                    _costs.Add(waiter);
+                }
+            }
         }
 
         _ready.ForEach(waiter => waiter.Admit(_admit, now));

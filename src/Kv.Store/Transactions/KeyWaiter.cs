@@ -27,6 +27,10 @@ internal sealed class KeyWaiter(
 
     public RequestTimes? Times => sink.Times;
 
+    public RequestMemory? Memory => sink.Memory;
+
+    public Tenant? Tenant { get; } = sink.Memory?.Tenant;
+
     public KeyClaim[] Claims => claims;
 
     /// <summary>What the request counts against the bound of the queues.</summary>

@@ -161,11 +161,11 @@ internal sealed class RegionHolds(RegionApplier owner)
             if (told.Outcome == WriteOutcome.Applied && !step.Spans.IsEmpty)
             {
                 var verdict = new Verdict(step.Transaction, owner.State.RegionTime, step.Spans.ToArray());
-                Mark(anchor, KeyMarks.With(_marks?.Find(anchor), verdict), batch);
+                Mark(anchor, KeyMarks.With(ReadMarks(anchor, batch), verdict), batch);
             }
         }
 
-        return owner.Remember(identity, index, span, told);
+        return owner.Remember(identity, index, span, told, guarded);
     }
 
     /// <summary>
@@ -177,29 +177,41 @@ internal sealed class RegionHolds(RegionApplier owner)
         CommandReader again = command;
         CommandStep step = command.Step;
         byte[] anchor = step.Anchor.ToArray();
-        var effects = new SortedDictionary<byte[], byte[]?>(KeyOrder.Instance);
-        WriteResult told = guarded.PutAside(ref command, revision, owner.State.RegionTime, batch, effects);
+        WriteResult told = guarded.Evaluate(ref command, revision, owner.State.RegionTime, batch);
         if (told.Outcome != WriteOutcome.Applied)
         {
             return told;
         }
 
-        var kinds = new SortedDictionary<byte[], (HoldKind Kind, byte[] Stored)>(KeyOrder.Instance);
+        // All keys are read before any is marked: damage has to show before anything takes effect.
+        var kinds = new SortedDictionary<byte[], HoldKind>(KeyOrder.Instance);
         while (again.TryRead(out CommandMutation mutation))
         {
             byte[] key = mutation.Key.ToArray();
-            kinds[key] = !effects.TryGetValue(key, out byte[]? stored)
-                ? (Ends(batch.Read(ColumnFamily.Data, key)) ? HoldKind.SharedUntilEnd : HoldKind.Shared, [])
-                : stored is null ? (HoldKind.Delete, []) : (HoldKind.Put, stored);
+            if (!kinds.ContainsKey(key))
+            {
+                kinds.Add(key, KindOf(key, batch, guarded));
+            }
         }
 
-        foreach ((byte[] key, (HoldKind kind, byte[] stored)) in kinds)
+        foreach ((byte[] key, HoldKind kind) in kinds)
         {
-            var hold = new Hold(step.Transaction, anchor, owner.State.RegionTime, step.PatienceMs, kind, stored);
-            Mark(key, KeyMarks.With(_marks?.Find(key), hold), batch);
+            guarded.TryFindEffect(key, out byte[]? stored);
+            var hold = new Hold(step.Transaction, anchor, owner.State.RegionTime, step.PatienceMs, kind, stored ?? []);
+            Mark(key, KeyMarks.With(ReadMarks(key, batch), hold), batch);
         }
 
         return told;
+    }
+
+    private static HoldKind KindOf(byte[] key, ApplyBatch batch, GuardedWrite guarded)
+    {
+        if (guarded.TryFindEffect(key, out byte[]? stored))
+        {
+            return stored is null ? HoldKind.Delete : HoldKind.Put;
+        }
+
+        return Ends(batch.Peek(key)) ? HoldKind.SharedUntilEnd : HoldKind.Shared;
     }
 
     /// <summary>
@@ -244,7 +256,7 @@ internal sealed class RegionHolds(RegionApplier owner)
         owner.RaiseRevision();
         foreach (byte[] key in keys)
         {
-            KeyMarks marks = _marks!.Find(key)!;
+            KeyMarks marks = ReadMarks(key, batch)!;
             Hold own = marks.Holds.First(each => each.Transaction == transaction);
             Mark(key, marks.WithoutHolds(transaction), batch, step.Committed ? own : null);
         }
@@ -266,7 +278,7 @@ internal sealed class RegionHolds(RegionApplier owner)
     {
         if (_marks?.AnchorOf(transaction) is { } anchor)
         {
-            Mark(anchor, _marks.Find(anchor)!.WithoutVerdict(transaction), batch);
+            Mark(anchor, ReadMarks(anchor, batch)!.WithoutVerdict(transaction), batch);
         }
 
         return new CommandResult(CommandStatus.Applied, owner.State.Revision, 0, owner.State.RegionTime);
@@ -274,6 +286,15 @@ internal sealed class RegionHolds(RegionApplier owner)
 
     private WriteResult Aborted() =>
         new() { Revision = owner.State.Revision, Outcome = WriteOutcome.TransactionAborted };
+
+    /// <summary>The marks of a key with the values of its holds, which only aux has (Memory law).</summary>
+    private KeyMarks? ReadMarks(byte[] key, ApplyBatch batch)
+    {
+        KeyMarks? marks = _marks?.Find(key);
+        return marks?.HasValues == true
+            ? KeyMarks.Decode(AuxRecord.ReadMarks(batch.Read(ColumnFamily.Aux, key)))
+            : marks;
+    }
 
     /// <summary>Replaces the marks of a key; what a hold that is settled has put becomes its value.</summary>
     private void Mark(byte[] key, KeyMarks? marks, ApplyBatch batch, Hold? settled = null)
@@ -311,10 +332,10 @@ internal sealed class RegionHolds(RegionApplier owner)
     }
 
     /// <summary>Whether region time makes it dead. Those under a lease are alive until they are removed.</summary>
-    private static bool Ends(byte[]? stored)
+    private static bool Ends(ReadOnlySpan<byte> stored)
     {
         ulong expiry = 0;
-        if (stored is not null)
+        if (!stored.IsEmpty)
         {
             StoredValue.Read(stored, out _, out expiry);
         }

@@ -11,7 +11,9 @@ namespace Kv.Store.Views;
 
 internal sealed class ViewLoop : Pump, IDisposable
 {
-    /// <summary>Each keeps the engine from compacting what has been overwritten since.</summary>
+    /// <summary>
+    /// Of a tenant that is alone. Each keeps the engine from compacting what has been overwritten since.
+    /// </summary>
     public const int ViewsMax = 256;
 
     /// <summary>After the last word of its reader, who says something each few seconds.</summary>
@@ -19,13 +21,16 @@ internal sealed class ViewLoop : Pump, IDisposable
 
     private const int LookMs = 1_000;
 
+    /// <summary>Renewals must not wait behind all pages.</summary>
+    private const int PagesPerTurnMax = 16;
+
     private readonly TimeProvider _clock;
     private readonly Limits _limits;
     private readonly RegionTable _regions;
     private readonly DiskRoom _room;
     private readonly Mailbox<RegionView> _opened;
     private readonly Mailbox<(ulong View, bool Keeps)> _words;
-    private readonly Mailbox<PageRead> _pages;
+    private readonly FairMailbox<PageRead> _pages;
     private readonly Dictionary<ulong, KeptView> _views = [];
     private readonly EndedViews _ended = new();
     private Instant _next = Instant.Never;
@@ -47,12 +52,15 @@ internal sealed class ViewLoop : Pump, IDisposable
         // One for each entry that was applied; its leaders let no more in than there may be views.
         _opened = new Mailbox<RegionView>(this, int.MaxValue);
         _words = new Mailbox<(ulong, bool)>(this, context.Options.RequestsWaitingMax);
-        _pages = new Mailbox<PageRead>(this, context.Options.ReadsWaitingMax);
+        _pages = new FairMailbox<PageRead>(context.Options.ReadsWaitingMax, Wake);
+        Owners = new ViewOwners(context.Shares);
     }
 
     public override string Name => "views";
 
     public override Instant NextDue => _next;
+
+    public ViewOwners Owners { get; }
 
     /// <summary>Views of which this store keeps something.</summary>
     public int Count => _count;
@@ -69,7 +77,7 @@ internal sealed class ViewLoop : Pump, IDisposable
         DiskPicture disk = _room.Picture;
         return disk.State == Protocol.Raft.V1.DiskState.Full || disk.IsPaused
             ? "its disk is low on space, and the data of an open view cannot be compacted away"
-            : _count >= ViewsMax ? $"{_count} views are open, {ViewsMax} are allowed"
+            : _count >= FairShare.CapacityOf(ViewsMax) ? $"{_count} views are open, which is the limit"
             : null;
     }
 
@@ -88,7 +96,7 @@ internal sealed class ViewLoop : Pump, IDisposable
 
     /// <summary>False = too many pages wait.</summary>
     public bool TryPost(Request request, Instant deadline, IResponseSink sink) =>
-        _pages.TryPost(new PageRead(request, deadline, sink));
+        _pages.TryPost(sink.Memory?.Tenant, new PageRead(request, deadline, sink));
 
     public override bool RunOnce()
     {
@@ -108,12 +116,7 @@ internal sealed class ViewLoop : Pump, IDisposable
             }
         }
 
-        foreach (PageRead read in _pages.Drain())
-        {
-            any = true;
-            read.Sink.OnResponse(Answer(read, now));
-        }
-
+        any |= _pages.Serve(read => read.Sink.OnResponse(Answer(read, now)), PagesPerTurnMax);
         if (now >= _next)
         {
             EndOld(now);
@@ -148,6 +151,7 @@ internal sealed class ViewLoop : Pump, IDisposable
 
                 view = new KeptView(now);
                 _views.Add(region.ViewId, view);
+                Owners.Keep(region.ViewId);
                 _count = _views.Count;
             }
 
@@ -190,7 +194,12 @@ internal sealed class ViewLoop : Pump, IDisposable
 
         try
         {
-            ViewPage page = ViewPages.Read(region, request.ViewPage, _limits);
+            ViewPage page = ViewPages.Read(region, request.ViewPage, _limits, read.Sink.Memory);
+            if (read.Sink.Memory?.Rejection is { } rejection)
+            {
+                return new Response { Id = request.Id, Error = rejection };
+            }
+
             return region.DropCount == _dropCount
                 ? new Response { Id = request.Id, RegionTime = region.Opened.RegionTime, ViewPage = page }
                 : new Response { Id = request.Id, Error = Errors.ViewLost(id) };
@@ -221,6 +230,7 @@ internal sealed class ViewLoop : Pump, IDisposable
 
     private void End(ulong id)
     {
+        Owners.End(id);
         if (_views.Remove(id, out KeptView? view))
         {
             view.Release();

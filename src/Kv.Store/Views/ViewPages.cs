@@ -27,10 +27,11 @@ internal sealed class ViewPages
         _committed = [.. asked.Committed.Select(static one => TransactionIdentity.FromMessage(one) ?? default)];
     }
 
-    public static ViewPage Read(RegionView view, ViewPageRequest asked, Limits limits) =>
-        new ViewPages(view, asked).Read(limits);
+    /// <summary>A page that does not fit the memory ends early, and must not be sent.</summary>
+    public static ViewPage Read(RegionView view, ViewPageRequest asked, Limits limits, RequestMemory? memory) =>
+        new ViewPages(view, asked).Read(limits, memory);
 
-    private ViewPage Read(Limits limits)
+    private ViewPage Read(Limits limits, RequestMemory? memory)
     {
         var page = new ViewPage();
         byte[] start = KeySpace.ToInternal(_asked.StartKey.Span);
@@ -42,8 +43,8 @@ internal sealed class ViewPages
             return page;
         }
 
-        int rowsMax = Bound(_asked.Limit, limits.ScanPageRowsMax);
-        int bytesMax = Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
+        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
         using IEngineIterator data = _view.Data.Reader.Walk(ColumnFamily.Data, start, end);
         using IEngineIterator? beside = _asked.Sequences || _view.HasHolds
             ? _view.Data.Reader.Walk(ColumnFamily.Aux, start, end)
@@ -64,8 +65,15 @@ internal sealed class ViewPages
                 return page;
             }
 
-            ViewRow? row = RowOf(
-                order <= 0, order <= 0 ? data.Value : default, order >= 0 ? beside!.Value : default);
+            ReadOnlySpan<byte> stored = order <= 0 ? data.Value : default;
+            ReadOnlySpan<byte> record = order >= 0 ? beside!.Value : default;
+            int rowBytes = key.Length + (_asked.KeysOnly ? 0 : Math.Max(stored.Length, record.Length));
+            if (memory?.TryFitPage(bytes + rowBytes, page.Rows.Count, bytesMax) == false)
+            {
+                return page;
+            }
+
+            ViewRow? row = RowOf(order <= 0, stored, record);
             if (row is null)
             {
                 passed++;
@@ -90,8 +98,6 @@ internal sealed class ViewPages
 
         return page;
     }
-
-    private static int Bound(uint asked, int most) => asked == 0 ? most : (int)Math.Min(asked, (uint)most);
 
     /// <summary>Null = there is nothing to tell of the key.</summary>
     private ViewRow? RowOf(bool found, ReadOnlySpan<byte> stored, ReadOnlySpan<byte> beside)

@@ -63,13 +63,14 @@ internal static class ChangePages
         ulong expiry = 0;
         ReadOnlySpan<byte> value = isRow ? StoredValue.Read(at.Value, out revision, out expiry) : default;
         bool isAlive = isRow && (expiry == 0 || expiry > regionTime);
-        if (revision > had && (isAlive || had > 0))
+        value = isAlive && !poll.Asked.KeysOnly ? value : default;
+        if (revision > had && (isAlive || had > 0) && poll.TryFit(at.Key.Length + value.Length))
         {
             poll.Add(new Change
             {
                 Kind = isAlive ? ChangeKind.Put : ChangeKind.Delete,
                 Key = ByteString.CopyFrom(KeySpace.ToUser(at.Key)),
-                Value = isAlive && !poll.Asked.KeysOnly ? ByteString.CopyFrom(value) : ByteString.Empty,
+                Value = ByteString.CopyFrom(value),
                 Revision = revision,
             });
         }

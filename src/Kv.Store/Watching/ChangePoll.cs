@@ -29,7 +29,9 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
 
     public long Bytes { get; private set; }
 
-    public bool IsFull => Bytes >= bytesMax;
+    public bool IsFull => Bytes >= bytesMax || sink.Memory?.Rejection is not null;
+
+    public Tenant? Tenant { get; } = sink.Memory?.Tenant;
 
     /// <summary>This peer has applied all that was acknowledged before the poll arrived (Read law).</summary>
     public bool IsConfirmed { get; private set; }
@@ -60,6 +62,10 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
         _met = [.. _met.Where(one => region.Holds?.Blocking(one.Key)?.Transaction == one.Hold.Transaction)];
         return _met.Length > 0 ? _met[0] : null;
     }
+
+    /// <summary>Reserves memory for further changes. False = the poll will be rejected (Memory law).</summary>
+    public bool TryFit(long moreBytes) =>
+        sink.Memory?.TryFitPage(Bytes + moreBytes, Response.Changes.Count, bytesMax) != false;
 
     public void Add(Change change)
     {
@@ -110,6 +116,12 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
 
     public void Respond()
     {
+        if (!TryFit(moreBytes: 0))
+        {
+            Fail(sink.Memory!.Rejection!);
+            return;
+        }
+
         Response.Steps.Add(Cursor.ToSteps(Keys));
         region.Load.NoteReadBytes(Bytes);
         sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, Changes = Response });

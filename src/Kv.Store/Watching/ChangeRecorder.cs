@@ -20,6 +20,11 @@ internal sealed class ChangeRecorder(RegionApplier owner)
     /// <summary>The deletes among so many changes have their notes.</summary>
     private int _notedCount;
 
+    private long _valueBytes;
+
+    /// <summary>The batch's changes are not all known, so watchers read its effects from the engine.</summary>
+    private bool _isIncomplete;
+
     /// <summary>Before the effects of an entry, once its time counts.</summary>
     public void BeginEntry(ulong revision)
     {
@@ -34,15 +39,29 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         }
     }
 
-    public void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
+    /// <summary>The values of one batch take at most <paramref name="bytesMax"/> (Memory law).</summary>
+    public void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, long bytesMax)
     {
         // A touch writes the row again with its old revision.
         ReadOnlySpan<byte> value = StoredValue.Read(stored, out ulong revision, out _);
-        if (_from is not null && revision == owner.State.Revision)
+        if (_from is null || _isIncomplete || revision != owner.State.Revision)
+        {
+            return;
+        }
+
+        _valueBytes += value.Length;
+        if (_valueBytes > bytesMax)
+        {
+            DropBlock();
+        }
+        else
         {
             Add(ChangeKind.Put, key).Value = ByteString.CopyFrom(value);
         }
     }
+
+    /// <summary>A put of this batch is not recorded. Deletes still get their notes.</summary>
+    public void DropBlock() => _isIncomplete = _from is not null;
 
     /// <summary>Before the delete enters the batch. An expired row that is still there counts as present.</summary>
     public void OnDelete(ReadOnlySpan<byte> key, ApplyBatch batch)
@@ -83,7 +102,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
             byte[] key = KeySpace.ToInternal(delete.Key.Span);
             if (TryRead(batch, ColumnFamily.Aux, key, out byte[]? beside))
             {
-                batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(delete.Revision, owner.Kept.Until)));
+                batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(delete.Revision, owner.Kept.Until))!);
                 owner.NoteExpiry(owner.Kept.Until);
             }
             else
@@ -100,7 +119,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         RegionDescriptor region = owner.Record.Descriptor;
         FeedUpdate? update = !_hasNews || owner.Handle.Damage is not null ? null : new FeedUpdate(owner)
         {
-            Block = _from < state.Revision
+            Block = !_isIncomplete && _from < state.Revision
                 ? new ChangeBlock(KeyInterval.Of(region), _from.Value, state.Revision, [.. _changes])
                 : null,
         };
@@ -112,7 +131,10 @@ internal sealed class ChangeRecorder(RegionApplier owner)
     private void Clear()
     {
         _changes.Clear();
-        (_from, _notedCount) = (null, 0);
+        _from = null;
+        _notedCount = 0;
+        _valueBytes = 0;
+        _isIncomplete = false;
     }
 
     private Change Add(ChangeKind kind, ReadOnlySpan<byte> key)

@@ -1,4 +1,4 @@
-// Owns the feeds of all regions, and serves polls from them or from the engine. Updates and polls share one mailbox: so
+// Owns the feeds of all regions, and serves polls from them or from the engine. Updates are taken before each poll: so
 // a poll that was confirmed finds all changes that were applied before (Change law).
 using Kv.Base;
 using Kv.Engine;
@@ -10,8 +10,11 @@ namespace Kv.Store.Watching;
 
 internal sealed class WatchLoop : Pump
 {
-    /// <summary>Of the polls that are parked, and of those in the mailbox.</summary>
+    /// <summary>The polls of a tenant that is alone.</summary>
     public const int PollsMax = 50_000;
+
+    /// <summary>A catch-up takes milliseconds, and the ticks must go on.</summary>
+    private const int PollsPerTurnMax = 64;
 
     private const int ParkMsMax = 5_000;
     private const int TickMs = 250;
@@ -23,6 +26,8 @@ internal sealed class WatchLoop : Pump
     private readonly RegionClock _regionClock;
     private readonly Func<WatchDoor> _door;
     private readonly Mailbox<object> _mailbox;
+    private readonly FairMailbox<ChangePoll> _polls;
+    private readonly Action<ChangePoll> _takeAfterMail;
     private readonly Queue<ChangeBlock> _ring = new();
     private readonly HashSet<RegionHandle> _active = [];
     private readonly List<ChangePoll> _behindIntents = [];
@@ -45,6 +50,12 @@ internal sealed class WatchLoop : Pump
     {
         (_context, _regionClock, _door) = (context, regionClock, door);
         _mailbox = new Mailbox<object>(this, PollsMax);
+        _polls = new FairMailbox<ChangePoll>(PollsMax, Wake);
+        _takeAfterMail = poll =>
+        {
+            TakeMail();
+            Take(poll);
+        };
     }
 
     public override string Name => "watch";
@@ -66,7 +77,7 @@ internal sealed class WatchLoop : Pump
 
     public void Post(ChangePoll poll)
     {
-        if (!_mailbox.TryPost(poll))
+        if (!_polls.TryPost(poll.Tenant, poll))
         {
             poll.Fail(Errors.Busy("too many watchers wait", 200));
         }
@@ -75,23 +86,8 @@ internal sealed class WatchLoop : Pump
     public override bool RunOnce()
     {
         _now = Instant.Now(_context.Clock);
-        List<object> mail = _mailbox.Drain();
-        foreach (object item in mail)
-        {
-            switch (item)
-            {
-                case FeedUpdate update:
-                    Apply(update);
-                    break;
-                case ChangePoll poll:
-                    Take(poll);
-                    break;
-                default:
-                    ((Action)item)();
-                    break;
-            }
-        }
-
+        bool worked = TakeMail();
+        worked |= _polls.Serve(_takeAfterMail, PollsPerTurnMax);
         _behindIntents.RemoveAll(EndsWaitForIntents);
         if (_now >= _nextTick)
         {
@@ -101,6 +97,24 @@ internal sealed class WatchLoop : Pump
             ulong version = _context.Policy.Current.Version;
             _active.RemoveWhere(region => !Tick(region, releasesAll: version != _policyVersion));
             _policyVersion = version;
+        }
+
+        return worked;
+    }
+
+    private bool TakeMail()
+    {
+        List<object> mail = _mailbox.Drain();
+        foreach (object item in mail)
+        {
+            if (item is FeedUpdate update)
+            {
+                Apply(update);
+            }
+            else
+            {
+                ((Action)item)();
+            }
         }
 
         return mail.Count > 0;
@@ -177,7 +191,7 @@ internal sealed class WatchLoop : Pump
     {
         if (poll.FindUnresolved() is not { } held)
         {
-            _mailbox.Post(poll);
+            Post(poll);
             return true;
         }
 
@@ -191,19 +205,13 @@ internal sealed class WatchLoop : Pump
 
     private void Renew(RegionFeed feed, ChangePoll first)
     {
-        if (feed.Renewing.Count >= PollsMax)
-        {
-            first.Fail(Errors.Busy("too many watchers wait", 200));
-            return;
-        }
-
         first.HasRenewed = true;
         feed.Renewing.Add(first);
         if (feed.Renewing.Count == 1)
         {
             _door().Keep(first.Region, error => _mailbox.Post(() =>
             {
-                feed.Renewing.ForEach(error is null ? Take : poll => poll.Fail(error));
+                feed.Renewing.ForEach(error is null ? Post : poll => poll.Fail(error));
                 feed.Renewing.Clear();
             }));
         }
@@ -234,9 +242,10 @@ internal sealed class WatchLoop : Pump
         {
             poll.Respond();
         }
-        else if (_parkedCount >= PollsMax)
+        else if (_parkedCount >= FairShare.CapacityOf(PollsMax))
         {
-            poll.Fail(Errors.Invalid("watch", $"the store has {PollsMax} waiting watchers, which is its limit"));
+            // Only forwarded polls get this far: they have no share here.
+            poll.Fail(Errors.Busy("too many watchers wait", 200));
         }
         else
         {
@@ -252,7 +261,7 @@ internal sealed class WatchLoop : Pump
     {
         using IEngineSnapshot view = _context.Engine.Snapshot();
         byte[]? applied = view.Get(ColumnFamily.Meta, MetaKeys.Applied(poll.Region.Id));
-        RegionError? error = poll.WhyNotHere();
+        RegionError? error = poll.WhyNotHere() ?? (Spill.IsCopying(view) ? Errors.Copying(poll.Region) : null);
         if (error is not null || applied is null)
         {
             poll.Fail(error ?? Errors.RegionNotFound(poll.Region.Id.Value));

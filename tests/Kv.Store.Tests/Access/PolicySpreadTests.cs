@@ -34,7 +34,8 @@ public sealed class PolicySpreadTests
         using var group = new StoreGroup(1);
         var local = new LocalPolicy();
         var gossip = new PolicyGossip(local, staleMsMax: 5_000);
-        var caller = new Caller(new(local, TimeProvider.System, _ => { }, _ => { }), "", "kvs_1", []);
+        var shares = new Store.Sharing.Shares(StoreOptions.Default, TimeProvider.System);
+        var caller = new Caller(new(local, TimeProvider.System, _ => { }, _ => { }, shares), "", "kvs_1", []);
         string? After(int ms, PolicyNews? news)
         {
             gossip.OnNews(new StoreId(2), news, runsPlacement: false, Instant.Zero.PlusMs(ms));

@@ -21,10 +21,10 @@ internal sealed class ApplyRig : IDisposable
     private ulong _index;
     private ulong _lastSequence;
 
-    public ApplyRig(IEngine engine)
+    public ApplyRig(IEngine engine, long bytesMax = 16 << 20)
     {
         Engine = engine;
-        _batch = new ApplyBatch(engine);
+        _batch = new ApplyBatch(engine, bytesMax);
         var descriptor = new RegionDescriptor(
             new RegionId(2), Key("b"), Key("n"), new Epoch(1, 5),
             [new PeerDescriptor(new PeerId(20), new StoreId(1), PeerRole.Voter)]);
@@ -39,6 +39,9 @@ internal sealed class ApplyRig : IDisposable
     public RegionApplier Applier { get; }
 
     public GuardedWrite Guarded { get; } = new();
+
+    /// <summary>Waits for every command; null = the peer is a follower.</summary>
+    public IAwaitedResponse? Caller { get; set; } = new FixedRoom(true);
 
     public static byte[] Key(string text) => [KeySpace.UserPrefix, .. Encoding.UTF8.GetBytes(text)];
 
@@ -71,6 +74,9 @@ internal sealed class ApplyRig : IDisposable
 
     public static Mutation SequenceReset(string key, long next) =>
         new() { Kind = MutationKind.SequenceReset, Key = Text(key), Number = next };
+
+    public static Mutation Append(string key, string more) =>
+        new() { Kind = MutationKind.Append, Key = Text(key), Value = Text(more) };
 
     public static Expectation Absent() => new() { Absent = true };
 
@@ -111,6 +117,7 @@ internal sealed class ApplyRig : IDisposable
     public List<CommandResult> ApplyOnly(params byte[][] commands)
     {
         var results = new List<CommandResult>();
+        IAwaitedResponse[]? awaited = Caller is null ? null : [.. commands.Select(_ => Caller)];
         Entry entry = EntryOf(EntryCodec.EncodeEntry(5, 1_000, commands));
         EntryNeeds needs = Applier.Check(entry);
         Assert.NotEqual(EntryNeeds.Stop, needs);
@@ -120,12 +127,32 @@ internal sealed class ApplyRig : IDisposable
             _batch.MakeReadable();
         }
 
-        Applier.Apply(entry, _batch, Guarded, results, observer: null);
+        Applier.Apply(entry, _batch, Guarded, results, awaited, observer: null);
         _index++;
         return results;
     }
 
     public void WriteBatch() => _batch.Write();
+
+    /// <summary>As the apply loop writes it.</summary>
+    public void WriteBatchWithState()
+    {
+        Applier.WriteState(_batch);
+        _batch.Write();
+    }
+
+    /// <summary>A step of the transaction with this number, under the next sequence.</summary>
+    public byte[] Step(StepKind kind, ulong transaction, params Mutation[] mutations) => EntryCodec.EncodeStep(
+        new CommandIdentity(Session, kind == StepKind.Hold ? ++_lastSequence : 0, 1_000, 0),
+        new CommandStep
+        {
+            Kind = kind,
+            Transaction = new TransactionIdentity(new SessionId(9, 9), transaction, 1_000),
+            Anchor = Key("z"),
+            Committed = kind == StepKind.Settle,
+        },
+        Array.ConvertAll(mutations, mutation => Key(mutation.Key.ToStringUtf8())),
+        mutations);
 
     public Entry EntryOf(byte[] data) => new(
         new LogIndex(_index + 1), new Term(1), EntryKind.Normal, data, Crc32C.Compute(data));
@@ -158,4 +185,9 @@ internal sealed class ApplyRig : IDisposable
     public void Dispose() => _batch.Dispose();
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    internal sealed class FixedRoom(bool hasRoom) : IAwaitedResponse
+    {
+        public bool TryReserveValue(int bytes, bool isReplaced) => hasRoom;
+    }
 }

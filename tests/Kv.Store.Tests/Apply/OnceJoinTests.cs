@@ -40,7 +40,7 @@ public sealed class OnceJoinTests
         ulong floor = (ulong)random.Next(100, 120);
         Dictionary<SessionId, ulong> marks = all.GroupBy(write => write.Identity.Session)
             .ToDictionary(writes => writes.Key, writes => writes.Max(write => write.Identity.LowestUnacknowledged));
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
         OnceTable? Known(RegionDescriptor region) =>
             seed % 2 == 0 ? OnceTable.Load(_engine, region, BytesMax, floor) : null;
         (OnceTable joined, ulong floorAfter) = OnceTable.Join(
@@ -81,7 +81,7 @@ public sealed class OnceJoinTests
         ];
         List<(CommandIdentity Identity, byte[] Key, ulong Revision)> all = Fill(Joined, random);
         OnceTable? whole = isKnown ? OnceTable.Load(_engine, Joined, BytesMax, floor: 0) : null;
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
         IReadOnlyList<OnceTable> tables = OnceTable.Split(batch, whole, tail: null, parts, BytesMax, floor: 0);
         batch.Write();
 
@@ -112,7 +112,7 @@ public sealed class OnceJoinTests
         var random = new DeterministicRandom(9);
         Fill(Target, random);
         Fill(Source, random);
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
 
         (_, ulong floor) = OnceTable.Join(
             batch, (Source, null, null), (Joined, null, null), new LogIndex(500), bytesMax: 2_000, floor: 0);
@@ -125,7 +125,7 @@ public sealed class OnceJoinTests
     [Fact]
     public void Join_OfARegionWithoutOutcomes_LeavesNoRow()
     {
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
         OnceTable.Join(batch, (Source, null, null), (Joined, null, null), new LogIndex(500), BytesMax, floor: 0);
         Assert.Equal(0, batch.Count);
     }

@@ -258,7 +258,7 @@ public sealed class OnceTableTests
         byte[] middle = Bytes("key5");
         var left = new RegionDescriptor(Region.Id, Region.Start, middle, Region.Epoch, Region.Peers);
         var right = new RegionDescriptor(new RegionId(8), middle, Region.End, Region.Epoch, Region.Peers);
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
         if (tail is not null)
         {
             batch.Inner.Put(ColumnFamily.Meta, MetaKeys.Outcomes(Region.Id, tail.Index), tail.Row);

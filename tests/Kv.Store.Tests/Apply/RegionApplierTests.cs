@@ -221,10 +221,10 @@ public sealed class RegionApplierTests
     private List<CommandResult> Apply(ulong version, ulong time, params byte[][] commands)
     {
         var results = new List<CommandResult>();
-        using var batch = new ApplyBatch(_engine);
+        using var batch = new ApplyBatch(_engine, StoreOptions.Default.ApplyBytesMax);
         Entry entry = EntryOf(EntryCodec.EncodeEntry(version, time, commands));
         Assert.Equal(EntryNeeds.Nothing, _applier.Check(entry));
-        _applier.Apply(entry, batch, _guarded, results, observer: null);
+        _applier.Apply(entry, batch, _guarded, results, awaited: null, observer: null);
         _index++;
         batch.Write();
         return results;

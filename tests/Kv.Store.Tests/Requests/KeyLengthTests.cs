@@ -52,7 +52,8 @@ public sealed class KeyLengthTests
         Assert.Equal(1UL, rig.Write(new Mutation { Kind = MutationKind.Delete, Key = key }).Revision);
         Assert.Equal(
             2UL, rig.Write(new Mutation { Kind = MutationKind.DeleteRange, Key = key, EndKey = behind }).Revision);
-        Assert.Equal("the key has 8192 bytes, at most 8 are allowed", rig.Refused(new Mutation { Key = key }).Message);
+        Assert.Equal("the key has 8192 bytes, at most 8 are allowed (limits.keyBytesMax)",
+            rig.Refused(new Mutation { Key = key }).Message);
     }
 
     private static ByteString Key(byte last)

@@ -87,7 +87,7 @@ public sealed class MultiGetOperation : RegionOperation
         if (_keys.Length > limits.MultiGetCountMax)
         {
             return new KvInvalidRequestException(
-                "keys", $"keys: {_keys.Length} keys, the limit is {limits.MultiGetCountMax}");
+                "keys", $"keys: {_keys.Length} keys, the limit is {limits.MultiGetCountMax} (limits.multiGetCountMax)");
         }
 
         foreach (ByteString key in _keys)

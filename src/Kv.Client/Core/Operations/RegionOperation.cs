@@ -27,6 +27,12 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>How long a store may keep a request that it has no response to yet.</summary>
     internal virtual int ParkMs => 0;
 
+    /// <summary>Null = responses may have any size.</summary>
+    internal IResponseBudget? Budget { get; set; }
+
+    /// <summary>Whether its results stay in memory until it ends.</summary>
+    internal virtual bool KeepsResults => true;
+
     /// <summary>The region to ask; null = not known.</summary>
     internal abstract CachedRegion? Find(RegionCache cache, RegionCall call);
 

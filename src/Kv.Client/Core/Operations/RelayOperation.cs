@@ -27,7 +27,10 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
     internal override KvInvalidRequestException? Check(Limits limits) =>
         !IsWrite ? RequestChecks.KnownKey(_key.Length, limits)
         : asked.CalculateSize() > limits.MessageBytesMax - 1_024
-            ? new("mutations", $"mutations: the write does not fit a message of {limits.MessageBytesMax} bytes")
+            ? new(
+                "mutations",
+                $"mutations: the write does not fit a message of {limits.MessageBytesMax} bytes "
+                + "(limits.messageBytesMax)")
         : RequestChecks.Bound("key", _key.Length, limits);
 
     internal override void Begin(ClientPump pump) =>

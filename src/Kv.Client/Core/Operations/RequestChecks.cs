@@ -12,7 +12,8 @@ internal static class RequestChecks
 
     public static KvInvalidRequestException? Mutation(Mutation mutation, Limits limits)
     {
-        bool deletes = mutation.Kind is MutationKind.Delete or MutationKind.CompareAndDelete;
+        MutationRow? row = MutationKinds.Find(mutation.Kind);
+        bool deletes = row?.Deletes == true;
         if (Key(mutation.Key.Length, deletes ? limits.KnownKeyBytesMax : limits.KeyBytesMax) is { } error)
         {
             return error;
@@ -23,11 +24,10 @@ internal static class RequestChecks
             return new KvInvalidRequestException(
                 "value",
                 $"value: {mutation.Value.Length} bytes for key {KeyText.Of(mutation.Key.Span)}, "
-                + $"the limit is {limits.ValueBytesMax}");
+                + $"the limit is {limits.ValueBytesMax} (limits.valueBytesMax)");
         }
 
-        return mutation.Kind is MutationKind.CompareAndPut or MutationKind.CompareAndDelete or MutationKind.Check
-            or MutationKind.Touch
+        return row?.Takes(MutationFields.Expected) == true
             ? Expected(mutation, limits)
             : mutation.Number < 0 && mutation.Kind != MutationKind.Add
                 ? new KvInvalidRequestException("number", $"number: {mutation.Number}, must be 0 or more")
@@ -47,7 +47,8 @@ internal static class RequestChecks
         }
 
         return keyBytes > bytesMax
-            ? new KvInvalidRequestException("key", $"key: {keyBytes} bytes, the limit is {bytesMax}")
+            ? new KvInvalidRequestException(
+                "key", $"key: {keyBytes} bytes, the limit is {bytesMax} (limits.keyBytesMax)")
             : null;
     }
 
@@ -57,7 +58,7 @@ internal static class RequestChecks
             new KvInvalidRequestException(
                 "expected",
                 $"expected: {expected.Value.Length} bytes for key {KeyText.Of(mutation.Key.Span)}, "
-                + $"the limit is {limits.ValueBytesMax}"),
+                + $"the limit is {limits.ValueBytesMax} (limits.valueBytesMax)"),
         { KindCase: Expectation.KindOneofCase.Value } => null,
         { KindCase: Expectation.KindOneofCase.Revision, Revision: 0 } =>
             new KvInvalidRequestException(

@@ -161,12 +161,14 @@ public sealed class WriteOperation : RegionOperation
         if (_mutations.Length > limits.BatchCountMax)
         {
             return new KvInvalidRequestException(
-                "batch", $"batch: {_mutations.Length} mutations, the limit is {limits.BatchCountMax}");
+                "batch",
+                $"batch: {_mutations.Length} mutations, the limit is {limits.BatchCountMax} (limits.batchCountMax)");
         }
 
         return _isBatch && bytes > limits.BatchBytesMax
             ? new KvInvalidRequestException(
-                "batch", $"batch: {bytes} key and value bytes, the limit is {limits.BatchBytesMax}")
+                "batch",
+                $"batch: {bytes} key and value bytes, the limit is {limits.BatchBytesMax} (limits.batchBytesMax)")
             : null;
     }
 

@@ -18,6 +18,9 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     private WriteTicket? _ticket;
     private ulong _stamp;
 
+    /// <summary>What the operation's budget has reserved for the response.</summary>
+    private uint _reservedBytes;
+
     public ClientPump Pump => pump;
 
     public RegionOperation Operation { get; } = operation;
@@ -91,13 +94,43 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
             };
         }
 
+        if (Operation.Budget is not null)
+        {
+            request.ResponseBytesMax = Math.Max(_reservedBytes, IResponseBudget.SmallBytes);
+        }
+
         Operation.Fill(this, request);
     }
 
     public override void OnResponse(StoreLane lane, Response response)
     {
         Operation.AnsweredBy = lane.Address;
+        if (Operation.Budget is { } budget && response.Error is null)
+        {
+            ReleaseResponse();
+            if (Operation.KeepsResults)
+            {
+                budget.Keep(response);
+            }
+        }
+
         pump.Regions.OnResponse(this, lane, response);
+    }
+
+    /// <summary>
+    /// Reserves a response of about this size, and somewhat more: it may grow until the next attempt.
+    /// </summary>
+    public bool TryReserveResponse(uint bytes)
+    {
+        ReleaseResponse();
+        uint wanted = (uint)Math.Min(bytes + (bytes / 4L), uint.MaxValue);
+        if (Operation.Budget?.TryReserve(wanted) != true)
+        {
+            return false;
+        }
+
+        _reservedBytes = wanted;
+        return true;
     }
 
     public override void OnNotSent(StoreLane lane) => pump.Regions.OnUnanswered(this);
@@ -177,6 +210,16 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         }
 
         ReleaseTicket();
+        ReleaseResponse();
+    }
+
+    private void ReleaseResponse()
+    {
+        if (_reservedBytes > 0)
+        {
+            Operation.Budget!.Release(_reservedBytes);
+            _reservedBytes = 0;
+        }
     }
 
     private void ReleaseTicket()

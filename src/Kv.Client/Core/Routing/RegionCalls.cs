@@ -16,6 +16,11 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     /// <summary>One read in so many that may go to any store goes to one that is not known to be the nearest.</summary>
     private const uint ExploreEvery = 32;
 
+    /// <summary>
+    /// An operation without a deadline waits for memory for so many attempts, which take some seconds.
+    /// </summary>
+    private const int LargeResponseAttemptsMax = 12;
+
     private uint _nearestCount;
 
     public void Dispatch(RegionCall call)
@@ -140,6 +145,9 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             case RegionError.KindOneofCase.ServerIsBusy when error.ServerIsBusy.DiskFull is { } full:
                 OnDiskFull(call, error, full);
                 break;
+            case RegionError.KindOneofCase.ServerIsBusy when error.ServerIsBusy.ResponseBytes > 0:
+                OnLargeResponse(call, error.ServerIsBusy.ResponseBytes);
+                break;
             case RegionError.KindOneofCase.ServerIsBusy:
                 Wait(call, BackoffKind.ServerBusy, (int)Math.Min(error.ServerIsBusy.RetryAfterMs, 60_000));
                 break;
@@ -172,6 +180,27 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
                 // A kind from a newer server, or one that makes no sense here: look again and ask elsewhere.
                 TurnAway(call, BackoffKind.RegionMiss);
                 break;
+        }
+    }
+
+    private void OnLargeResponse(RegionCall call, uint bytes)
+    {
+        if (!call.Wanted)
+        {
+            return;
+        }
+
+        if (call.TryReserveResponse(bytes))
+        {
+            Hop(call, BackoffKind.ServerBusy);
+        }
+        else if (call.Deadline == Instant.Never && call.AttemptCount >= LargeResponseAttemptsMax)
+        {
+            call.Operation.OnCallFailed(pump, call, new KvTimeoutException("no memory was free for a large response"));
+        }
+        else
+        {
+            Wait(call, BackoffKind.ServerBusy);
         }
     }
 

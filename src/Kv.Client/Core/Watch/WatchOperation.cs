@@ -43,6 +43,8 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
     internal override int ParkMs => 5_000;
 
+    internal override bool KeepsResults => false;
+
     private bool IsFull => Interlocked.Read(ref _bufferedBytes) >= options.BufferBytes;
 
     private (KeyInterval, bool, int) Subject => (range, options.KeysOnly, options.BufferBytes);
@@ -145,6 +147,25 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         return true;
     }
 
+    /// <summary>Each watch reserves a large batch for itself, and only when its reader has room for it.</summary>
+    internal override bool OnError(ClientPump pump, RegionCall call, RegionError error)
+    {
+        if (error.ServerIsBusy is not { ResponseBytes: > 0 })
+        {
+            return false;
+        }
+
+        StopSharing();
+        if (IsFull)
+        {
+            _paused.Enqueue(call);
+            Resume();
+            return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Older stores do not know the command.</summary>
     internal override void OnCallFailed(ClientPump pump, RegionCall call, KvException error) => pump.Finish(
         this,
@@ -158,6 +179,11 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     internal override void DetachCalls()
     {
         _polls.DetachAll();
+        StopSharing();
+    }
+
+    private void StopSharing()
+    {
         Release(static _ => true);
         if (_pump!.SharedWatches.GetValueOrDefault(Subject) == this)
         {
@@ -173,6 +199,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     {
         _cursor = batch.Cursor;
         Interlocked.Add(ref _bufferedBytes, batch.Bytes);
+        Budget?.Keep(batch.Bytes);
         deliver(batch);
     }
 

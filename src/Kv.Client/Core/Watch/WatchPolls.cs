@@ -30,7 +30,11 @@ internal sealed class WatchPolls
         {
             (KeyInterval had, RegionCall old) = _ordered[end];
             _keys.Remove(old);
-            old.Detach();
+            if (old != call)
+            {
+                old.Detach();
+            }
+
             if (!keys.Contains(had.Start))
             {
                 left.Add(had with { End = keys.Start });

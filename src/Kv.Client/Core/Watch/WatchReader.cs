@@ -17,6 +17,7 @@ internal static class WatchReader
         var batches = Channel.CreateUnbounded<KvChanges>();
         var watch = new WatchOperation(range, options, batch => batches.Writer.TryWrite(batch))
         {
+            Budget = options.Budget,
             Completed = _ => batches.Writer.TryComplete(),
         };
         submit(watch);

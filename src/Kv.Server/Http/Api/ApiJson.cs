@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Admission;
 using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
@@ -42,7 +43,7 @@ internal static class ApiJson
     public static Task RespondAsync(this HttpContext http, ReadOnlyMemory<byte> body, string type)
     {
         (http.Response.ContentType, http.Response.ContentLength) = (type, body.Length);
-        return http.Response.Body.WriteAsync(body, CancellationToken.None).AsTask();
+        return PortCall.Of(http).AwaitClientAsync(http.Response.Body.WriteAsync(body, CancellationToken.None)).AsTask();
     }
 
     /// <summary>Responds with problem details (RFC 9457).</summary>

@@ -10,18 +10,17 @@ using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Watching;
-using Kv.Server.Ports;
+using Kv.Server.Admission;
 using Kv.Server.Routing;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http.Api;
 
-internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, CallMemory memory, Limits limits)
+internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limits limits)
 {
     /// <summary>The largest transaction fits in base64.</summary>
     private const int JsonBytesMax = 8 << 20;
-
-    private const int SmallBodyBytes = 4_000;
 
     private readonly Dictionary<string, ByteString> _query = [];
 
@@ -57,7 +56,8 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Call
 
         if (route.HasKey && (Key.IsEmpty || Key.Length > limits.KnownKeyBytesMax))
         {
-            throw GatewayException.Invalid($"the key has {Key.Length} bytes; a key has 1 to {limits.KnownKeyBytesMax}");
+            throw GatewayException.Invalid(
+                $"the key has {Key.Length} bytes; a key has 1 to {limits.KnownKeyBytesMax} (limits.keyBytesMax)");
         }
     }
 
@@ -77,10 +77,11 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Call
     };
 
     public async ValueTask<ByteString> ValueAsync() =>
-        UnsafeByteOperations.UnsafeWrap(await BodyAsync(limits.ValueBytesMax, copies: 1));
+        UnsafeByteOperations.UnsafeWrap(
+            await BodyAsync(limits.ValueBytesMax, "limits.valueBytesMax", MessageCost.RequestCopies));
 
     public async ValueTask<JsonFields> JsonAsync(params string[] fields) =>
-        JsonFields.Parse(await BodyAsync(JsonBytesMax, copies: 4), fields);
+        JsonFields.Parse(await BodyAsync(JsonBytesMax, "the limit of a JSON body", ApiRoute.JsonCopies), fields);
 
     private static ByteString Decode(string text)
     {
@@ -93,25 +94,34 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Call
     [GeneratedRegex("%(?![0-9A-Fa-f]{2})")]
     private static partial Regex BrokenEscape();
 
-    private async ValueTask<ReadOnlyMemory<byte>> BodyAsync(int bytesMax, int copies)
+    private async ValueTask<ReadOnlyMemory<byte>> BodyAsync(int bytesMax, string limitName, int copies)
     {
         if (http.Request.Headers.ContentEncoding.Count + http.Request.Headers.ContentRange.Count > 0)
         {
             throw GatewayException.Invalid("Content-Encoding and Content-Range are not supported: send the plain body");
         }
 
-        var body = new ArrayBufferWriter<byte>();
-        long reserved = 0;
-        Reserve(http.Request.ContentLength ?? 0);
+        long? declared = http.Request.ContentLength;
+        RequireWithinLimit(declared ?? 0);
+        using PortCall.ClientWait wait = call.Port.WaitForClient();
+        byte[] body = [];
+        int length = 0;
         for (bool isComplete = false; !isComplete;)
         {
             ReadResult read = await http.Request.BodyReader.ReadAsync(CancellationToken.None);
             try
             {
-                int length = (int)read.Buffer.Length;
-                Reserve(body.WrittenCount + length);
-                read.Buffer.CopyTo(length == 0 ? [] : body.GetSpan((int)reserved - body.WrittenCount));
-                body.Advance(length);
+                long arrived = length + read.Buffer.Length;
+                RequireWithinLimit(arrived);
+                if (arrived > body.Length)
+                {
+                    long capacity = Math.Min(Math.Max(arrived, 2L * body.Length), declared ?? bytesMax);
+                    GatewayException.ThrowIf(call.Port.ReserveBody(capacity, declared ?? capacity, copies));
+                    Array.Resize(ref body, (int)capacity);
+                }
+
+                read.Buffer.CopyTo(body.AsSpan(length));
+                length = (int)arrived;
                 isComplete = read.IsCompleted;
             }
             finally
@@ -120,20 +130,13 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Call
             }
         }
 
-        return body.WrittenMemory;
+        return body.AsMemory(0, length);
 
-        void Reserve(long bytes)
+        void RequireWithinLimit(long bytes)
         {
             if (bytes > bytesMax)
             {
-                throw new GatewayException(Failure.TooLarge, $"the body has more than {bytesMax} bytes");
-            }
-
-            // A body of unknown length reserves the limit as soon as it is large.
-            if (bytes > reserved)
-            {
-                reserved = http.Request.ContentLength ?? (bytes <= SmallBodyBytes ? SmallBodyBytes : bytesMax);
-                GatewayException.ThrowIf(memory.Reserve(http.Response, reserved * copies, isRequest: true));
+                throw new GatewayException(Failure.TooLarge, $"the body has more than {bytesMax} bytes ({limitName})");
             }
         }
     }

@@ -1,3 +1,5 @@
+using Kv.Store.Sharing;
+
 namespace Kv.Server.Http.Api;
 
 /// <summary>A route of the HTTP API. A test compares this table with openapi.json.</summary>
@@ -9,9 +11,12 @@ namespace Kv.Server.Http.Api;
 internal sealed record ApiRoute(
     string Method, string Path, string Operation, Func<ApiRequest, Task> Run, params string[] Query)
 {
+    /// <summary>Keys and values are in memory as bytes, as text, and escaped in a growing buffer.</summary>
+    public const int JsonCopies = 6;
+
     public static readonly ApiRoute[] All =
     [
-        new("GET", "/v1/keys/", "get", KeyRoutes.GetAsync),
+        new("GET", "/v1/keys/", "get", KeyRoutes.GetAsync) { ResponseCopies = MessageCost.ResponseCopies },
         new("PUT", "/v1/keys/", "put", KeyRoutes.PutAsync, "ttl_ms"),
         new("DELETE", "/v1/keys/", "delete", KeyRoutes.DeleteAsync),
         new("POST", "/v1/add/", "add", KeyRoutes.AddAsync, "by", "ttl_ms"),
@@ -21,12 +26,18 @@ internal sealed record ApiRoute(
         new("POST", "/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
         new("POST", "/v1/transact", "transact", BatchRoutes.TransactAsync),
         new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner"),
-        new("PUT", "/v1/locks/", "renew", LockRoutes.RenewAsync, "token", "ttl_ms"),
-        new("DELETE", "/v1/locks/", "unlock", LockRoutes.ReleaseAsync, "token"),
+        new("PUT", "/v1/locks/", "renew", LockRoutes.RenewAsync, "token", "ttl_ms") { IsUrgent = true },
+        new("DELETE", "/v1/locks/", "unlock", LockRoutes.ReleaseAsync, "token") { IsUrgent = true },
         new("GET", "/v1/watch", "watch", WatchRoute.RunAsync,
             "prefix", "start", "end", "from_now", "keys_only", "cursor"),
         new("GET", "/v1/openapi.json", "openapi", HttpApi.DescribeAsync),
     ];
+
+    /// <summary>Whether it passes when its tenant's other requests are rejected.</summary>
+    public bool IsUrgent { get; init; }
+
+    /// <summary>How often its response is in memory.</summary>
+    public int ResponseCopies { get; init; } = JsonCopies;
 
     public bool HasKey => Path[^1] == '/';
 

@@ -1,6 +1,7 @@
 // Owns what holds for every request to /v1: who may send it, which route serves it, and how a failure is reported.
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Server.Admission;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Routing;
@@ -11,6 +12,9 @@ namespace Kv.Server.Http.Api;
 
 internal sealed class HttpApi(ServerOptions options, Router router)
 {
+    /// <summary>The target is text, is split, and is decoded.</summary>
+    private const int UrlCopies = 6;
+
     /// <summary>Path and query as they were sent; null = the request is not for the API.</summary>
     public static string? TargetOf(HttpContext http)
     {
@@ -43,7 +47,9 @@ internal sealed class HttpApi(ServerOptions options, Router router)
         {
             CheckCaller(http, call);
             CheckShape(http, route ?? throw NoRoute(http, parts[0]));
-            var request = new ApiRequest(http, call, router.Memory, options.Store.Limits);
+            call.Port.ResponseCopies = route.ResponseCopies;
+            GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes + (target.Length * UrlCopies), route.IsUrgent));
+            var request = new ApiRequest(http, call, options.Store.Limits);
             request.Parse(route, parts[0], parts is [_, var query] ? query : "");
             await route.Run(request);
         }

@@ -201,16 +201,18 @@ class RequestTiming(_message.Message):
     def __init__(self, store_id: _Optional[int] = ..., stages: _Optional[_Iterable[_Union[StageTiming, _Mapping]]] = ..., followers: _Optional[_Iterable[_Union[FollowerTiming, _Mapping]]] = ...) -> None: ...
 
 class ServerIsBusy(_message.Message):
-    __slots__ = ["disk_full", "reason", "retry_after_ms", "user_limit"]
+    __slots__ = ["disk_full", "reason", "response_bytes", "retry_after_ms", "user_limit"]
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
+    RESPONSE_BYTES_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
     USER_LIMIT_FIELD_NUMBER: _ClassVar[int]
     disk_full: DiskFull
     reason: str
+    response_bytes: int
     retry_after_ms: int
     user_limit: bool
-    def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ...) -> None: ...
+    def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ..., response_bytes: _Optional[int] = ...) -> None: ...
 
 class StageTiming(_message.Message):
     __slots__ = ["name", "nanoseconds"]

@@ -301,13 +301,14 @@ class RegionContext(_message.Message):
     def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "routes", "scan", "step", "timeout_ms", "traceparent", "unreachable", "version", "view", "view_page", "wait", "write"]
+    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "response_bytes_max", "routes", "scan", "step", "timeout_ms", "traceparent", "unreachable", "version", "view", "view_page", "wait", "write"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     MULTI_GET_FIELD_NUMBER: _ClassVar[int]
     REGION_ID_FIELD_NUMBER: _ClassVar[int]
+    RESPONSE_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     ROUTES_FIELD_NUMBER: _ClassVar[int]
     SCAN_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
@@ -325,6 +326,7 @@ class Request(_message.Message):
     id: int
     multi_get: MultiGetRequest
     region_id: int
+    response_bytes_max: int
     routes: RoutesRequest
     scan: ScanRequest
     step: TransactionStep
@@ -336,7 +338,7 @@ class Request(_message.Message):
     view_page: ViewPageRequest
     wait: KeyWait
     write: WriteCommand
-    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ...) -> None: ...
 
 class Response(_message.Message):
     __slots__ = ["changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]

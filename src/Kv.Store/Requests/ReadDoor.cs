@@ -8,9 +8,54 @@ using Kv.Protocol.V1;
 
 namespace Kv.Store.Requests;
 
-internal sealed partial class Door
+internal sealed class ReadDoor(
+    StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores)
 {
-    private RegionError? Get(Request request, IResponseSink sink)
+    private readonly RegionLocator _locator = new(table);
+    private long _leaseReads;
+    private long _indexReads;
+    private long _diskReads;
+    private long _existsReads;
+    private long _multiGets;
+
+    /// <summary>Reads answered under lease on the receiving thread.</summary>
+    public long LeaseReads => Volatile.Read(ref _leaseReads);
+
+    /// <summary>Reads sent to a ReadIndex round.</summary>
+    public long IndexReads => Volatile.Read(ref _indexReads);
+
+    /// <summary>Gets under lease that were not in memory and went to the read loops.</summary>
+    public long DiskReads => Volatile.Read(ref _diskReads);
+
+    /// <summary>Gets that asked whether a key exists.</summary>
+    public long ExistsReads => Volatile.Read(ref _existsReads);
+
+    /// <summary>Multi-gets, each of many keys.</summary>
+    public long MultiGets => Volatile.Read(ref _multiGets);
+
+    /// <summary>A linearizable read of the whole system region.</summary>
+    public void LoadSystem(Action<IReadOnlyList<KeyValuePair<byte[], byte[]>>?> done)
+    {
+        RegionHandle? region = table.Find(RegionId.System);
+        var read = region is null
+            ? null
+            : new ReadRequest
+            {
+                RequestId = 0,
+                Sink = NoSink.Instance,
+                Region = region,
+                Version = 0,
+                Deadline = Instant.Now(context.Clock).PlusMs(context.Options.RequestTimeoutMs),
+                AnyPeer = false,
+                SystemLoad = done,
+            };
+        if (read is null || !raft.TryPostRead(read))
+        {
+            done(null);
+        }
+    }
+
+    public RegionError? Get(Request request, IResponseSink sink)
     {
         ReadOnlySpan<byte> userKey = request.Get.Key.Span;
         if (CheckKey(userKey) is { } wrong)
@@ -24,7 +69,7 @@ internal sealed partial class Door
             rented[0] = KeySpace.UserPrefix;
             userKey.CopyTo(rented.AsSpan(1));
             ReadOnlySpan<byte> key = rented.AsSpan(0, userKey.Length + 1);
-            if (Locate(request.RegionId, request.Version, key, out RegionHandle? region, out ulong version)
+            if (_locator.Locate(request.RegionId, request.Version, key, out RegionHandle? region, out ulong version)
                 is { } error)
             {
                 return error;
@@ -45,7 +90,7 @@ internal sealed partial class Door
                         return null;
                     case LeaseGet.NeedsDisk:
                         Interlocked.Increment(ref _diskReads);
-                        return _reads.TryPostGet(
+                        return reads.TryPostGet(
                             NewRead(request, region, sink, ReadMode.Lease, key.ToArray(), null, existsOnly))
                             ? null
                             : Errors.Busy("too many reads wait for the disk", 50);
@@ -54,7 +99,7 @@ internal sealed partial class Door
                         break;
                 }
 
-                if (LedElsewhere(region) is { } elsewhere)
+                if (Errors.LedElsewhere(region, stores) is { } elsewhere)
                 {
                     return elsewhere;
                 }
@@ -90,10 +135,12 @@ internal sealed partial class Door
             return LeaseGet.NeedsDisk;
         }
 
+        int copyCount = region.CopyCount;
         var result = new GetResult();
+        var target = new ValueTarget(result, existsOnly, sink.Memory);
         try
         {
-            if (_engine.TryReadCached(ColumnFamily.Data, key, result, ReadLoop.FillerOf(existsOnly))
+            if (context.Engine.TryReadCached(ColumnFamily.Data, key, target, ValueTarget.Fill)
                 == CachedRead.NotInMemory)
             {
                 return LeaseGet.NeedsDisk;
@@ -105,14 +152,20 @@ internal sealed partial class Door
             return LeaseGet.NeedsDisk;
         }
 
-        if (!ReadGate.Holds(before, region.Gate, Instant.Now(_clock)))
+        if (target.Memory?.Rejection is { } rejection)
+        {
+            sink.OnResponse(new Response { Id = requestId, Error = rejection });
+            return LeaseGet.Answered;
+        }
+
+        if (!ReadGate.Holds(before, region.Gate, Instant.Now(context.Clock)))
         {
             return LeaseGet.NoLease;
         }
 
-        if (result.TtlMs != 0)
+        if (result.TtlMs != 0 || region.WasCopiedSince(copyCount))
         {
-            // A value that ends: a read loop judges it, by the region time of its view.
+            // A read loop judges a value that ends by the region time of its view, and rejects half a batch.
             return LeaseGet.NeedsDisk;
         }
 
@@ -125,7 +178,7 @@ internal sealed partial class Door
     private RegionError? AskRaft(ReadRequest read)
     {
         Interlocked.Increment(ref _indexReads);
-        return !Buggify.At("store.door.full") && _raft.TryPostRead(read)
+        return !Buggify.At("store.door.full") && raft.TryPostRead(read)
             ? null
             : Errors.Busy("too many requests wait", 50);
     }
@@ -133,14 +186,16 @@ internal sealed partial class Door
     /// <summary>
     /// Many keys of one region from one view. It may need the disk for each, so it always goes to a read loop.
     /// </summary>
-    private RegionError? MultiGet(Request request, IResponseSink sink)
+    public RegionError? MultiGet(Request request, IResponseSink sink)
     {
         MultiGetRequest asked = request.MultiGet;
-        int countMax = _options.Limits.MultiGetCountMax;
+        int countMax = context.Options.Limits.MultiGetCountMax;
         if (asked.Keys.Count == 0 || asked.Keys.Count > countMax)
         {
             return Errors.Invalid(
-                "keys", $"the multi-get asks for {asked.Keys.Count} keys, 1 to {countMax} are allowed");
+                "keys",
+                $"the multi-get asks for {asked.Keys.Count} keys, 1 to {countMax} are allowed "
+                + "(limits.multiGetCountMax)");
         }
 
         byte[][] keys = new byte[asked.Keys.Count][];
@@ -155,7 +210,7 @@ internal sealed partial class Door
             keys[i] = KeySpace.ToInternal(userKey);
         }
 
-        if (Locate(request.RegionId, request.Version, keys[0], out RegionHandle? region, out _) is { } error)
+        if (_locator.Locate(request.RegionId, request.Version, keys[0], out RegionHandle? region, out _) is { } error)
         {
             return error;
         }
@@ -170,7 +225,7 @@ internal sealed partial class Door
         }
 
         Interlocked.Increment(ref _multiGets);
-        if (asked.Mode == ReadMode.Lease && LedElsewhere(region) is { } elsewhere)
+        if (asked.Mode == ReadMode.Lease && Errors.LedElsewhere(region, stores) is { } elsewhere)
         {
             return elsewhere;
         }
@@ -181,14 +236,14 @@ internal sealed partial class Door
             Sink = sink,
             Region = region,
             Version = request.Version,
-            Deadline = DeadlineOf(request.TimeoutMs),
+            Deadline = context.DeadlineOf(request.TimeoutMs),
             AnyPeer = asked.Mode == ReadMode.ReadIndex,
             Keys = keys,
             ExistsOnly = asked.ExistsOnly,
         };
         if (asked.Mode == ReadMode.Lease && region.Gate is not null)
         {
-            return _reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
+            return reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
         }
 
         return IsFresh(region, asked.MaxStalenessMs) ? AnswerFresh(read) : AskRaft(read);
@@ -200,7 +255,7 @@ internal sealed partial class Door
     /// </summary>
     private bool IsFresh(RegionHandle region, uint maxStalenessMs)
     {
-        Instant now = Instant.Now(_clock);
+        Instant now = Instant.Now(context.Clock);
         return maxStalenessMs > 0
             && ((region.FreshAsOf is { } asOf && now.MsSince(asOf) < maxStalenessMs)
                 || (region.Gate is { } gate && now < gate.LeaseEnd));
@@ -209,13 +264,13 @@ internal sealed partial class Door
     private RegionError? AnswerFresh(ReadRequest read)
     {
         read.Confirmed = true;
-        return _reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
+        return reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
     }
 
-    private RegionError? Scan(Request request, IResponseSink sink)
+    public RegionError? Scan(Request request, IResponseSink sink)
     {
         ScanRequest scan = request.Scan;
-        int boundBytesMax = _options.Limits.BoundBytesMax;
+        int boundBytesMax = context.Options.Limits.BoundBytesMax;
         if (scan.StartKey.Length > boundBytesMax || scan.EndKey.Length > boundBytesMax)
         {
             return Errors.Invalid("key", $"a bound of the scan is longer than {boundBytesMax} bytes");
@@ -228,11 +283,11 @@ internal sealed partial class Door
 
         ulong regionId = request.RegionId;
         RegionHandle? region = regionId != 0
-            ? _table.Find(new RegionId(regionId))
-            : scan.Reverse ? FindReverse(scan) : _table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
+            ? table.Find(new RegionId(regionId))
+            : scan.Reverse ? FindReverse(scan) : table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
         if (region is null || region.Descriptor.IsSystem)
         {
-            return NotHere(regionId, request.Version, KeySpace.ToInternal(scan.StartKey.Span));
+            return _locator.NotHere(regionId, request.Version, KeySpace.ToInternal(scan.StartKey.Span));
         }
 
         if (request.Version != 0 && region.Descriptor.Epoch.Version != request.Version)
@@ -240,7 +295,7 @@ internal sealed partial class Door
             return Errors.EpochNotMatch(region);
         }
 
-        if (scan.Mode == ReadMode.Lease && LedElsewhere(region) is { } elsewhere)
+        if (scan.Mode == ReadMode.Lease && Errors.LedElsewhere(region, stores) is { } elsewhere)
         {
             return elsewhere;
         }
@@ -248,7 +303,7 @@ internal sealed partial class Door
         ReadRequest read = NewRead(request, region, sink, scan.Mode, null, scan, existsOnly: false);
         if (scan.Mode == ReadMode.Lease && region.Gate is not null)
         {
-            return _reads.TryPost(read) ? null : Errors.Busy("too many scans wait", 50);
+            return reads.TryPost(read) ? null : Errors.Busy("too many scans wait", 50);
         }
 
         return AskRaft(read);
@@ -260,7 +315,7 @@ internal sealed partial class Door
     private RegionHandle? FindReverse(ScanRequest scan)
     {
         byte[] end = KeySpace.EndToInternal(scan.EndKey.Span);
-        foreach (RegionHandle region in _table.All)
+        foreach (RegionHandle region in table.All)
         {
             if (region.Descriptor.Start.AsSpan().SequenceCompareTo(end) < 0
                 && region.Descriptor.End.AsSpan().SequenceCompareTo(end) >= 0)
@@ -281,12 +336,23 @@ internal sealed partial class Door
                 Sink = sink,
                 Region = region,
                 Version = request.Version,
-                Deadline = DeadlineOf(request.TimeoutMs),
+                Deadline = context.DeadlineOf(request.TimeoutMs),
                 AnyPeer = mode == ReadMode.ReadIndex,
                 Key = key,
                 Scan = scan,
                 ExistsOnly = existsOnly,
             };
+
+    private RegionError? CheckKey(ReadOnlySpan<byte> key) => MutationChecks.KnownKey(key, context.Options.Limits);
+
+    private sealed class NoSink : IResponseSink
+    {
+        public static readonly NoSink Instance = new();
+
+        public void OnResponse(Response response)
+        {
+        }
+    }
 
     private enum LeaseGet : byte
     {

@@ -1,0 +1,59 @@
+using Kv.Protocol.V1;
+using static Kv.Protocol.Commands.EntryCodec;
+using static Kv.Protocol.MutationFields;
+
+namespace Kv.Protocol;
+
+/// <summary>The one table of mutation kinds. A test requires a row for each.</summary>
+public static class MutationKinds
+{
+    /// <summary>By the kind's number.</summary>
+    private static readonly MutationRow[] Rows =
+    [
+        new(MutationKind.Put, Value, PlainVersion) { IsInTransactions = true },
+        new(MutationKind.Delete, None, PlainVersion) { IsInTransactions = true, Deletes = true },
+        new(MutationKind.PutIfAbsent, Value, GuardedVersion) { ReturnsValue = true },
+        new(MutationKind.CompareAndPut, Value | Expected, GuardedVersion) { ReturnsValue = true },
+        new(MutationKind.CompareAndDelete, Expected, GuardedVersion) { ReturnsValue = true, Deletes = true },
+        new(MutationKind.GetAndPut, Value, GuardedVersion) { ReturnsValue = true },
+        new(MutationKind.DeleteRange, EndKey, GuardedVersion) { Right = AccessRight.DeleteRange, Deletes = true },
+        new(MutationKind.Sequence, Number, GuardedVersion),
+        new(MutationKind.SequenceReset, Number, GuardedVersion),
+        new(MutationKind.PutExpiring, Value | TtlMs, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, IsInTransactions = true,
+        },
+        new(MutationKind.Add, Number | TtlMs, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, ReturnsValue = true,
+        },
+        new(MutationKind.Append, Value, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, RewritesValue = true,
+        },
+        new(MutationKind.Check, Expected, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, IsInTransactions = true, ReturnsValue = true, Right = AccessRight.Read,
+        },
+        new(MutationKind.PutLease, Value | TtlMs, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, ReturnsValue = true,
+        },
+        new(MutationKind.Touch, Expected | TtlMs, ExpiringVersion)
+        {
+            Protocol = ProtocolVersion.Expiry, ReturnsValue = true, RewritesValue = true,
+        },
+        new(MutationKind.PutKeepingTtl, Value | TtlMs, KeepingVersion)
+        {
+            Protocol = ProtocolVersion.KeptTtl, IsInTransactions = true, ReadsValue = true,
+        },
+    ];
+
+    public static IReadOnlyList<MutationRow> All => Rows;
+
+    /// <summary>Null = this version does not know the kind.</summary>
+    public static MutationRow? Find(MutationKind kind) => (uint)kind < Rows.Length ? Rows[(int)kind] : null;
+
+    /// <summary>For a kind that was checked.</summary>
+    public static MutationRow Of(MutationKind kind) => Find(kind) ?? throw Base.Invariant.Unreachable(kind);
+}

@@ -1,0 +1,138 @@
+// Owns the admission of the gRPC calls of one port, before their handlers, and keeps each call's memory until its
+// response has left (Memory law). A call that does not fit is rejected at once: while it waited, its unread body would
+// use up the flow-control window that the other calls of its connection need.
+using System.Buffers.Binary;
+using System.Collections.Frozen;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Grpc.Core;
+using Kv.Protocol.V1;
+using Kv.Server.Ports;
+using Kv.Server.Routing;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Server.Admission;
+
+internal sealed class GrpcAdmission
+{
+    private readonly CallAdmission _admission;
+    private readonly FrozenDictionary<string, Route> _routes;
+
+    public GrpcAdmission(CallAdmission admission, IEnumerable<ServiceDescriptor> services, int messageBytesMax)
+    {
+        _admission = admission;
+        var shapes = new Dictionary<MessageDescriptor, MessageShape>();
+        _routes = services.SelectMany(static service => service.Methods).ToFrozenDictionary(
+            static method => $"/{method.Service.FullName}/{method.Name}",
+            method => new Route(method, GateOf(method)),
+            StringComparer.Ordinal);
+
+        MessageGate GateOf(MethodDescriptor method) =>
+            new(method.Name, MessageShape.Of(method.InputType, admission.Limits, shapes), messageBytesMax)
+            {
+                IsPipeline = method.InputType == PipelineRequest.Descriptor,
+            };
+    }
+
+    public async Task RunAsync(HttpContext http, RequestDelegate next)
+    {
+        if (!_routes.TryGetValue(http.Request.Path.Value ?? "", out Route? route))
+        {
+            await next(http);
+            return;
+        }
+
+        using var call = new PortCall(_admission, http);
+        RegionError? error = Begin(call, route);
+        try
+        {
+            if (route.Method.IsClientStreaming)
+            {
+                http.Features.Set(route.Gate);
+            }
+            else
+            {
+                error ??= await route.Gate.AdmitAsync(call, http.Request.BodyReader, CancellationToken.None);
+            }
+        }
+        catch (RpcException e)
+        {
+            await GrpcCalls.RejectAsync(http, e);
+            return;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client has reset the call.
+            return;
+        }
+
+        await (error is null ? next(http) : RejectAsync(http, route, error));
+        if (call.HasLargeResponse && !route.Method.IsServerStreaming)
+        {
+            await FlushAsync(call);
+        }
+    }
+
+    private RegionError? Begin(PortCall call, Route route)
+    {
+        if (route.Gate.IsPipeline)
+        {
+            return call.BeginIdle(2 * PortCall.CallBytes, isUrgent: false);
+        }
+
+        bool isAdministration = route.Method.Service.Name is "Admin" or "Access";
+        bool isUrgent = isAdministration || route.Method.Service.Name == "Health" || _admission.Callers is null;
+        return call.Begin(isAdministration ? PortCall.AdministrationBytes : PortCall.CallBytes, isUrgent);
+    }
+
+    /// <summary>Kestrel ends a call when its response is buffered, however long the client takes to read it.</summary>
+    private static async Task FlushAsync(PortCall call)
+    {
+        using PortCall.ClientWait wait = call.WaitForClient();
+        try
+        {
+            await call.Http.Response.BodyWriter.FlushAsync(CancellationToken.None);
+        }
+        catch (Exception e) when (e is InvalidOperationException or IOException or OperationCanceledException)
+        {
+            // The deadline or the client has ended the call, and the response is discarded.
+        }
+    }
+
+    private static async Task RejectAsync(HttpContext http, Route route, RegionError error)
+    {
+        if (!route.HasRegionError || error.InvalidRequest is not null)
+        {
+            await GrpcCalls.RejectAsync(http, GatewayException.From(error).ToRpc());
+            return;
+        }
+
+        byte[] message = [.. new byte[MessageGate.PrefixBytes], .. route.ResponseWith(error).ToByteArray()];
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), message.Length - MessageGate.PrefixBytes);
+        http.Response.ContentType = "application/grpc";
+        http.Response.AppendTrailer("grpc-status", "0");
+        await http.Response.BodyWriter.WriteAsync(message);
+    }
+
+    private sealed record Route(MethodDescriptor Method, MessageGate Gate)
+    {
+        public bool HasRegionError { get; } =
+            Method.Service.Name == "Kv" && Method.OutputType.FindFieldByName("region_error") is not null;
+
+        public IMessage ResponseWith(RegionError error)
+        {
+            if (Method.OutputType == TransactResponse.Descriptor)
+            {
+                return new TransactResponse { RegionError = error, Outcome = WriteOutcome.Error };
+            }
+
+            if (Method.OutputType == WriteResponse.Descriptor)
+            {
+                return new WriteResponse { RegionError = error, Outcome = WriteOutcome.Error };
+            }
+
+            // The responses to all reads have region_error as field 1.
+            return new GetResponse { RegionError = error };
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using Grpc.Core;
+using Kv.Protocol.V1;
+using Kv.Server.Client;
+using Kv.Server.Metrics;
+using Kv.Server.Ports;
+
+namespace Kv.Server.Routing;
+
+/// <summary>What all routed calls of a store share.</summary>
+internal sealed record Router(
+    StoreClient Client, GatewayMetrics Metrics, TimeProvider Clock, Func<string?> WhyNotServing, Func<uint> Protocol)
+{
+    /// <summary>The store stops retrying so long before the deadline, so that the caller learns the reason.</summary>
+    private const double MarginMsMax = 250;
+
+    /// <summary>Runs a gRPC call as a routed call.</summary>
+    /// <exception cref="GatewayException">It has failed.</exception>
+    public async Task<T> RunAsync<T>(string operation, ServerCallContext context, Func<RoutedCall, ValueTask<T>> run)
+    {
+        using var call = new RoutedCall(
+            this, (context as StreamContext)?.Http ?? context.GetHttpContext(), "grpc", operation,
+            context.CancellationToken);
+        if (context.Deadline != DateTime.MaxValue)
+        {
+            double left = (context.Deadline - Clock.GetUtcNow().UtcDateTime).TotalMilliseconds;
+            call.TimeoutMs = (int)Math.Clamp(left - Math.Min(left / 10, MarginMsMax), 1, RoutedCall.TimeoutMsMax);
+        }
+
+        GatewayException rejection;
+        try
+        {
+            return await run(call);
+        }
+        catch (Exception cause) when (GatewayException.From(cause) is { } failure)
+        {
+            rejection = failure;
+        }
+
+        call.OnFailure(rejection.Kind);
+        throw rejection;
+    }
+
+    public Task WatchAsync(
+        WatchRequest request, IServerStreamWriter<WatchResponse> responses,
+        ServerCallContext context) =>
+        RunAsync("watch", context, async call =>
+        {
+            await call.WatchAsync(request, responses.WriteAsync, context.CancellationToken);
+            return true;
+        });
+}

@@ -1,0 +1,430 @@
+// How writes come in: refused by name, or encoded, given credits, and handed to the raft loop (Queue law).
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.Commands;
+using Kv.Protocol.V1;
+using Kv.Store.Expiring;
+
+namespace Kv.Store.Requests;
+
+internal sealed class WriteDoor(
+    StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores,
+    ProposalCredits credits, RegionClock regionClock)
+{
+    /// <summary>Applying a mutation takes about as long as so many bytes of a value.</summary>
+    private const int MutationWorkBytes = 256;
+
+    private readonly RegionLocator _locator = new(table);
+    private readonly SessionId _ownSession = DrawSession(context);
+    private long _ownSequence;
+
+    /// <summary>How this store's disk stands.</summary>
+    public DiskPicture Disk => context.Room.Picture;
+
+    public RegionError? Write(Request request, IResponseSink sink)
+    {
+        WriteCommand write = request.Write;
+        if (MutationChecks.Check(
+            write, context.Options.Limits, context.Protocol, out List<byte[]> keys, out bool hasRange)
+            is { } wrong)
+        {
+            return wrong;
+        }
+
+        if (_locator.Locate(request.RegionId, request.Version, keys[0], out RegionHandle? region, out _) is { } error)
+        {
+            return error;
+        }
+
+        region!.Load.NoteWrite(keys[0]);
+        RegionDescriptor descriptor = region.Descriptor;
+        foreach (byte[] key in keys)
+        {
+            if (!descriptor.Contains(key))
+            {
+                return Errors.KeyNotInRegion(region, key);
+            }
+        }
+
+        byte[]?[]? ends = hasRange ? EndsOf(write.Mutations, descriptor) : null;
+        if (ends is not null && BeyondEnd(ends, descriptor) is { } beyond)
+        {
+            return Errors.KeyNotInRegion(region, beyond);
+        }
+
+        if (CheckIdentity(write.Identity, region, out CommandIdentity identity) is { } bad)
+        {
+            return bad;
+        }
+
+        if ((CheckAdmission(region) ?? CheckDisk(region, write.Mutations)) is { } refused)
+        {
+            return refused;
+        }
+
+        if (ends is not null && CoversAll(keys, ends, descriptor))
+        {
+            StoreLog.RegionCleared(context.Logger, descriptor.Id.Value);
+        }
+
+        byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
+        ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
+        var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
+        return Measure(proposal, write.Mutations, keys);
+    }
+
+    public RegionError? Step(Request request, IResponseSink sink)
+    {
+        TransactionStep step = request.Step;
+        if (StepChecks.Check(step, context.Options.Limits, context.Protocol) is { } wrong)
+        {
+            return wrong;
+        }
+
+        List<byte[]> keys = [.. step.Mutations.Select(static mutation => KeySpace.ToInternal(mutation.Key.Span))];
+        byte[] key = keys.Count > 0 ? keys[0] : KeySpace.ToInternal(step.Key.Span);
+        if (_locator.Locate(request.RegionId, request.Version, key, out RegionHandle? region, out ulong version)
+            is { } error)
+        {
+            return error;
+        }
+
+        if (keys.Find(other => !region!.Descriptor.Contains(other)) is { } outside)
+        {
+            return Errors.KeyNotInRegion(region!, outside);
+        }
+
+        var transaction = TransactionIdentity.FromMessage(step.Once ?? step.Transaction);
+        CommandIdentity identity = default;
+        if (step.Identity is not null && CheckIdentity(step.Identity, region!, out identity) is { } bad)
+        {
+            return bad;
+        }
+
+        if ((CheckAdmission(region!) ?? CheckDisk(region!, step.Mutations)) is { } refused)
+        {
+            return refused;
+        }
+
+        region!.Load.NoteWrite(key);
+        var command = new CommandStep
+        {
+            Kind = step.Kind,
+            Transaction = transaction ?? new TransactionIdentity(identity.Session, identity.Sequence, identity.Stamp),
+            Anchor = step.Key.IsEmpty ? [] : KeySpace.ToInternal(step.Key.Span),
+            Spans = KeySpans.Encode(step.Spans),
+            PatienceMs = step.PatienceMs,
+            Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
+        };
+        byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
+        var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
+        return Measure(proposal, step.Mutations, keys);
+    }
+
+    /// <summary>
+    /// A write of placement into the system region, only while this store leads it in <paramref name="term"/>; keys
+    /// without the prefix byte.
+    /// </summary>
+    public void SubmitSystem(IReadOnlyList<Mutation> mutations, Term term, IResponseSink sink)
+    {
+        RegionHandle? region = table.Find(RegionId.System);
+        if (region is null)
+        {
+            sink.OnResponse(new Response { Error = Errors.RegionNotFound(RegionId.System.Value) });
+            return;
+        }
+
+        var keys = new List<byte[]>(mutations.Count);
+        foreach (Mutation mutation in mutations)
+        {
+            keys.Add(KeySpace.SystemKey(mutation.Key.Span));
+        }
+
+        RegionError? error = CheckAdmission(region) ?? ProposeOwn(
+            region, region.Descriptor.Epoch.Version, EntryCodec.EncodeWrite(OwnIdentity(region), keys, mutations), sink,
+            term);
+        if (error is not null)
+        {
+            sink.OnResponse(new Response { Error = error });
+        }
+    }
+
+    /// <summary>
+    /// A read has met a value that is due, in a region whose time has not come that far: nothing was written since. The
+    /// entry that removes it moves region time on, and then the read looks again.
+    /// </summary>
+    public void EndDue(ReadRequest read, byte[] key, ulong revision)
+    {
+        if (Errors.LedElsewhere(read.Region, stores) is { } elsewhere)
+        {
+            read.Fail(elsewhere);
+            return;
+        }
+
+        Sweep(read.Region, since: null, [new DueValue(key, revision)], error =>
+        {
+            if (error is not null)
+            {
+                error.MaybeApplied = false;
+                read.Fail(error);
+                return;
+            }
+
+            read.Confirmed = false;
+            read.GateSeen = null;
+            if (!raft.TryPostRead(read))
+            {
+                read.Fail(Errors.Busy("too many requests wait", 50));
+            }
+        });
+    }
+
+    /// <summary>
+    /// Removes values that are due, each only if it is still the one of that revision. Answers null once that is
+    /// applied. Leases are judged in one term and version of the region, and removed in no other.
+    /// </summary>
+    public void Sweep(
+        RegionHandle region, LeaseStart? since, IReadOnlyList<DueValue> rows, Action<RegionError?> done)
+    {
+        RegionError? refused = context.Protocol.Current < ProtocolVersion.Expiry
+            ? Errors.Busy("the store has not learned yet that the active protocol supports TTLs", 50)
+            : ProposeOwn(
+                region, since?.Version ?? region.Descriptor.Epoch.Version,
+                EntryCodec.EncodeSweep(OwnIdentity(region), rows), new SweepSink(done),
+                since?.Term ?? Term.Zero);
+        if (refused is not null)
+        {
+            done(refused);
+        }
+    }
+
+    /// <summary>
+    /// Callers that bring no identity get one of this store's life: their write is sent once, by this store, and never
+    /// again. No caller can guess it (Access law).
+    /// </summary>
+    private static SessionId DrawSession(StoreContext context)
+    {
+        var secret = new DeterministicRandom(context.Seed ^ 0x5345_5353_494F_4E53);
+        return new SessionId(
+            secret.NextUInt64() ^ (context.Self.Id << 32), secret.NextUInt64() ^ context.Self.Incarnation);
+    }
+
+    /// <summary>The ends of ranges beside the mutations; without one, a range goes to the region's end.</summary>
+    private static byte[]?[] EndsOf(IReadOnlyList<Mutation> mutations, RegionDescriptor descriptor)
+    {
+        byte[]?[] ends = new byte[]?[mutations.Count];
+        for (int i = 0; i < ends.Length; i++)
+        {
+            if (mutations[i].Kind == MutationKind.DeleteRange)
+            {
+                ReadOnlySpan<byte> end = mutations[i].EndKey.Span;
+                ends[i] = end.IsEmpty ? descriptor.End : KeySpace.ToInternal(end);
+            }
+        }
+
+        return ends;
+    }
+
+    private static bool CoversAll(List<byte[]> starts, byte[]?[] ends, RegionDescriptor region) => starts.Zip(ends).Any(
+        range => range.First.AsSpan().SequenceEqual(region.Start) && range.Second.AsSpan().SequenceEqual(region.End));
+
+    private static byte[]? BeyondEnd(byte[]?[] ends, RegionDescriptor descriptor)
+    {
+        foreach (byte[]? end in ends)
+        {
+            if (end is not null && end.AsSpan().SequenceCompareTo(descriptor.End) > 0)
+            {
+                return end;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>What refuses any write of the region, before it is encoded.</summary>
+    private RegionError? CheckAdmission(RegionHandle region)
+    {
+        if (Errors.LedElsewhere(region, stores) is { } elsewhere)
+        {
+            return elsewhere;
+        }
+
+        return !region.Descriptor.IsSystem && context.Log.SizeBytes > context.Options.LogBytesMax
+            ? Errors.LogFull(context.Log.SizeBytes, context.Options.LogBytesMax)
+            : null;
+    }
+
+    /// <summary>Writes that free space pass a full disk.</summary>
+    private RegionError? CheckDisk(RegionHandle region, IReadOnlyList<Mutation> mutations)
+    {
+        DiskPicture disk = Disk;
+        bool isClear = disk.IsClear && disk.FreeBytes - (DiskRoom.WrittenTimes * credits.Bytes) >= disk.TightBytes;
+        if (isClear || FreesSpace(mutations))
+        {
+            return null;
+        }
+
+        return disk.WhyNoRoom(region.Descriptor, context.Id)
+            ?? (disk.IsClear ? Errors.Busy("the disk has too little free space for more concurrent writes", 50) : null);
+    }
+
+    private static bool FreesSpace(IReadOnlyList<Mutation> mutations)
+    {
+        for (int i = 0; i < mutations.Count; i++)
+        {
+            if (!DiskRoom.FreesSpace(mutations[i].Kind))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Proposes the write once the stored values that it touches are measured (Memory law).</summary>
+    private RegionError? Measure(Proposal proposal, IReadOnlyList<Mutation> mutations, List<byte[]> keys)
+    {
+        if (mutations.Count > 1)
+        {
+            proposal = proposal with { WorkBytes = (long)mutations.Count * MutationWorkBytes };
+        }
+
+        if (!StoredCost.ReadsValues(mutations))
+        {
+            return Propose(proposal);
+        }
+
+        var cost = new StoredCost(context.Engine, mutations, keys);
+        return cost.TryMeasureCached() ? ProposeMeasured(proposal, cost) : MeasureOnDisk(proposal, cost);
+    }
+
+    private RegionError? MeasureOnDisk(Proposal proposal, StoredCost cost)
+    {
+        var read = new ReadRequest
+        {
+            RequestId = proposal.RequestId,
+            Sink = proposal.Sink,
+            Region = proposal.Region,
+            Version = proposal.Version,
+            Deadline = proposal.Deadline,
+            AnyPeer = false,
+            Measure = () =>
+            {
+                cost.Measure(context.Options.RewriteBytesMax);
+                return ProposeMeasured(proposal, cost);
+            },
+        };
+        return reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
+    }
+
+    private RegionError? ProposeMeasured(Proposal proposal, StoredCost cost)
+    {
+        long rewriteBytesMax = context.Options.RewriteBytesMax;
+        if (cost.RewrittenBytes > rewriteBytesMax)
+        {
+            return Errors.Invalid(
+                "mutations",
+                $"the write's appends and touches would rewrite more than {rewriteBytesMax} bytes of stored values, "
+                    + "which is the limit (memory.bytesMax): split the write");
+        }
+
+        if (proposal.Sink.Memory is { } memory && !memory.TryFit(cost.ReturnedBytes))
+        {
+            return memory.Rejection;
+        }
+
+        return Propose(proposal with
+        {
+            WorkBytes = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes,
+            ReturnedBytes = Math.Max(cost.ReturnedBytes, MessageCost.SmallResponseBytes),
+        });
+    }
+
+    private RegionError? ProposeOwn(
+        RegionHandle region, ulong version, byte[] command, IResponseSink sink, Term term) =>
+        Propose(new Proposal(region, version, command, 0, context.DeadlineOf(0), sink) { RequiredTerm = term });
+
+    private RegionError? Propose(in Proposal proposal)
+    {
+        RegionHandle region = proposal.Region;
+        RequestMemory? memory = proposal.Sink.Memory;
+        long cost = credits.CostOf(proposal.Command.Length, proposal.WorkBytes);
+        if (credits.Take(region, memory?.Tenant ?? context.Shares.Store, cost, memory?.IsUrgent == true) is { } busy)
+        {
+            return busy;
+        }
+
+        region.Load.NoteWrittenBytes(proposal.Command.Length);
+        var pending = new PendingWrite(
+            proposal.RequestId, proposal.Sink, region, proposal.Version, proposal.Command, proposal.Deadline, credits)
+        {
+            RequiredTerm = proposal.RequiredTerm,
+            Cost = cost,
+            ReservedValueBytes = proposal.ReturnedBytes,
+        };
+        if (Buggify.At("store.door.full") || !raft.TryPostWrite(pending))
+        {
+            pending.Fail(Errors.Busy("too many requests wait", 50));
+        }
+
+        return null;
+    }
+
+    private RegionError? CheckIdentity(WriteIdentity? given, RegionHandle region, out CommandIdentity identity)
+    {
+        if (given is null)
+        {
+            identity = OwnIdentity(region);
+            return null;
+        }
+
+        identity = default;
+        if (given.Session.Length != SessionId.Bytes || given.Sequence == 0)
+        {
+            return Errors.Invalid("identity",
+                $"a write's identity has a session of {SessionId.Bytes} bytes and a sequence from 1");
+        }
+
+        if (given.LowestUnacknowledged > given.Sequence)
+        {
+            return Errors.Invalid("identity", "the write's own sequence is below its lowest unacknowledged sequence");
+        }
+
+        if (given.LowestUnacknowledged > 0 && given.Session == IdempotencyKeys.Session)
+        {
+            return Errors.Invalid("identity", "the session of idempotency keys acknowledges no write");
+        }
+
+        identity = new CommandIdentity(
+            SessionId.Read(given.Session.Span), given.Sequence, given.Stamp, given.LowestUnacknowledged);
+        return null;
+    }
+
+    /// <summary>
+    /// Stamped no earlier than the region's own time: behind a wall clock that is late by more than outcomes are kept,
+    /// every write would lie below the floor.
+    /// </summary>
+    private CommandIdentity OwnIdentity(RegionHandle region)
+    {
+        ulong sequence = (ulong)Interlocked.Increment(ref _ownSequence);
+        ulong stamp = Math.Max(regionClock.Now(), region.StampTime);
+        return new CommandIdentity(_ownSession, sequence, stamp, sequence > 100_000 ? sequence - 100_000 : 0);
+    }
+
+    private sealed class SweepSink(Action<RegionError?> done) : IResponseSink
+    {
+        public void OnResponse(Response response) => done(response.Error);
+    }
+
+    /// <summary>An encoded write on its way to the raft loop.</summary>
+    private readonly record struct Proposal(
+        RegionHandle Region, ulong Version, byte[] Command, ulong RequestId, Instant Deadline, IResponseSink Sink)
+    {
+        public Term RequiredTerm { get; init; }
+
+        /// <summary>What applying it costs beyond its bytes.</summary>
+        public long WorkBytes { get; init; }
+
+        public long ReturnedBytes { get; init; }
+    }
+}

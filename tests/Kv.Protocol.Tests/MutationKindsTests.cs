@@ -1,0 +1,36 @@
+using Kv.Protocol.Commands;
+using Kv.Protocol.V1;
+
+namespace Kv.Protocol.Tests;
+
+public sealed class MutationKindsTests
+{
+    [Fact]
+    public void EveryKind_HasItsRow_AndNoOtherNumberHasOne()
+    {
+        Assert.Equal(Enum.GetValues<MutationKind>(), MutationKinds.All.Select(static row => row.Kind));
+        Assert.Null(MutationKinds.Find((MutationKind)(-1)));
+        Assert.Null(MutationKinds.Find(EntryCodec.Sweep));
+        Assert.Equal("put_keeping_ttl", MutationKinds.Of(MutationKind.PutKeepingTtl).Name);
+    }
+
+    [Fact]
+    public void EveryKind_CarriesTheFieldsOfItsRowThroughAnEntry()
+    {
+        foreach (MutationRow row in MutationKinds.All)
+        {
+            var mutation = new Mutation { Kind = row.Kind, Number = 7, TtlMs = 8, Expected = new() { Revision = 9 } };
+            mutation.Value = Google.Protobuf.ByteString.CopyFromUtf8("v");
+            byte[] command = EntryCodec.EncodeWrite(default, [[2, 1]], [mutation], [[2, 2]]);
+            var entry = new EntryReader(EntryCodec.EncodeEntry(1, 1, [command]));
+
+            Assert.True(entry.TryRead(out CommandReader reader));
+            Assert.True(reader.TryRead(out CommandMutation read));
+            Assert.Equal(row.Takes(MutationFields.Value), !read.Value.IsEmpty);
+            Assert.Equal(row.Takes(MutationFields.Expected), read.ExpectedRevision == 9);
+            Assert.Equal(row.Takes(MutationFields.EndKey), !read.End.IsEmpty);
+            Assert.Equal(row.Takes(MutationFields.Number), read.Number == 7);
+            Assert.Equal(row.Takes(MutationFields.TtlMs), read.TtlMs == 8);
+        }
+    }
+}
