@@ -28,6 +28,7 @@ idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*  
 kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                           | kills under load
 locks       | KV_TEST_HANDOVERS    | 10000   | *.GuardedOperationTests.*               | lock handovers under kills
 memory      |                      |         | *.MemoryBudgetTests.*                   | 200 callers in 512 MiB
+overload    |                      |         | *.AllFloods_*                           | every flood against three stores of 512 MiB
 partitions  | KV_TEST_PARTITIONS   | 5       | *.PartitionTests.*                      | rounds of each network fault; needs root and nftables
 pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                          | failovers of each kind
 placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedLoad_*  | MiB in 200 moving regions

@@ -1,0 +1,180 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using static Kv.Cluster.Tests.Overload.Dataset;
+using Command = Kv.Protocol.V1.Request.CommandOneofCase;
+
+namespace Kv.Cluster.Tests.Overload;
+
+/// <summary>The heaviest use of each call that takes no list of mutations, and input beyond each limit.</summary>
+internal static class CallLoads
+{
+    private static readonly Limits Most = Limits.Default;
+
+    private static readonly ScanRequest LargeScan = new() { StartKey = Text("large/"), EndKey = Text("large0") };
+
+    /// <summary>Each of its eight million fields would become an element of a list.</summary>
+    private static readonly byte[] UnknownFields = Repeat([0x78, 0], 8_000_000);
+
+    public static IEnumerable<Load> All =>
+        [.. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. Others(), .. BeyondLimits()];
+
+    private static IEnumerable<Load> Unary(string service)
+    {
+        string path = $"kv.v1.{service}/";
+        yield return Large(Load.Of(path + "Get", "stored value", new GetRequest { Key = LargeKey(0) })) with
+        {
+            Callers = 1_000,
+        };
+        yield return Large(Load.Of(path + "MultiGet", "most keys", ManyKeys(Most.MultiGetCountMax)));
+        yield return Large(Load.Of(path + "Scan", "stored values", LargeScan));
+        yield return Load.Of(path + "Scan", "most rows", new ScanRequest { StartKey = Text("small/") });
+        yield return Large(Load.Of(path + "Watch", "stored values", new WatchRequest
+        {
+            StartKey = LargeScan.StartKey,
+            EndKey = LargeScan.EndKey,
+        }));
+        yield return Large(
+            Load.Of(path + "Put", "largest value", new PutRequest { Key = Text("sent/0"), Value = LargestValue }));
+        yield return Load.Of(
+            path + "Delete", "longest key", new DeleteRequest { Key = Text(new string('k', 8_192)) }) with
+        {
+            Callers = 2_000,
+        };
+    }
+
+    private static IEnumerable<Load> Pipelined()
+    {
+        int most = Most.PipelineCountMax;
+        yield return Large(
+            Load.Pipeline(Command.Get, "gets", most, (_, i) => new() { Get = new() { Key = LargeKey(i) } }));
+        yield return Large(Load.Pipeline(Command.Scan, "scans", 256, (_, _) => new() { Scan = LargeScan }));
+        yield return Large(
+            Load.Pipeline(Command.MultiGet, "multi-gets", 256, (_, _) => new() { MultiGet = ManyKeys(8) }));
+        yield return Large(Load.Pipeline(Command.Routes, "routes", most, (_, _) => new() { Routes = new() }));
+        yield return Large(Load.Pipeline(Command.Changes, "catch-ups", 256, (data, _) => In(data, new()
+        {
+            Changes =
+                new() { Steps = { new RevisionStep { StartKey = LargeScan.StartKey } }, EndKey = LargeScan.EndKey },
+        })));
+        yield return Large(Load.Pipeline(Command.ViewPage, "pages of a view", 256, (data, _) => In(data, new()
+        {
+            ViewPage = new() { ViewId = data.View.Id, Index = data.View.Index, StartKey = LargeScan.StartKey },
+        })));
+        yield return Load.Pipeline(Command.View, "views", 512, (data, i) => In(data, new()
+        {
+            View = new() { Kind = ViewStepKind.Open, ViewId = (ulong)i + 1, AgeSeconds = 2 },
+        }));
+        yield return Large(
+            Load.Pipeline(Command.Step, "failing prepares", 600, (_, i) => new() { Step = FailingHold(i) }));
+    }
+
+    private static IEnumerable<Load> Http()
+    {
+        string[] keys = [.. ManyKeys(Most.MultiGetCountMax).Keys.Select(static key => key.ToStringUtf8())];
+        yield return Large(new Load("GET /v1/keys/", "stored value", null) { Suffix = "large/00" });
+        yield return Large(
+            new Load("PUT /v1/keys/", "largest value", (_, _) => LargestValue.ToByteArray()) { Suffix = "sent/0" });
+        yield return new Load("DELETE /v1/keys/", "longest key", null) { Suffix = new string('k', 8_192) };
+        yield return new Load("POST /v1/add/", "stored value", null) { Suffix = "large/00" };
+        yield return new Load("POST /v1/sequences/", "longest key", null) { Suffix = new string('k', 8_192) };
+        yield return Large(new Load("GET /v1/scan", "stored values", null) { Suffix = "?prefix=large/" });
+        yield return Large(
+            new Load("POST /v1/multi-get", "most keys", (_, _) => JsonSerializer.SerializeToUtf8Bytes(new { keys })));
+        yield return Large(new Load("GET /v1/watch", "stored values", null) { Suffix = "?prefix=large/" });
+        yield return new Load("POST /v1/locks/", "stored value", null) { Suffix = "large/00?wait_ms=500" };
+        yield return new Load("POST /v1/locks/", "most waiters", null) { Suffix = "lock?wait_ms=1000", Callers = 700 };
+        yield return new Load("PUT /v1/locks/", "stored value", null) { Suffix = "large/00?token=1" };
+        yield return new Load("DELETE /v1/locks/", "stored value", null) { Suffix = "large/00?token=1" };
+        yield return Large(new Load("GET /v1/openapi.json", "document", null));
+        yield return Large(new Load("GET /metrics", "page", null));
+    }
+
+    /// <summary>The calls of a service without data are admitted alike, so one stands for all.</summary>
+    private static IEnumerable<Load> Others()
+    {
+        yield return Load.Of("kv.v1.Kv/Routes", "all", new RoutesRequest());
+        yield return Load.Of("kv.v1.Kv/WatchRoutes", "all", new RoutesRequest());
+        yield return Large(Load.Of("kv.v1.Admin/Diagnose", "all", new DiagnoseRequest()));
+        string[] calls =
+        [
+            "kv.v1.Admin/RegionList", "kv.v1.Access/GetPolicy", "grpc.health.v1.Health/Check",
+            "grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "raft.v1.Raft/Exchange",
+        ];
+        foreach (string call in calls)
+        {
+            yield return new Load(call, "most items", (_, _) => UnknownFields) { Callers = 16 };
+        }
+    }
+
+    private static IEnumerable<Load> BeyondLimits()
+    {
+        var put = new Mutation { Key = Text("sent/0"), Value = Text("1") };
+        byte[] manyPuts = Repeat(new WriteRequest { Mutations = { put } }.ToByteArray(), 1_200_000);
+        var largest =
+            new WriteRequest { Mutations = { Enumerable.Repeat(new Mutation(put) { Value = LargestValue }, 9) } };
+        var append = new Mutation { Kind = MutationKind.Append, Key = LargeKey(0), Value = Text("1") };
+        ByteString tooLarge = ByteString.CopyFrom(new byte[Most.ValueBytesMax + 1]);
+        foreach (string path in (string[])["kv.v1.Kv/", "kv.v1.Gateway/"])
+        {
+            yield return Beyond("limits.batchCountMax", new Load(path + "Write", "", (_, _) => manyPuts));
+            yield return Beyond("limits.batchBytesMax", Load.Of(path + "Write", "", largest));
+            yield return Beyond(
+                "limits.valueBytesMax", Load.Of(path + "Put", "", new PutRequest { Key = put.Key, Value = tooLarge }));
+            yield return Beyond(
+                "limits.keyBytesMax", Load.Of(path + "Put", "", new PutRequest { Key = Text(new string('k', 8_193)) }));
+            yield return Beyond(
+                "limits.multiGetCountMax", Load.Of(path + "MultiGet", "", ManyKeys(Most.MultiGetCountMax + 1)));
+            yield return Beyond(
+                "limits.messageBytesMax", new Load(path + "Put", "", (_, _) => new byte[Most.MessageBytesMax + 1]));
+            yield return Beyond("memory.bytesMax",
+                Load.Of(path + "Write", "", new WriteRequest { Mutations = { Enumerable.Repeat(append, 10_000) } }));
+        }
+
+        yield return Beyond(
+            "limits.pipelineCountMax", Load.Pipeline(Command.Get, "", Most.PipelineCountMax + 1, (_, _) => new()));
+        yield return Beyond("limits.valueBytesMax",
+            new Load("PUT /v1/keys/", "", (_, _) => tooLarge.ToByteArray()) { Suffix = "sent/0" });
+        yield return Beyond("JSON body", new Load("POST /v1/transact", "", (_, _) => new byte[(8 << 20) + 1]));
+    }
+
+    private static Load Large(Load load) => load with { HasAllReaders = true };
+
+    private static Load Beyond(string limit, Load load) =>
+        load with { Shape = $"beyond {limit}", Limit = limit, Callers = 1 };
+
+    private static byte[] Repeat(byte[] part, int count)
+    {
+        byte[] all = new byte[part.Length * count];
+        for (int i = 0; i < count; i++)
+        {
+            part.CopyTo(all, i * part.Length);
+        }
+
+        return all;
+    }
+
+    private static MultiGetRequest ManyKeys(int count) =>
+        new() { Keys = { Enumerable.Range(0, count).Select(LargeKey) } };
+
+    private static Request In(Dataset data, Request request) =>
+        new(request) { RegionId = data.Region.Id, Version = data.Region.Epoch.Version };
+
+    private static TransactionStep FailingHold(int number)
+    {
+        ByteString session = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
+        ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1_000;
+        return new TransactionStep
+        {
+            Kind = StepKind.Hold,
+            Identity = new WriteIdentity { Session = session, Sequence = 1, Stamp = now },
+            Transaction = new TransactionId { Session = session, Sequence = 2, Stamp = now },
+            Key = OtherRegionKey,
+            Mutations =
+            {
+                new Mutation { Kind = MutationKind.Check, Key = LargeKey(number), Expected = new() { Absent = true } },
+            },
+        };
+    }
+}

@@ -1,0 +1,186 @@
+// Owns the callers of one case. They speak plain HTTP with bytes that are encoded once, so that the test's own CPU time
+// does not slow the flood, and they count what they get.
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Http.Headers;
+using Kv.Ctl.Playground;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Cluster.Tests.Overload;
+
+internal sealed class Flood(Load load, Reader reader, string? token)
+{
+    private const int Connections = 8;
+
+    /// <summary>How long slow readers hold their calls, and watchers read.</summary>
+    private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(1_200);
+
+    private readonly ConcurrentDictionary<string, int> _outcomes = [];
+    private readonly ConcurrentQueue<string> _faults = [];
+
+    /// <summary>Calls that got no response, or an unclear one.</summary>
+    public IEnumerable<string> Faults => _faults.Distinct().Take(3);
+
+    public string Outcomes =>
+        string.Join(' ', _outcomes.OrderBy(static one => one.Key).Select(static one => $"{one.Key}={one.Value}"));
+
+    public static byte[] Framed(byte[] message)
+    {
+        byte[] framed = [0, 0, 0, 0, 0, .. message];
+        BinaryPrimitives.WriteInt32BigEndian(framed.AsSpan(1), message.Length);
+        return framed;
+    }
+
+    public static HttpRequestMessage GrpcCall(string address, string method, byte[] framed, string? token) =>
+        new(HttpMethod.Post, $"http://{address}/{method}")
+    {
+        Version = HttpVersion.Version20,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Content = new ByteArrayContent(framed) { Headers = { ContentType = new("application/grpc") } },
+        Headers = { Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token) },
+    };
+
+    public static HttpClient NewClient() => new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 })
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+    };
+
+    /// <summary>Every caller sends once. Routed calls go to all stores, and the others to the leader.</summary>
+    public async Task RunAsync(
+        byte[][] bodies, IReadOnlyList<LocalStoreProcess> stores, int leader, CancellationToken limit)
+    {
+        HttpClient[] clients = [.. Enumerable.Range(0, Connections).Select(static _ => NewClient())];
+        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(limit);
+        if (reader != Reader.Quick || load.IsEndless)
+        {
+            leaving.CancelAfter(reader == Reader.Gone ? Hold / 8 : Hold);
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, load.Callers).Select(caller => Task.Run(() =>
+        {
+            LocalStoreProcess store = stores[load.IsRouted && caller % 2 == 1 ? (leader + 1) % stores.Count : leader];
+            return CallAsync(
+                clients[caller / 2 % Connections], NewRequest(store, bodies[caller % bodies.Length]), leaving.Token);
+        })));
+        Array.ForEach(clients, static client => client.Dispose());
+    }
+
+    private static string? Header(HttpResponseMessage response, string name) =>
+        response.Headers.TryGetValues(name, out IEnumerable<string>? values)
+            || response.TrailingHeaders.TryGetValues(name, out values)
+            ? Uri.UnescapeDataString(values.First())
+            : null;
+
+    private HttpRequestMessage NewRequest(LocalStoreProcess store, byte[] body)
+    {
+        if (!load.IsHttp)
+        {
+            return GrpcCall(load.IsForPeers ? store.Addresses.Peer : store.Addresses.Client, load.Call, body, token);
+        }
+
+        string[] route = load.Call.Split(' ');
+        return new HttpRequestMessage(new HttpMethod(route[0]), $"http://{store.Addresses.Http}{route[1]}{load.Suffix}")
+        {
+            Content = load.Body is null ? null : new ByteArrayContent(body),
+            Headers = { Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token) },
+        };
+    }
+
+    private async Task CallAsync(HttpClient client, HttpRequestMessage request, CancellationToken leaving)
+    {
+        try
+        {
+            using HttpResponseMessage response = await client.SendAsync(
+                request, HttpCompletionOption.ResponseHeadersRead, leaving);
+            if (reader != Reader.Quick)
+            {
+                await Task.Delay(Timeout.Infinite, leaving);
+            }
+
+            await (load.IsHttp ? ReadHttpAsync(response, leaving) : ReadGrpcAsync(response, leaving));
+        }
+        catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
+        {
+            Count("left");
+            if (reader == Reader.Quick && !leaving.IsCancellationRequested)
+            {
+                _faults.Enqueue($"no response: {e.GetBaseException().Message}");
+            }
+        }
+    }
+
+    private async Task ReadHttpAsync(HttpResponseMessage response, CancellationToken leaving)
+    {
+        if (response.IsSuccessStatusCode)
+        {
+            await response.Content.CopyToAsync(Stream.Null, leaving);
+            End("ok", "", isClear: true);
+            return;
+        }
+
+        string problem = await response.Content.ReadAsStringAsync(leaving);
+        int status = (int)response.StatusCode;
+        End($"{status}", problem, isClear: status is not (400 or 500) && problem.Length > 0);
+    }
+
+    private async Task ReadGrpcAsync(HttpResponseMessage response, CancellationToken leaving)
+    {
+        Stream body = await response.Content.ReadAsStreamAsync(leaving);
+        byte[] prefix = new byte[5];
+        int responses = 0;
+        RegionError? error = null;
+        while (await body.ReadAtLeastAsync(prefix, prefix.Length, throwOnEndOfStream: false, leaving) == prefix.Length)
+        {
+            byte[] message = new byte[BinaryPrimitives.ReadInt32BigEndian(prefix.AsSpan(1))];
+            await body.ReadExactlyAsync(message, leaving);
+            responses += load.IsPipeline ? CountPipelined(message) : 1;
+
+            // The unary responses of kv.v1.Kv have region_error as field 1.
+            if (load is { IsPipeline: false, IsEndless: false }
+                && load.Call.StartsWith("kv.v1.Kv/", StringComparison.Ordinal) && message is [0x0A, ..])
+            {
+                error = TransactResponse.Parser.ParseFrom(message).RegionError;
+            }
+        }
+
+        string status = Header(response, "grpc-status") ?? "none";
+        if (status != "0")
+        {
+            string? kind = Header(response, "kv-error");
+            bool isClear = kind is not null || status is "3" or "8";
+            End(kind ?? $"status_{status}", Header(response, "grpc-message") ?? "", isClear);
+        }
+        else if (!load.IsPipeline)
+        {
+            End(error is null ? "ok" : RequestNames.Of(error), error?.Message ?? "", isClear: responses > 0);
+        }
+        else if (responses != load.RequestCount)
+        {
+            _faults.Enqueue($"{responses} responses to {load.RequestCount} requests");
+        }
+    }
+
+    private int CountPipelined(byte[] message)
+    {
+        PipelineResponse parsed = PipelineResponse.Parser.ParseFrom(message);
+        foreach (Response one in parsed.Responses)
+        {
+            End(one.Error is null ? "ok" : RequestNames.Of(one.Error), one.Error?.Message ?? "", isClear: true);
+        }
+
+        return parsed.Responses.Count;
+    }
+
+    private void End(string outcome, string text, bool isClear)
+    {
+        Count(outcome);
+        if (load.Limit is { } limit ? !text.Contains(limit, StringComparison.Ordinal) : !isClear)
+        {
+            _faults.Enqueue($"unexpected {outcome}: {text}");
+        }
+    }
+
+    private void Count(string outcome) => _outcomes.AddOrUpdate(outcome, 1, static (_, count) => count + 1);
+}

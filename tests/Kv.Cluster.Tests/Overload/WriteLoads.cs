@@ -1,0 +1,161 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using static Kv.Cluster.Tests.Overload.Dataset;
+
+namespace Kv.Cluster.Tests.Overload;
+
+/// <summary>Every kind of mutation, in every shape that makes it heavy, on every call that takes it.</summary>
+internal static class WriteLoads
+{
+    private const int TransactionKeysMax = 1_000;
+
+    private static readonly Mutation FailingCheck =
+        new() { Kind = MutationKind.Check, Key = Text("missing"), Expected = new() { Revision = 1 } };
+
+    public static IEnumerable<Load> All => MutationKinds.All.SelectMany(
+        static row =>
+            ShapesOf(row).SelectMany(shape => CallsOf(row, shape)).Select(load => load with { Kind = row.Kind }));
+
+    private static IEnumerable<Shape> ShapesOf(MutationRow row)
+    {
+        // These would shrink the large values, unless their write fails.
+        bool replaces = row.Kind is MutationKind.GetAndPut or MutationKind.PutKeepingTtl;
+        yield return new Shape("most mutations", (data, _, countMax) =>
+            [.. Enumerable.Range(0, countMax).Select(i => Of(row, Text($"small/{i:00000}"), data))])
+        {
+            Callers = 64,
+        };
+        if (row.Takes(MutationFields.Value))
+        {
+            yield return new Shape("largest value", (data, variant, _) =>
+                [new Mutation(Of(row, Text($"sent/{variant % 8}"), data)) { Value = LargestValue }])
+            {
+                Variants = 8,
+                HasAllReaders = row.Kind == MutationKind.Put,
+            };
+        }
+
+        if (row.ReadsValue)
+        {
+            yield return new Shape("one stored value", (data, variant, _) => [Of(row, LargeKey(variant), data)])
+            {
+                Variants = LargeCount,
+                PerMessage = 600,
+                HasAllReaders = row.ReturnsValue && !replaces,
+                ReplacesValues = replaces,
+            };
+            yield return new Shape("all stored values", (data, _, _) =>
+            [
+                .. Enumerable.Range(0, LargeCount).Select(i => Of(row, LargeKey(i), data)),
+                .. replaces ? [FailingCheck] : Array.Empty<Mutation>(),
+            ])
+            {
+                Callers = 16,
+            };
+        }
+    }
+
+    private static IEnumerable<Load> CallsOf(MutationRow row, Shape shape)
+    {
+        int countMax = Limits.Default.BatchCountMax;
+        foreach (string service in (string[])["Kv", "Gateway"])
+        {
+            yield return shape.On($"kv.v1.{service}/Write", row, (data, variant) =>
+                new WriteRequest { Mutations = { shape.Mutations(data, variant, countMax) } }.ToByteArray());
+        }
+
+        var pipeline = Load.Pipeline(Request.CommandOneofCase.Write, shape.NameFor(row), shape.PerMessage, (data, i) =>
+            new Request { Write = new WriteCommand { Mutations = { shape.Mutations(data, i, countMax) } } });
+        yield return pipeline with
+        {
+            Callers = shape.PerMessage > 1 ? 4 : shape.Callers,
+            HasAllReaders = shape.HasAllReaders,
+            ReplacesValues = shape.ReplacesValues,
+        };
+        if (!row.IsInTransactions || shape.ReplacesValues)
+        {
+            yield break;
+        }
+
+        foreach (string service in (string[])["Kv", "Gateway"])
+        {
+            yield return shape.On($"kv.v1.{service}/Transact", row, (data, variant) =>
+                new TransactRequest { Mutations = { Transaction(shape, data, variant) } }.ToByteArray());
+        }
+
+        if (row.Kind != MutationKind.PutKeepingTtl)
+        {
+            yield return shape.On("POST /v1/transact", row, (data, variant) => Json(Transaction(shape, data, variant)));
+        }
+    }
+
+    private static Mutation[] Transaction(Shape shape, Dataset data, int variant) =>
+        [.. shape.Mutations(data, variant, TransactionKeysMax - 1), new() { Key = OtherRegionKey, Value = Text("x") }];
+
+    /// <summary>Conditions fail, so that they return the stored value. A touch succeeds, and rewrites it.</summary>
+    private static Mutation Of(MutationRow row, ByteString key, Dataset data) => new()
+    {
+        Kind = row.Kind,
+        Key = key,
+        Value = row.Takes(MutationFields.Value) ? Text("1") : ByteString.Empty,
+        Expected = row.Takes(MutationFields.Expected)
+            ? new Expectation { Revision = row.RewritesValue ? data.RevisionOf(key) : 1 }
+            : null,
+        EndKey = row.Takes(MutationFields.EndKey) ? ByteString.CopyFrom([.. key.Span, 0]) : ByteString.Empty,
+        Number = row.Takes(MutationFields.Number) ? 1 : 0,
+        TtlMs = row.Takes(MutationFields.TtlMs) ? 86_400_000u : 0,
+    };
+
+    private static byte[] Json(Mutation[] mutations) =>
+        JsonSerializer.SerializeToUtf8Bytes(new { operations = mutations.Select(Json) });
+
+    private static Dictionary<string, object> Json(Mutation mutation)
+    {
+        var fields = new Dictionary<string, object> { ["key"] = mutation.Key.ToStringUtf8() };
+        fields["op"] = mutation.Kind == MutationKind.PutExpiring ? "put" : RequestNames.Of(mutation.Kind);
+        if (mutation.Expected is not null)
+        {
+            fields["revision"] = mutation.Expected.Revision;
+        }
+
+        if (!mutation.Value.IsEmpty)
+        {
+            fields["value"] = mutation.Value.ToBase64();
+            fields["value_encoding"] = "base64";
+        }
+
+        if (mutation.TtlMs > 0)
+        {
+            fields["ttl_ms"] = mutation.TtlMs;
+        }
+
+        return fields;
+    }
+
+    /// <param name="Name">In the case's name.</param>
+    /// <param name="Mutations">Of a variant, given the most mutations that the call takes.</param>
+    private sealed record Shape(string Name, Func<Dataset, int, int, Mutation[]> Mutations)
+    {
+        public int Callers { get; init; } = 256;
+
+        public int Variants { get; init; } = 1;
+
+        public int PerMessage { get; init; } = 1;
+
+        public bool HasAllReaders { get; init; }
+
+        public bool ReplacesValues { get; init; }
+
+        public string NameFor(MutationRow row) => $"{row.Name}, {Name}";
+
+        public Load On(string call, MutationRow row, Func<Dataset, int, byte[]> body) => new(call, NameFor(row), body)
+        {
+            Callers = Callers,
+            Variants = Variants,
+            HasAllReaders = HasAllReaders && !call.Contains("ransact", StringComparison.Ordinal),
+            ReplacesValues = ReplacesValues,
+        };
+    }
+}
