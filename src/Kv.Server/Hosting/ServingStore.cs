@@ -122,11 +122,7 @@ internal sealed class ServingStore : IAsyncDisposable
         PlacementDriver driver = NewDriver(options, folder, binding, loggers);
         binding.Connect(store, driver);
         transport.Receiver = store;
-        foreach (StoreInfo other in known)
-        {
-            store.LearnStore(other);
-            transport.SetStore(other);
-        }
+        IntroduceStores(known, store, transport);
 
         // Placement first: when it stops, the loops behind it still answer.
         var pumps = new PumpGroup(BootTimeProvider.Instance, onFailure, options.Switch);
@@ -139,6 +135,15 @@ internal sealed class ServingStore : IAsyncDisposable
             identity.Cluster, options.Join, calls.Inspect, BootTimeProvider.Instance, store.LearnStore));
         pumps.Start();
         return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"));
+    }
+
+    private static void IntroduceStores(IReadOnlyList<StoreInfo> known, LocalStore store, GrpcTransport transport)
+    {
+        foreach (StoreInfo other in known)
+        {
+            store.LearnStore(other);
+            transport.SetStore(other);
+        }
     }
 
     /// <summary>The lease is the cluster's, whatever this store was started with.</summary>
