@@ -32,7 +32,7 @@ public sealed class ArgumentTests
         { "no expectation", "expected: nothing is expected; give absent, value or revision" },
         { "revision 0", "expected: no write has revision 0; to expect a missing key, use absent" },
         { "absent", "expected: a key that is expected to be absent cannot be deleted; give a value or revision" },
-        { "long", "expected: 1048577 bytes for key \"a\", the limit is 1048576" },
+        { "long", "expected: 1048577 bytes for key \"a\", the limit is 1048576 (limits.valueBytesMax)" },
         { "negative", "number: -1, must be 0 or more" },
         { "empty key", "key: must not be empty" },
     };
@@ -99,7 +99,7 @@ public sealed class ArgumentTests
         else
         {
             var error = Assert.IsType<KvInvalidRequestException>(get.Error);
-            Assert.Equal("key: 8193 bytes, the limit is 8192", error.Message);
+            Assert.Equal("key: 8193 bytes, the limit is 8192 (limits.keyBytesMax)", error.Message);
         }
     }
 
@@ -122,7 +122,8 @@ public sealed class ArgumentTests
         Assert.Null(rig.Submit(new ScanPageOperation { Start = behind, End = default }).Error);
         Assert.Null(rig.Submit(new ScanPageOperation { Start = default, End = behind, Reverse = true }).Error);
         Assert.Equal(
-            "key: 9 bytes, the limit is 8", rig.Submit(WriteOperation.Put(new byte[9], default)).Error?.Message);
+            "key: 9 bytes, the limit is 8 (limits.keyBytesMax)",
+            rig.Submit(WriteOperation.Put(new byte[9], default)).Error?.Message);
         Assert.Equal(
             "start: 8194 bytes, the limit is 8193",
             rig.Submit(new ScanPageOperation { Start = new byte[8194], End = default }).Error?.Message);
@@ -136,7 +137,7 @@ public sealed class ArgumentTests
         WriteOperation put = rig.Submit(WriteOperation.Put("a"u8, new byte[(1024 * 1024) + 1]));
 
         var error = Assert.IsType<KvInvalidRequestException>(put.Error);
-        Assert.Equal("value: 1048577 bytes for key \"a\", the limit is 1048576", error.Message);
+        Assert.Equal("value: 1048577 bytes for key \"a\", the limit is 1048576 (limits.valueBytesMax)", error.Message);
     }
 
     [Fact]
@@ -153,8 +154,8 @@ public sealed class ArgumentTests
         string tooLarge = Assert.IsType<KvInvalidRequestException>(rig.Submit(WriteOperation.Batch(
             new WriteBatch().Put("a", "1234567890"))).Error).Message;
 
-        Assert.Equal("batch: 3 mutations, the limit is 2", tooMany);
-        Assert.Equal("batch: 11 key and value bytes, the limit is 10", tooLarge);
+        Assert.Equal("batch: 3 mutations, the limit is 2 (limits.batchCountMax)", tooMany);
+        Assert.Equal("batch: 11 key and value bytes, the limit is 10 (limits.batchBytesMax)", tooLarge);
     }
 
     [Fact]
