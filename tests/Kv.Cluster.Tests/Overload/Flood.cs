@@ -35,12 +35,12 @@ internal sealed class Flood(Load load, Reader reader, string? token)
 
     public static HttpRequestMessage GrpcCall(string address, string method, byte[] framed, string? token) =>
         new(HttpMethod.Post, $"http://{address}/{method}")
-    {
-        Version = HttpVersion.Version20,
-        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Content = new ByteArrayContent(framed) { Headers = { ContentType = new("application/grpc") } },
-        Headers = { Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token) },
-    };
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent(framed) { Headers = { ContentType = new("application/grpc") } },
+            Headers = { Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token) },
+        };
 
     public static HttpClient NewClient() => new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 })
     {
