@@ -46,6 +46,9 @@ public sealed record RaftConfig
     /// <summary>Payload bytes in flight to one follower.</summary>
     public long InflightBytesMax { get; init; } = 8 * 1024 * 1024;
 
+    /// <summary>The bound that this group shares with others; null = there is none.</summary>
+    public ISendWindow? SendWindow { get; init; }
+
     /// <summary>Payload bytes of entries proposed and not yet committed, beyond which proposals are refused.</summary>
     public long UncommittedBytesMax { get; init; } = 64 * 1024 * 1024;
 

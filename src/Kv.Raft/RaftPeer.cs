@@ -301,6 +301,15 @@ public sealed class RaftPeer
     /// on.</summary>
     public void OnUnreachable(PeerId peer) => _core.Leading.OnUnreachable(peer);
 
+    /// <summary>The next Ready has the entries that <see cref="RaftConfig.SendWindow"/> has held back.</summary>
+    public void ResumeSending()
+    {
+        if (IsLeader && !IsAsleep)
+        {
+            _core.Leading.AskFlush();
+        }
+    }
+
     /// <summary>
     /// How the sending of a snapshot ended. Until then nothing else is sent to <paramref name="peer"/>, unless its
     /// answer shows that the snapshot arrived, or <see cref="RaftConfig.SnapshotTicks"/> have passed.

@@ -21,6 +21,9 @@ public interface ITransport
 
     /// <summary>Whether the link to the store has lost many packets recently. Safe from any thread.</summary>
     bool IsLossy(StoreId store) => false;
+
+    /// <summary>The bytes that wait in the store's append lane. Safe from any thread.</summary>
+    long UnsentAppendBytes(StoreId store) => 0;
 }
 
 /// <summary>

@@ -26,6 +26,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     private readonly StoreMarks _marks;
     private readonly ProposalCredits _credits;
     private readonly RaftLoop _raft;
+    private readonly RegionMemory _memory;
     private readonly ApplyLoop _apply;
     private readonly ReadLoops _reads;
     private readonly Door _door;
@@ -49,8 +50,10 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _content = new ContentPump(context.Clock, options.CompareBytesPerSecond);
         _views = new ViewLoop(context, _table);
         _watch = new WatchLoop(context, clock, () => _door!.Watches);
+        _memory = new RegionMemory(options.LoadedOutcomeBytesMax, context.Shares.Memory);
+        var pace = new SpillPace(context.Clock);
         _apply = new ApplyLoop(
-            context.Engine, options.ApplyBytesMax, _table, _content, _views, _watch,
+            new ApplyBatch(context.Engine, options.ApplyBytesMax, pace), _memory, _table, _content, _views, _watch,
             done => _raft!.PostApplyDone(done));
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
@@ -72,7 +75,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         });
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
-        _door = new Door(context, _table, _raft, _reads, _viewDoor, _watch, _stores, _credits, clock);
+        var writes = new WriteDoor(context, _table, _raft, _reads, _stores, _credits, clock, _memory, pace);
+        _door = new Door(context, _table, _raft, _reads, writes, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.Writes.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);
         expiry.SetSweep(
@@ -80,7 +84,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _reads.SetLookAt(expiry.LookAt);
         var durable = new DurabilityPump(
             context.Engine, context.Log, context.Clock, options, () => _apply.UnsyncedBytes, _apply.TakeUnsyncedBytes,
-            _table, _stores, _marks, context.Protocol, OnSized, _raft.PostDurable, _raft.PostTick);
+            _table, _stores, _marks, context.Protocol, (region, countsKeys) => OnSized(surveys, region, countsKeys),
+            _raft.PostDurable, _raft.PostTick);
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, _apply, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry, _views];
@@ -89,17 +94,17 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
         }
+    }
 
-        void OnSized(RegionHandle region, bool countsKeys)
+    private void OnSized(SurveyPump surveys, RegionHandle region, bool countsKeys)
+    {
+        if (countsKeys)
         {
-            if (countsKeys)
-            {
-                surveys.CountKeys(region, _raft.PostSized);
-            }
-            else
-            {
-                _raft.PostSized(region);
-            }
+            surveys.CountKeys(region, _raft.PostSized);
+        }
+        else
+        {
+            _raft.PostSized(region);
         }
     }
 
@@ -376,6 +381,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             MarkedKeyCount = _table.All.Sum(static region =>
                 region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0),
             KeyWaiterCount = _door.Queues.WaitingCount,
+            IntentBytes = _memory.IntentBytes,
+            OutcomeBytes = _memory.OutcomeBytes,
+            OutcomeUnloadCount = _memory.UnloadCount,
             ExpiredCount = _apply.Operations.Expired,
             ViewCount = _views.Count,
             ViewAgeSeconds = _views.Oldest is { } oldest

@@ -62,7 +62,13 @@ public sealed record StoreOptions
     public long RequestBytesMax { get; init; } = 1L * 1024 * 1024 * 1024;
 
     /// <summary>Bytes of stored values that the appends and touches of one write may write again.</summary>
-    public long RewriteBytesMax { get; init; } = 1L * 1024 * 1024 * 1024;
+    public long RewriteBytesMax { get; init; } = 256L * 1024 * 1024;
+
+    /// <summary>Memory of the outcomes of all regions. They also use the memory that requests leave free.</summary>
+    public long LoadedOutcomeBytesMax { get; init; } = 256L * 1024 * 1024;
+
+    /// <summary>Memory of the intents of all regions, beyond which transactions wait.</summary>
+    public long IntentBytesMax { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>Watches and lock waits that the store routes for a tenant that is alone.</summary>
     public long RoutedWatchesMax { get; init; } = 100_000;
@@ -82,7 +88,10 @@ public sealed record StoreOptions
     /// Appends to one store are sent in envelopes of about this many bytes of entries: a transport takes an envelope
     /// whole or not at all.
     /// </summary>
-    public long AppendEnvelopeBytesTarget { get; init; } = 8L * 1024 * 1024;
+    public long AppendEnvelopeBytesTarget { get; init; } = 768L * 1024;
+
+    /// <summary>Bytes of entries that wait to be sent to one store. Further entries stay in the log.</summary>
+    public long SendBytesMax { get; init; } = 32L * 1024 * 1024;
 
     /// <summary>
     /// Bytes of entries that gather for one write of the log; beyond it appends are dropped and writes refused. Far

@@ -53,6 +53,15 @@ public sealed record StoreStatus
     /// <summary>Requests that wait here for a key that a transaction holds.</summary>
     public int KeyWaiterCount { get; init; }
 
+    /// <summary>The estimated memory of the intents of all replicas here.</summary>
+    public long IntentBytes { get; init; }
+
+    /// <summary>The estimated memory of the outcomes that are loaded.</summary>
+    public long OutcomeBytes { get; init; }
+
+    /// <summary>How often the outcomes of a region were unloaded for lack of memory.</summary>
+    public long OutcomeUnloadCount { get; init; }
+
     /// <summary>Dead values removed since the start.</summary>
     public required long ExpiredCount { get; init; }
 

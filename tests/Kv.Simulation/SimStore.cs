@@ -237,7 +237,7 @@ public sealed class SimStore
         {
             Cluster = _cluster,
             Self = Info,
-            Options = _options.Store with { ApplyBytesMax = ApplyBytesMax },
+            Options = _options.Store with { ApplyBytesMax = ApplyBytesMax, SendBytesMax = SendBytesMax },
             Engine = engine,
             Log = log,
             Files = _files,
@@ -292,6 +292,9 @@ public sealed class SimStore
     /// </summary>
     private long ApplyBytesMax =>
         _options.Seed % 4 == 1 ? 16L << (int)(2 * (Id.Value % 4)) : _options.Store.ApplyBytesMax;
+
+    /// <summary>In another fourth, regions have to take turns at sending entries.</summary>
+    private long SendBytesMax => _options.Seed % 4 == 3 ? 512 : _options.Store.SendBytesMax;
 
     private void AddPumps(LocalStore store, StoreEnder ender)
     {

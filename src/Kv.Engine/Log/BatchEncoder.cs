@@ -41,6 +41,8 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
 
     public void Encode(LogBatch batch)
     {
+        // Doubling up to a large frame would take three times its size.
+        Output.Reserve((int)Math.Min(batch.PayloadBytes + (batch.PayloadBytes / 64), options.FrameBytesMax));
         if (batch.EngineTick > 0)
         {
             RecordCodec.WriteEngineMark(Output, batch.EngineTick);

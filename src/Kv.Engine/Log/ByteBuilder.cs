@@ -58,7 +58,8 @@ internal sealed class ByteBuilder(int capacity)
         Length += value.Length;
     }
 
-    private void Reserve(int count)
+    /// <summary>Makes room for so many more bytes.</summary>
+    public void Reserve(int count)
     {
         int needed = checked(Length + count);
         if (needed > _bytes.Length)

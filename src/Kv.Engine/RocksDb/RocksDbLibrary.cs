@@ -133,23 +133,30 @@ public static partial class RocksDbLibrary
             .Where(File.Exists);
     }
 
+    /// <summary>
+    /// Has glibc return large blocks to the system when RocksDB frees them. By default it soon keeps blocks of up to
+    /// 32 MiB in its arenas, each of which then stays at its own peak.
+    /// </summary>
+    public static void ReturnLargeBlocks() => SetMallocOption("MALLOC_MMAP_THRESHOLD_", parameter: -3, 256 << 10);
+
     private static nint Resolve(string libraryName, Assembly assembly, DllImportSearchPath? searchPath) =>
         libraryName == LogicalName ? _library : 0;
 
     // glibc gives each thread its own arena, and RocksDB frees on one thread what another allocated: with the default
     // of eight arenas per core the process holds far more than is in use. Two are enough for two writers and cost no
     // measurable time. Only glibc knows the call; elsewhere its absence changes nothing.
-    private static void LimitMallocArenas()
+    private static void LimitMallocArenas() => SetMallocOption("MALLOC_ARENA_MAX", parameter: -8, 2);
+
+    private static void SetMallocOption(string variable, int parameter, int value)
     {
-        if (!OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable("MALLOC_ARENA_MAX") is not null)
+        if (!OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable(variable) is not null)
         {
             return;
         }
 
-        const int arenaMax = -8;
         try
         {
-            _ = MallocOption(arenaMax, 2);
+            _ = MallocOption(parameter, value);
         }
         catch (EntryPointNotFoundException)
         {

@@ -16,13 +16,18 @@ public static partial class EntryCodec
 
     private const byte Committed = 1;
 
+    /// <summary>Enough for the identities, flags and lengths of a step.</summary>
+    private const int StepHeadBytes = 160;
+
     /// <summary>A step; keys in it are internal, those of the mutations stand beside them.</summary>
     public static byte[] EncodeStep(
         CommandIdentity identity, in CommandStep step, IReadOnlyList<byte[]> internalKeys,
         IReadOnlyList<Mutation> mutations)
     {
         Invariant.Require(internalKeys.Count == mutations.Count);
-        var output = new ArrayBufferWriter<byte>();
+        int bytes = StepHeadBytes + step.Anchor.Length + step.Spans.Length
+            + mutations.Sum(static mutation => mutation.CalculateSize() + SpanWriter.VarUInt64BytesMax);
+        var output = new ArrayBufferWriter<byte>(bytes);
         var writer = new SpanWriter(output);
         bool keepsTtl = mutations.Any(
             static mutation => MutationKinds.Of(mutation.Kind).EntryVersion >= KeepingVersion);

@@ -207,14 +207,19 @@ internal sealed class Leading(PeerCore core)
         }
 
         List<Entry>? entries = null;
+        long bytes = 0;
+        ISendWindow? window = core.Config.SendWindow;
         bool roomForEntries = peer.State != ProgressState.Replicate || !peer.Inflights.IsFull;
-        if (roomForEntries && peer.Next <= core.Log.LastIndex)
+        if (roomForEntries && peer.Next <= core.Log.LastIndex && window?.TryEnter(peer.Id) != false)
         {
             entries = ReadForSending(peer.Next);
             if (entries is null)
             {
                 return TrySendSnapshot(peer);
             }
+
+            bytes = BytesOf(entries);
+            window?.OnSent(bytes);
         }
 
         if (entries is null && !evenEmpty)
@@ -234,7 +239,7 @@ internal sealed class Leading(PeerCore core)
             Commit = CommitToTell,
             SentAt = now,
         });
-        peer.OnSent(entries?.Count ?? 0, entries is null ? 0 : BytesOf(entries));
+        peer.OnSent(entries?.Count ?? 0, bytes);
         peer.OnCommitSent(LogIndex.Min(CommitToTell, previous + (ulong)(entries?.Count ?? 0)));
         return true;
     }

@@ -147,6 +147,10 @@ internal sealed class ServerMetrics
     {
         Gauge("kv.transactions.keys", static s => s.MarkedKeyCount,
             "Keys that transactions hold in regions that this store leads.");
+        Gauge("kv.memory.intents", static s => s.IntentBytes, "Memory of the intents of open transactions.", "By");
+        Gauge("kv.memory.outcomes", static s => s.OutcomeBytes, "Memory of the outcomes kept for retries.", "By");
+        Counter("kv.outcomes.unloaded", static s => s.OutcomeUnloadCount,
+            "Times that the outcomes of a region were unloaded for lack of memory.");
         Gauge("kv.transactions.waiting", static s => s.KeyWaiterCount,
             "Requests that wait on this store for a key that a transaction holds.");
     }

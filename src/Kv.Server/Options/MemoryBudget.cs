@@ -13,7 +13,7 @@ internal sealed record MemoryBudget(long Bytes)
     private const long Mebi = 1L << 20;
 
     /// <summary>Program code, thread stacks, and RocksDB's compactions.</summary>
-    private const long NativeBytes = 192 * Mebi;
+    private const long NativeBytes = 144 * Mebi;
 
     private const long BytesPerRoutedWatch = 4 * Mebi;
 
@@ -37,7 +37,7 @@ internal sealed record MemoryBudget(long Bytes)
         long bytes = options.MemoryBytesMax > 0 ? options.MemoryBytesMax : Available();
         StoreOptions store = options.Store;
         long proposals = Math.Max(EntryCodec.WriteBytesMax(store.Limits), bytes / 32);
-        long Follow(string key, long now) => given.Contains(key) ? now : Math.Min(now, proposals);
+        long Follow(string key, long now, long most) => given.Contains(key) ? now : Math.Min(now, most);
 
         return options with
         {
@@ -45,11 +45,15 @@ internal sealed record MemoryBudget(long Bytes)
             Store = store with
             {
                 RequestBytesMax = bytes / 8,
-                RewriteBytesMax = Math.Min(store.RewriteBytesMax, bytes / 4),
+                RewriteBytesMax = Follow("limits.rewriteBytesMax", store.RewriteBytesMax, bytes / 16),
+                LoadedOutcomeBytesMax = bytes / 32,
+                IntentBytesMax = Math.Max(16 * Mebi, bytes / 32),
+                SendBytesMax = Math.Min(store.SendBytesMax, bytes / 128),
                 RoutedWatchesMax = bytes / BytesPerRoutedWatch,
                 ApplyBytesMax = Math.Min(store.ApplyBytesMax, Math.Max(8 * Mebi, bytes / 64)),
-                ProposalBytesMax = Follow("raft.proposalBytesMax", store.ProposalBytesMax),
-                ProposalBytesPerRegionMax = Follow("raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax),
+                ProposalBytesMax = Follow("raft.proposalBytesMax", store.ProposalBytesMax, proposals),
+                ProposalBytesPerRegionMax =
+                    Follow("raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax, proposals),
                 EnvelopeBytesMax = Math.Min(store.EnvelopeBytesMax, Math.Max(32 * Mebi, bytes / 16)),
                 LogWriteBytesMax = Math.Min(store.LogWriteBytesMax, Math.Max(16 * Mebi, bytes / 32)),
             },
@@ -71,6 +75,7 @@ internal sealed record MemoryBudget(long Bytes)
         {
             AppContext.SetData("GCHeapHardLimit", (ulong)heap);
             GC.RefreshMemoryLimit();
+            RocksDbLibrary.ReturnLargeBlocks();
         }
     }
 

@@ -117,6 +117,8 @@ internal static class SettingTable
             static (l, v) => l with { ValueBytesMax = (int)v }),
         Limit("limits.batchBytesMax", "bytes of one write", 1_024, 64 * Mebi, static (l, v) =>
             l with { BatchBytesMax = (int)v }),
+        Size("limits.rewriteBytesMax", "stored values that one write's appends and touches rewrite", 16 * Mebi,
+            16 * Gibi, static (s, v) => s with { RewriteBytesMax = v }),
         Limit("limits.scanPageBytesMax", "bytes of one page of a scan or multi-get", 1_024, 3 * Mebi,
             static (l, v) => l with { ScanPageBytesMax = (int)v }),
         Limit("limits.messageBytesMax", "largest message on the client port", 64 << 10, 256 * Mebi,

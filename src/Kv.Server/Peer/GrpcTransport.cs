@@ -34,6 +34,9 @@ internal sealed class GrpcTransport(
 
     public bool IsLossy(StoreId store) => _links.TryGetValue(store, out Link? link) && link.Loss.IsLossy;
 
+    public long UnsentAppendBytes(StoreId store) =>
+        _links.TryGetValue(store, out Link? link) ? link.Lanes[(int)Lane.Append].UnsentBytes : 0;
+
     public void SetStore(StoreInfo store)
     {
         if (store.Id == identity.Self.Id || Placement.PeerAddress.Normalise(store.PeerAddress) is null)

@@ -78,6 +78,9 @@ internal sealed class PeerLane : IAsyncDisposable
         _running = RunAsync(_ended.Token);
     }
 
+    /// <summary>In the queue, and in the message that is being written.</summary>
+    public long UnsentBytes => Volatile.Read(ref _bytes);
+
     public bool TrySend(StoreEnvelope envelope)
     {
         int size = SizeOf(envelope);
@@ -239,7 +242,15 @@ internal sealed class PeerLane : IAsyncDisposable
             {
                 while (_queue.Reader.TryRead(out StoreEnvelope? envelope))
                 {
-                    await call.WriteAsync(Join(envelope));
+                    envelope = Join(envelope, out int bytes);
+                    try
+                    {
+                        await call.WriteAsync(envelope);
+                    }
+                    finally
+                    {
+                        Interlocked.Add(ref _bytes, -bytes);
+                    }
                 }
             }
         }
@@ -257,10 +268,10 @@ internal sealed class PeerLane : IAsyncDisposable
     }
 
     /// <summary>The envelope with those that wait behind it, as far as they fit.</summary>
-    private StoreEnvelope Join(StoreEnvelope envelope)
+    private StoreEnvelope Join(StoreEnvelope envelope, out int bytes)
     {
         var join = new EnvelopeJoin(envelope);
-        int bytes = SizeOf(envelope);
+        bytes = SizeOf(envelope);
         while (_queue.Reader.TryPeek(out StoreEnvelope? next))
         {
             int size = SizeOf(next);
@@ -273,7 +284,6 @@ internal sealed class PeerLane : IAsyncDisposable
             bytes += size;
         }
 
-        Interlocked.Add(ref _bytes, -bytes);
         return join.Envelope;
     }
 

@@ -12,11 +12,12 @@ namespace Kv.Store.Apply;
 
 /// <param name="engine">The store's.</param>
 /// <param name="bytesMax">The most bytes of rows that stay in memory.</param>
-internal sealed class ApplyBatch(IEngine engine, long bytesMax) : IDisposable
+/// <param name="pace">Hears of spills.</param>
+internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace = null) : IDisposable
 {
     private readonly IEngineBatch _batch = engine.NewBatch();
     private readonly Overlay _overlay = new();
-    private readonly Spill _spill = new(engine, bytesMax / 4);
+    private readonly Spill _spill = new(engine, bytesMax / 4, pace);
     private readonly List<RegionHandle> _regions = [];
     private SharedView? _view;
 

@@ -26,6 +26,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private readonly ViewLoop _views;
     private readonly WatchLoop _watch;
     private readonly ApplyBatch _batch;
+    private readonly RegionMemory _memory;
     private readonly RegionTable _table;
     private readonly GuardedWrite _guarded = new();
     private readonly Action<ApplyDone> _done;
@@ -43,14 +44,15 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private long _waitingBytes;
 
     public ApplyLoop(
-        IEngine engine, long bytesMax, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch,
+        ApplyBatch batch, RegionMemory memory, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch,
         Action<ApplyDone> done)
     {
         _content = content;
         _views = views;
         _watch = watch;
-        _engine = engine;
-        _batch = new ApplyBatch(engine, bytesMax);
+        _engine = batch.Engine;
+        _batch = batch;
+        _memory = memory;
         _table = table;
         _done = done;
 
@@ -115,7 +117,12 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
             // The list outlives the turn, and must not keep the entries.
             works[i] = null!;
-            if (_batch.ByteCount >= BatchBytesTarget || Buggify.At("store.apply.batchEarly"))
+            if (_memory.HasTooManyOutcomes)
+            {
+                WriteBatch();
+                _memory.UnloadOutcomes();
+            }
+            else if (_batch.ByteCount >= BatchBytesTarget || Buggify.At("store.apply.batchEarly"))
             {
                 WriteBatch();
             }
@@ -131,9 +138,11 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         {
             case CommittedEntries entries:
                 Apply(entries);
+                _memory.Count(entries.Applier);
                 Interlocked.Add(ref _waitingBytes, -entries.Bytes);
                 break;
             case ApplyPing ping:
+                _memory.CountAgain();
                 _reports.Add(new ApplyDone(null, default, default, ping.Number, null));
                 break;
             case UnloadOutcomes unload:
@@ -208,10 +217,10 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 continue;
             }
 
-            MakeReady(needs);
+            ProposalBatch? proposal = ProposalOf(work, nextProposal, entry.Index);
+            MakeReady(needs, proposal);
             Touch(applier);
             int firstResult = _results.Count;
-            ProposalBatch? proposal = ProposalOf(work, nextProposal, entry.Index);
             if (!TryApply(applier, entry, proposal))
             {
                 FailFrom(work, nextProposal);
@@ -238,9 +247,10 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         next < work.Proposals.Count && work.Proposals[next].Index == index ? work.Proposals[next] : null;
 
     /// <summary>What has gathered is written first where an entry needs that, or where it is large.</summary>
-    private void MakeReady(EntryNeeds needs)
+    private void MakeReady(EntryNeeds needs, ProposalBatch? proposal)
     {
-        if (_batch.ByteCount >= BatchBytesTarget)
+        // A costly write has an entry of its own. The responses to earlier writes must not wait for it.
+        if (_batch.ByteCount >= BatchBytesTarget || proposal?.Writes[0].Cost >= BatchBytesTarget)
         {
             WriteBatch();
         }

@@ -58,6 +58,9 @@ internal sealed partial class OnceTable
     /// <summary>Bytes counted against the bound; the same on every peer at the same applied index.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>An estimate that includes the objects and the dictionaries. Nothing that is applied uses it.</summary>
+    public long MemoryBytes => Bytes + (80L * OutcomeCount) + (64L * _rows.Count) + (200L * _sessions.Count);
+
     public int OutcomeCount { get; private set; }
 
     public int RowCount => _rows.Count;

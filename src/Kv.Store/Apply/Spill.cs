@@ -10,7 +10,7 @@ using Kv.Store.Meta;
 
 namespace Kv.Store.Apply;
 
-internal sealed class Spill(IEngine engine, long chunkBytes)
+internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = null)
 {
     /// <summary>Above the prefixes of system and user keys.</summary>
     private const byte Prefix = 0xF0;
@@ -67,6 +67,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes)
         {
             batch.DeleteRange(ColumnFamily.Data, Start, End);
             IsOpen = true;
+            pace?.OnBegin();
         }
 
         foreach (ColumnFamily family in Overlay.Families)
@@ -133,6 +134,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes)
 
         _ranges.Clear();
         IsOpen = false;
+        pace?.OnEnd();
     }
 
     private static byte[] KeyOf(ColumnFamily family, ReadOnlySpan<byte> key) => [Prefix, (byte)family, .. key];

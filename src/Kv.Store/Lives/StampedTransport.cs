@@ -21,4 +21,6 @@ internal sealed class StampedTransport(ITransport inner, ISharedLog log, ulong l
     public void SetStore(StoreInfo store) => inner.SetStore(store);
 
     public bool IsLossy(StoreId store) => inner.IsLossy(store);
+
+    public long UnsentAppendBytes(StoreId store) => inner.UnsentAppendBytes(store);
 }

@@ -16,7 +16,8 @@ internal sealed class LoopParts
         Post = post;
         StartedAt = Instant.Now(Context.Clock);
         Now = StartedAt;
-        Factory = new PeerFactory(Context);
+        Windows = new SendWindows(Context.Transport, Options.SendBytesMax);
+        Factory = new PeerFactory(Context, Windows);
         Random = new DeterministicRandom(Context.Seed);
         Log = new LogHandOver(this);
         Outbox = new Outbox(this);
@@ -83,6 +84,8 @@ internal sealed class LoopParts
     public Mailbox<RegionHandle> Sizes { get; }
 
     public Action<Action<Instant>> Post { get; }
+
+    public SendWindows Windows { get; }
 
     public PeerFactory Factory { get; }
 

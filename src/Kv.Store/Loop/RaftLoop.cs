@@ -138,6 +138,7 @@ internal sealed class RaftLoop : Pump
     public override bool RunOnce()
     {
         Parts.BeginTurn();
+        Parts.Windows.BeginTurn();
         Holds = false;
         bool worked = Parts.Log.TakeWritten(_logDoneMail.Drain());
         worked |= Parts.Applied.Take(_applyDoneMail.Drain());
@@ -158,6 +159,7 @@ internal sealed class RaftLoop : Pump
             Parts.Readies.TakeAll();
         }
 
+        worked |= ResumeSending();
         Parts.Log.HandOver();
         Parts.Outbox.Flush();
         Holds = Parts.Log.IsBusy && Parts.Now < Parts.Log.HoldUntil;
@@ -165,6 +167,23 @@ internal sealed class RaftLoop : Pump
         {
             // What was applied before the apply loop could see that this one waits.
             worked |= _applyDoneMail.Count > 0;
+        }
+
+        return worked;
+    }
+
+    private bool ResumeSending()
+    {
+        bool worked = false;
+        while (Parts.Windows.TryResume(out RegionId region))
+        {
+            if (Parts.Peers.Find(region) is { } peer)
+            {
+                peer.Core.ResumeSending();
+                Parts.Peers.Touch(peer);
+                Parts.Readies.TakeAll();
+                worked = true;
+            }
         }
 
         return worked;

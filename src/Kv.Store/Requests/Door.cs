@@ -14,8 +14,8 @@ internal sealed class Door : IRequestDoor
     private readonly RouteDoor _routes;
 
     public Door(
-        StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, ViewDoor views, WatchLoop watch,
-        KnownStores stores, ProposalCredits credits, RegionClock regionClock)
+        StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, WriteDoor writes, ViewDoor views,
+        WatchLoop watch, KnownStores stores, ProposalCredits credits, RegionClock regionClock)
     {
         _context = context;
         _table = table;
@@ -23,7 +23,7 @@ internal sealed class Door : IRequestDoor
         _views = views;
         _routes = new RouteDoor(context, table, stores, regionClock);
         Reads = new ReadDoor(context, table, raft, reads, stores);
-        Writes = new WriteDoor(context, table, raft, reads, stores, credits, regionClock);
+        Writes = writes;
         Watches = new WatchDoor(context, table, raft, watch, stores, credits);
         Queues = new Transactions.KeyQueues(context.Clock, regionClock, table, Admit);
     }

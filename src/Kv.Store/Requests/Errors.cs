@@ -95,7 +95,7 @@ internal static class Errors
 
     public static RegionError Busy(string reason, uint retryAfterMs) => new()
     {
-        Message = $"the store is busy: {reason}",
+        Message = $"the store is busy: {reason}; retry in {retryAfterMs} ms",
         ServerIsBusy = new ServerIsBusy { Reason = reason, RetryAfterMs = retryAfterMs },
     };
 

@@ -15,11 +15,26 @@ internal sealed class ProposalCredits(Shares shares, long bytesPerRegionMax)
 
     public Shares Shares => shares;
 
+    /// <summary>The most that work counts. Only one write of this cost fits at a time.</summary>
+    public long CostMax => Math.Min(_pool.Limit, bytesPerRegionMax) * 3 / 4;
+
     /// <summary>
     /// What a write counts: its bytes and the work that it causes, so far as that still lets it pass.
     /// </summary>
     public long CostOf(int commandBytes, long workBytes) =>
-        Math.Max(commandBytes, Math.Min(commandBytes + workBytes, Math.Min(_pool.Limit, bytesPerRegionMax) / 2));
+        Math.Max(commandBytes, Math.Min(commandBytes + workBytes, CostMax));
+
+    /// <summary>Null = a write of this cost would fit the tenant's share now.</summary>
+    public RegionError? Check(Tenant tenant, long cost)
+    {
+        if (!_pool.TryTake(tenant, cost, FairShare.PriorityOf(cost, isUrgent: true)))
+        {
+            return _pool.Reject(tenant);
+        }
+
+        _pool.Return(tenant, cost);
+        return null;
+    }
 
     /// <summary>Null = the credits were taken.</summary>
     public RegionError? Take(RegionHandle region, Tenant tenant, long cost, bool isUrgent)

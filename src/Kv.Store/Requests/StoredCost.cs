@@ -14,8 +14,13 @@ internal sealed class StoredCost(IEngine engine, IReadOnlyList<Mutation> mutatio
     private const int InlineBytesMax = 2 * 1024 * 1024;
     private const int InlineCountMax = 256;
 
+    /// <summary>Only a key's last value reaches the disk, so a repeated rewrite counts this part of its size.</summary>
+    private const int RepeatParts = 4;
+
     /// <summary>The sizes that earlier mutations of the write have found or left.</summary>
     private readonly Dictionary<ByteString, int>? _sizes = mutations.Count > 1 ? [] : null;
+
+    private readonly HashSet<ByteString>? _rewritten = mutations.Count > 1 ? [] : null;
 
     private int _next;
     private int _foundBytes;
@@ -42,7 +47,7 @@ internal sealed class StoredCost(IEngine engine, IReadOnlyList<Mutation> mutatio
         return false;
     }
 
-    /// <summary>Measures without the disk. False = <see cref="Measure"/> has to continue.</summary>
+    /// <summary>Measures without the disk. False = <see cref="MeasureNext"/> has to continue.</summary>
     public bool TryMeasureCached()
     {
         for (; _next < mutations.Count; _next++)
@@ -56,16 +61,19 @@ internal sealed class StoredCost(IEngine engine, IReadOnlyList<Mutation> mutatio
         return true;
     }
 
-    /// <summary>Reads about <paramref name="bytesMax"/> at most for reads, and as much again for rewrites.</summary>
-    public void Measure(long bytesMax)
+    /// <summary>
+    /// Measures one more mutation; false = it was the last. Beyond <paramref name="readBytesMax"/>, only the values
+    /// that are rewritten count.
+    /// </summary>
+    public bool MeasureNext(long readBytesMax)
     {
-        for (; _next < mutations.Count && RewrittenBytes <= bytesMax; _next++)
+        if (ReadBytes <= readBytesMax || MutationKinds.Of(mutations[_next].Kind).RewritesValue)
         {
-            if (ReadBytes <= bytesMax || MutationKinds.Of(mutations[_next].Kind).RewritesValue)
-            {
-                TryAdd(mayWait: true);
-            }
+            TryAdd(mayWait: true);
         }
+
+        _next++;
+        return _next < mutations.Count;
     }
 
     private bool TryAdd(bool mayWait)
@@ -96,7 +104,7 @@ internal sealed class StoredCost(IEngine engine, IReadOnlyList<Mutation> mutatio
 
         if (kind.RewritesValue)
         {
-            RewrittenBytes += size;
+            RewrittenBytes += _rewritten?.Add(mutation.Key) == false ? size / RepeatParts : size;
             size += mutation.Value.Length;
         }
         else if (!mutation.Value.IsEmpty)

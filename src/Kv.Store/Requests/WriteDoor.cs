@@ -9,7 +9,7 @@ namespace Kv.Store.Requests;
 
 internal sealed class WriteDoor(
     StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores,
-    ProposalCredits credits, RegionClock regionClock)
+    ProposalCredits credits, RegionClock regionClock, RegionMemory regionMemory, SpillPace pace)
 {
     /// <summary>Applying a mutation takes about as long as so many bytes of a value.</summary>
     private const int MutationWorkBytes = 256;
@@ -24,6 +24,11 @@ internal sealed class WriteDoor(
     public RegionError? Write(Request request, IResponseSink sink)
     {
         WriteCommand write = request.Write;
+        if (CheckShareEarly(write.Mutations.Count, sink) is { } busy)
+        {
+            return busy;
+        }
+
         if (MutationChecks.Check(
             write, context.Options.Limits, context.Protocol, out List<byte[]> keys, out bool hasRange)
             is { } wrong)
@@ -101,7 +106,8 @@ internal sealed class WriteDoor(
             return bad;
         }
 
-        if ((CheckAdmission(region!) ?? CheckDisk(region!, step.Mutations)) is { } refused)
+        long intentBytes = IntentBytesOf(step);
+        if ((CheckAdmission(region!) ?? CheckDisk(region!, step.Mutations) ?? CheckIntents(intentBytes)) is { } refused)
         {
             return refused;
         }
@@ -118,7 +124,7 @@ internal sealed class WriteDoor(
         };
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return Measure(proposal, step.Mutations, keys);
+        return Measure(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
     }
 
     /// <summary>
@@ -241,6 +247,17 @@ internal sealed class WriteDoor(
         return null;
     }
 
+    /// <summary>A long write is retried often while it waits, and is not checked and encoded each time.</summary>
+    private RegionError? CheckShareEarly(int mutationCount, IResponseSink sink)
+    {
+        long work = (long)mutationCount * MutationWorkBytes;
+        return work >= FairShare.LargeBytesMin && mutationCount <= context.Options.Limits.BatchCountMax
+            ? credits.Check(TenantOf(sink), credits.CostOf(commandBytes: 0, work))
+            : null;
+    }
+
+    private Tenant TenantOf(IResponseSink sink) => sink.Memory?.Tenant ?? context.Shares.Store;
+
     /// <summary>What refuses any write of the region, before it is encoded.</summary>
     private RegionError? CheckAdmission(RegionHandle region)
     {
@@ -251,6 +268,28 @@ internal sealed class WriteDoor(
 
         return !region.Descriptor.IsSystem && context.Log.SizeBytes > context.Options.LogBytesMax
             ? Errors.LogFull(context.Log.SizeBytes, context.Options.LogBytesMax)
+            : null;
+    }
+
+    /// <summary>What the step leaves in memory. A small commit record counts nothing: it lets intents end.</summary>
+    private static long IntentBytesOf(TransactionStep step)
+    {
+        if (step.Kind == StepKind.Hold)
+        {
+            return step.Mutations.Sum(one => (long)Transactions.HoldTable.MarkBytes + one.Key.Length + step.Key.Length);
+        }
+
+        long spanBytes = step.Spans.Sum(static span => (long)span.CalculateSize());
+        return step.Kind == StepKind.Decide && spanBytes >= FairShare.LargeBytesMin ? spanBytes : 0;
+    }
+
+    /// <summary>Large steps leave a quarter of the bound to small ones.</summary>
+    private RegionError? CheckIntents(long bytes)
+    {
+        long bytesMax = context.Options.IntentBytesMax;
+        bytesMax -= bytes >= FairShare.LargeBytesMin ? bytesMax / 4 : 0;
+        return bytes > 0 && regionMemory.IntentBytes > bytesMax
+            ? Errors.Busy("open transactions have used up the memory for intents (memory.bytesMax)", 100)
             : null;
     }
 
@@ -286,7 +325,7 @@ internal sealed class WriteDoor(
     {
         if (mutations.Count > 1)
         {
-            proposal = proposal with { WorkBytes = (long)mutations.Count * MutationWorkBytes };
+            proposal = proposal with { WorkBytes = proposal.WorkBytes + ((long)mutations.Count * MutationWorkBytes) };
         }
 
         if (!StoredCost.ReadsValues(mutations))
@@ -308,14 +347,33 @@ internal sealed class WriteDoor(
             Version = proposal.Version,
             Deadline = proposal.Deadline,
             AnyPeer = false,
-            Measure = () =>
-            {
-                cost.Measure(context.Options.RewriteBytesMax);
-                return ProposeMeasured(proposal, cost);
-            },
+            Measure = () => MeasureAndPropose(proposal, cost),
         };
         return reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
     }
+
+    /// <summary>Measuring reads the values, so it ends as soon as the write is sure to be rejected.</summary>
+    private RegionError? MeasureAndPropose(Proposal proposal, StoredCost cost)
+    {
+        Tenant tenant = TenantOf(proposal.Sink);
+        while (cost.MeasureNext(credits.CostMax) && cost.RewrittenBytes <= context.Options.RewriteBytesMax)
+        {
+            long work = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes;
+            if ((CheckPace(cost) ?? credits.Check(tenant, credits.CostOf(proposal.Command.Length, work))) is { } busy)
+            {
+                return busy;
+            }
+        }
+
+        return ProposeMeasured(proposal, cost);
+    }
+
+    private RegionError? CheckPace(StoredCost cost) =>
+        cost.RewrittenBytes > context.Options.ApplyBytesMax && pace.IsResting
+            ? Errors.Busy(
+                $"writes that rewrite more than {context.Options.ApplyBytesMax} bytes take turns (memory.bytesMax)",
+                200)
+            : null;
 
     private RegionError? ProposeMeasured(Proposal proposal, StoredCost cost)
     {
@@ -325,7 +383,7 @@ internal sealed class WriteDoor(
             return Errors.Invalid(
                 "mutations",
                 $"the write's appends and touches would rewrite more than {rewriteBytesMax} bytes of stored values, "
-                    + "which is the limit (memory.bytesMax): split the write");
+                    + "which is the limit (limits.rewriteBytesMax): split the write");
         }
 
         if (proposal.Sink.Memory is { } memory && !memory.TryFit(cost.ReturnedBytes))
@@ -333,7 +391,7 @@ internal sealed class WriteDoor(
             return memory.Rejection;
         }
 
-        return Propose(proposal with
+        return CheckPace(cost) ?? Propose(proposal with
         {
             WorkBytes = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes,
             ReturnedBytes = Math.Max(cost.ReturnedBytes, MessageCost.SmallResponseBytes),
@@ -349,7 +407,7 @@ internal sealed class WriteDoor(
         RegionHandle region = proposal.Region;
         RequestMemory? memory = proposal.Sink.Memory;
         long cost = credits.CostOf(proposal.Command.Length, proposal.WorkBytes);
-        if (credits.Take(region, memory?.Tenant ?? context.Shares.Store, cost, memory?.IsUrgent == true) is { } busy)
+        if (credits.Take(region, TenantOf(proposal.Sink), cost, memory?.IsUrgent == true) is { } busy)
         {
             return busy;
         }

@@ -6,7 +6,7 @@ namespace Kv.Store.Sharing;
 
 /// <param name="limit">The places of a tenant that is alone.</param>
 /// <param name="wake">Wakes the loop.</param>
-internal sealed class FairMailbox<T>(int limit, Action wake)
+public sealed class FairMailbox<T>(int limit, Action wake)
 {
     /// <summary>Requests without a tenant.</summary>
     private static readonly Tenant Nobody = new("", isUser: false);

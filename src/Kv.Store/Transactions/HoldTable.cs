@@ -11,6 +11,9 @@ namespace Kv.Store.Transactions;
 /// <summary>The marked keys of a region.</summary>
 internal sealed class HoldTable
 {
+    /// <summary>The objects of one intent or commit record, with its places in the indexes.</summary>
+    public const int MarkBytes = 320;
+
     private readonly SortedDictionary<byte[], KeyMarks> _marks = new(KeyOrder.Instance);
     private readonly Dictionary<TransactionIdentity, SortedSet<byte[]>> _held = [];
     private readonly Dictionary<TransactionIdentity, byte[]> _anchors = [];
@@ -18,16 +21,20 @@ internal sealed class HoldTable
     /// <summary>Marked keys.</summary>
     public int Count => _marks.Count;
 
+    /// <summary>An estimate. Nothing that is applied uses it.</summary>
+    public long MemoryBytes { get; private set; }
+
     public static HoldTable Load(IEngineReader engine, RegionDescriptor region)
     {
         var table = new HoldTable();
+        var anchors = new SortedSet<byte[]>(KeyOrder.Instance);
         using IEngineIterator rows = engine.Iterate(ColumnFamily.Aux, region.Start, region.End);
         for (rows.SeekToFirst(); rows.Valid; rows.Next())
         {
             ReadOnlySpan<byte> marks = AuxRecord.ReadMarks(rows.Value);
             if (!marks.IsEmpty)
             {
-                table.Set(rows.Key.ToArray(), KeyMarks.Decode(marks));
+                table.Set(rows.Key.ToArray(), KeyMarks.Decode(marks).SharingAnchors(anchors));
             }
         }
 
@@ -77,6 +84,7 @@ internal sealed class HoldTable
     {
         if (_marks.Remove(key, out KeyMarks? before))
         {
+            MemoryBytes -= BytesOf(key, before);
             foreach (Hold hold in before.Holds)
             {
                 SortedSet<byte[]> keys = _held[hold.Transaction];
@@ -98,6 +106,7 @@ internal sealed class HoldTable
             return;
         }
 
+        MemoryBytes += BytesOf(key, marks);
         _marks.Add(key, marks.WithoutValues());
         foreach (Hold hold in marks.Holds)
         {
@@ -136,4 +145,20 @@ internal sealed class HoldTable
 
     /// <summary>What readers look at.</summary>
     public HoldSet ToSet() => new([.. _marks.Keys], [.. _marks.Values]);
+
+    private static long BytesOf(byte[] key, KeyMarks marks)
+    {
+        long bytes = 0;
+        for (int i = 0; i < marks.Holds.Count; i++)
+        {
+            bytes += MarkBytes + Math.Max(key.Length, marks.Holds[i].Anchor.Length);
+        }
+
+        for (int i = 0; i < marks.Verdicts.Count; i++)
+        {
+            bytes += MarkBytes + key.Length + marks.Verdicts[i].Spans.Length;
+        }
+
+        return bytes;
+    }
 }

@@ -95,6 +95,19 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts)
     public KeyMarks WithoutValues() =>
         HasValues ? new KeyMarks(Array.ConvertAll(holds, static hold => hold with { Stored = [] }), verdicts) : this;
 
+    /// <summary>The same marks, with one array for each primary key, which all intents of a transaction name.</summary>
+    public KeyMarks SharingAnchors(SortedSet<byte[]> known)
+    {
+        return new KeyMarks(Array.ConvertAll(holds, Share), verdicts);
+
+        Hold Share(Hold hold)
+        {
+            known.Add(hold.Anchor);
+            known.TryGetValue(hold.Anchor, out byte[]? anchor);
+            return hold with { Anchor = anchor! };
+        }
+    }
+
     /// <summary>Null = nothing is left.</summary>
     public KeyMarks? WithoutHolds(TransactionIdentity of) =>
         OrNone([.. holds.Where(hold => hold.Transaction != of)], verdicts);

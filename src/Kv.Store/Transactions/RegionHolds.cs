@@ -27,6 +27,9 @@ internal sealed class RegionHolds(RegionApplier owner)
     /// <summary>Marked keys.</summary>
     public int Count => _marks?.Count ?? 0;
 
+    /// <inheritdoc cref="HoldTable.MemoryBytes"/>
+    public long MemoryBytes => _marks?.MemoryBytes ?? 0;
+
     /// <summary>Reads what transactions have left in the region. Before anybody sees the peer.</summary>
     public void Load(IEngineReader engine)
     {

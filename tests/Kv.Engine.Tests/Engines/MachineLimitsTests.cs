@@ -38,6 +38,13 @@ public sealed class MachineLimitsTests
             ("/sys/fs/cgroup/a/memory.max", $"{Gibibyte}\n")));
 
     [Fact]
+    public void ReadMemory_ThrottledBelowItsMaximum_IsWhereThrottlingBegins() =>
+        Assert.Equal(Gibibyte, Read(
+            ("/proc/self/cgroup", "0::/a/b\n"),
+            ("/sys/fs/cgroup/a/b/memory.max", $"{2 * Gibibyte}\n"),
+            ("/sys/fs/cgroup/a/memory.high", $"{Gibibyte}\n")));
+
+    [Fact]
     public void ReadMemory_ContainerOfVersion2_TheRootIsTheContainer() =>
         Assert.Equal(Gibibyte, Read(
             ("/proc/self/cgroup", "0::/\n"), ("/sys/fs/cgroup/memory.max", $"{Gibibyte}\n")));

@@ -153,6 +153,28 @@ public sealed class BoundedApplyTests
         Assert.InRange(states.IndexOf(states[^1]), 3, states.Count - 4);
     }
 
+    /// <summary>The fixture of this format: the bytes that a crash of 0.4.0 leaves in the middle of a copy.</summary>
+    [Fact]
+    public void StagedBatch_InTheDocumentedLayout_IsFinishedAtTheStart()
+    {
+        using MemoryEngine engine = MemoryEngine.Open(NewDisk());
+        using IEngineBatch batch = engine.NewBatch();
+        Add(ColumnFamily.Meta, "520000000000000000", "F002");
+        Add(ColumnFamily.Data, "0264", "DD");
+        Add(ColumnFamily.Data, "F0000263", "01AA");
+        Add(ColumnFamily.Data, "F0000264", "00");
+        Add(ColumnFamily.Data, "F0010263", "01BB");
+        engine.Write(batch, sync: true);
+
+        new Spill(engine, Bound).Recover();
+
+        using var reader = new ApplyRig(engine);
+        Assert.Equal(["Data 0263 AA", "Aux 0263 BB"], reader.Dump());
+
+        void Add(ColumnFamily family, string key, string value) =>
+            batch.Put(family, Convert.FromHexString(key), Convert.FromHexString(value));
+    }
+
     private static MemoryEngineDisk NewDisk() => new(new MemoryFileSystem());
 
     /// <summary>Puts large values, and returns an append for each.</summary>

@@ -87,6 +87,9 @@ internal sealed class StoreGroup : IDisposable
     /// <summary>Every raft message that ever left a store.</summary>
     public List<RaftMessage> Sent { get; } = [];
 
+    /// <summary>The stores for which the transports of the others report a full append lane.</summary>
+    public HashSet<ulong> Clogged { get; } = [];
+
     public TestStore this[ulong id] => _stores[id];
 
     /// <summary>One letter per region from "a" on; two bytes where that many letters do not exist.</summary>
@@ -466,6 +469,8 @@ internal sealed class StoreGroup : IDisposable
             group.Wire.Add((id, to.Value, copy));
             return true;
         }
+
+        public long UnsentAppendBytes(StoreId store) => group.Clogged.Contains(store.Value) ? int.MaxValue : 0;
 
         public void SetStore(StoreInfo store)
         {

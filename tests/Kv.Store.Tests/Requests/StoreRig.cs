@@ -28,7 +28,9 @@ internal sealed class StoreRig : IDisposable
     private readonly SharedLog _log;
     private readonly RigClock _clock = new();
 
-    public StoreRig(Limits? limits = null, int uncachedEvery = 0, uint protocol = ProtocolVersion.Newest)
+    public StoreRig(
+        Limits? limits = null, int uncachedEvery = 0, uint protocol = ProtocolVersion.Newest,
+        StoreOptions? options = null)
     {
         var disk = new MemoryEngineDisk(_files) { UncachedEvery = uncachedEvery };
         _engine = MemoryEngine.Open(disk);
@@ -50,7 +52,7 @@ internal sealed class StoreRig : IDisposable
         {
             Cluster = new ClusterId(7),
             Self = new StoreInfo { Id = 1, Incarnation = 1, ClientAddress = "a:1", PeerAddress = "a:2" },
-            Options = StoreOptions.Default with { Limits = limits ?? Limits.Default },
+            Options = (options ?? StoreOptions.Default) with { Limits = limits ?? Limits.Default },
             Engine = _engine,
             Log = _log,
             Files = _files,
@@ -186,7 +188,7 @@ internal sealed class StoreRig : IDisposable
         }
     }
 
-    private sealed class RigClock : TimeProvider
+    internal sealed class RigClock : TimeProvider
     {
         private long _ms = 1_000;
 

@@ -1,0 +1,28 @@
+// Owns how much of the apply loop's time goes to batches that are too large for memory (Share law). All other writes
+// wait for such a batch, and followers need as long for it as the leader did. So after each, no write that would cause
+// another is admitted for the same time. The apply loop writes, and request admission reads.
+using Kv.Base;
+
+namespace Kv.Store.Apply;
+
+internal sealed class SpillPace(TimeProvider clock)
+{
+    private const int RestMsMax = 5_000;
+
+    private Instant _began;
+    private long _restsUntilNanoseconds;
+
+    public bool IsResting => Instant.Now(clock).Nanoseconds < Volatile.Read(ref _restsUntilNanoseconds);
+
+    public void OnBegin()
+    {
+        _began = Instant.Now(clock);
+        Volatile.Write(ref _restsUntilNanoseconds, long.MaxValue);
+    }
+
+    public void OnEnd()
+    {
+        Instant now = Instant.Now(clock);
+        Volatile.Write(ref _restsUntilNanoseconds, now.PlusMs(Math.Min(now.MsSince(_began), RestMsMax)).Nanoseconds);
+    }
+}
