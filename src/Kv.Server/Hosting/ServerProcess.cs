@@ -314,6 +314,7 @@ internal sealed class ServerProcess : IDisposable
         if (_options.Switch is null)
         {
             _beforeServing.Add(new PoolPump(BootTimeProvider.Instance));
+            _beforeServing.Add(HeapCompactor.OfProcess(BootTimeProvider.Instance));
             if (_options.UsesHugePages && HugePages.AreOffered())
             {
                 _beforeServing.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));

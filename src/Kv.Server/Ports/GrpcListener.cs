@@ -5,7 +5,6 @@ using Grpc.Core;
 using Grpc.Reflection;
 using Kv.Server.Admission;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -49,7 +48,6 @@ internal sealed class GrpcListener : IAsyncDisposable
             builder.WebHost.UseKestrelHttpsConfiguration();
         }
 
-        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlockPoolFactory>();
         builder.WebHost.UseSockets(sockets =>
         {
             // Handlers only hand messages over and never block, so a message is parsed on the thread that received it.

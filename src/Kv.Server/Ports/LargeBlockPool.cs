@@ -4,14 +4,19 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Server.Ports;
 
-/// <summary>Makes the pools of Kestrel's connections (<see cref="LargeBlockPool"/>).</summary>
+/// <summary>
+/// Gives all of Kestrel's connections one <see cref="LargeBlockPool"/>. Kestrel asks for a pool for each port and CPU,
+/// and each of those would keep the blocks of its own peak.
+/// </summary>
 internal sealed class LargeBlockPoolFactory : IMemoryPoolFactory<byte>
 {
-    public MemoryPool<byte> Create(MemoryPoolOptions? options = null) => new LargeBlockPool();
+    private static readonly LargeBlockPool Pool = new();
+
+    public MemoryPool<byte> Create(MemoryPoolOptions? options = null) => Pool;
 }
 
 /// <summary>
-/// Pinned blocks of 16 KiB. Kestrel's own are 4 KiB: a message of batches then takes several receives, each with a
+/// Blocks of 16 KiB. Kestrel's own are 4 KiB: a message of batches then takes several receives, each with a
 /// system call and a hand-over between threads.
 /// </summary>
 internal sealed class LargeBlockPool : MemoryPool<byte>
@@ -19,7 +24,7 @@ internal sealed class LargeBlockPool : MemoryPool<byte>
     internal const int BlockBytes = 16 * 1024;
 
     /// <summary>Blocks kept for reuse; what is beyond goes to the collector.</summary>
-    private const int KeptMax = 1_024;
+    private const int KeptMax = 512;
 
     private readonly ConcurrentQueue<Block> _kept = new();
     private int _keptCount;
@@ -39,7 +44,10 @@ internal sealed class LargeBlockPool : MemoryPool<byte>
         return block;
     }
 
-    protected override void Dispose(bool disposing) => _kept.Clear();
+    protected override void Dispose(bool disposing)
+    {
+        // Other ports still use it.
+    }
 
     private void Return(Block block)
     {
@@ -55,7 +63,7 @@ internal sealed class LargeBlockPool : MemoryPool<byte>
 
     private sealed class Block(LargeBlockPool pool) : IMemoryOwner<byte>
     {
-        private readonly byte[] _bytes = GC.AllocateUninitializedArray<byte>(BlockBytes, pinned: true);
+        private readonly byte[] _bytes = GC.AllocateUninitializedArray<byte>(BlockBytes);
 
         public bool IsRented { get; set; } = true;
 
