@@ -5,7 +5,9 @@ using System.Net.Sockets;
 using Kv.Rpc.Client;
 using Kv.Rpc.Tests.Proto;
 using Kv.Server.Ports;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Rpc.Tests;
 
@@ -83,6 +85,22 @@ public sealed class ConnectionLimitTests
         await Wait.UntilAsync(() => values["kv.connections"] == 0);
     }
 
+    [Fact]
+    public void FullPort_ClosesAnIdleConnection_AndNeverOneWithARequest()
+    {
+        var limit = new ConnectionLimit(new IPEndPoint(IPAddress.Loopback, 0), "two", max: 2, TimeProvider.System);
+        NotedConnection[] all = [new(), new(), new(), new()];
+
+        Take(0)!.Enter(1);
+        Take(1);
+        Take(2)!.Enter(1);
+
+        Assert.Null(Take(3));
+        Assert.Equal([all[1]], all.Where(one => one.IsAborted));
+
+        PortConnection? Take(int i) => limit.TryTake(all[i], NullLogger.Instance)?.Features.Get<PortConnection>();
+    }
+
     private static async Task<Socket[]> ConnectAsync(IPEndPoint to, int count)
     {
         var sockets = new Socket[count];
@@ -115,5 +133,12 @@ public sealed class ConnectionLimitTests
         await Wait.UntilAsync(() => Volatile.Read(ref closed) >= expected);
         await Task.WhenAny(Task.WhenAll(reads), Task.Delay(200, Token));
         return Volatile.Read(ref closed);
+    }
+
+    private sealed class NotedConnection : DefaultConnectionContext
+    {
+        public bool IsAborted { get; private set; }
+
+        public override void Abort(ConnectionAbortedException abortReason) => IsAborted = true;
     }
 }

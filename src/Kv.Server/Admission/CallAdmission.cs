@@ -23,6 +23,9 @@ internal sealed record CallAdmission(Shares Shares, SlowClients Slow, Limits Lim
         return new CallAdmission(shares, slow, limits);
     }
 
+    /// <summary>The store's.</summary>
+    public CpuTurns Turns { get; } = CpuTurns.OnThreadPool();
+
     /// <summary>Null = the port's callers are stores, whose calls are all urgent.</summary>
     public Callers? Callers { get; init; }
 

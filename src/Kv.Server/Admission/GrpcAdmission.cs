@@ -66,6 +66,11 @@ internal sealed class GrpcAdmission
             return;
         }
 
+        if (error is null && route.IsAdministration)
+        {
+            await call.WaitForTurnAsync();
+        }
+
         await (error is null ? next(http) : RejectAsync(http, route, error));
         if (call.HasLargeResponse && !route.Method.IsServerStreaming)
         {
@@ -80,9 +85,8 @@ internal sealed class GrpcAdmission
             return call.BeginIdle(2 * PortCall.CallBytes, isUrgent: false);
         }
 
-        bool isAdministration = route.Method.Service.Name is "Admin" or "Access";
-        bool isUrgent = isAdministration || route.Method.Service.Name == "Health" || _admission.Callers is null;
-        return call.Begin(isAdministration ? PortCall.AdministrationBytes : PortCall.CallBytes, isUrgent);
+        bool isUrgent = route.IsAdministration || route.Method.Service.Name == "Health" || _admission.Callers is null;
+        return call.Begin(route.IsAdministration ? PortCall.AdministrationBytes : PortCall.CallBytes, isUrgent);
     }
 
     /// <summary>Kestrel ends a call when its response is buffered, however long the client takes to read it.</summary>
@@ -116,6 +120,8 @@ internal sealed class GrpcAdmission
 
     private sealed record Route(MethodDescriptor Method, MessageGate Gate)
     {
+        public bool IsAdministration { get; } = Method.Service.Name is "Admin" or "Access";
+
         public bool HasRegionError { get; } =
             Method.Service.Name == "Kv" && Method.OutputType.FindFieldByName("region_error") is not null;
 

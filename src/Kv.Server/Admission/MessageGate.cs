@@ -57,6 +57,11 @@ internal sealed class MessageGate(string name, MessageShape shape, int messageBy
         {
             if (error is null && read.Buffer.Length >= wholeBytes)
             {
+                if (isCompressed || length >= FairShare.LargeBytesMin)
+                {
+                    await call.WaitForTurnAsync();
+                }
+
                 ReadOnlySequence<byte> message = read.Buffer.Slice(PrefixBytes, length);
                 error = isCompressed ? AdmitCompressed(call, message) : AdmitWhole(call, message);
             }

@@ -71,6 +71,8 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     /// <summary>Whether the last attempt to reserve a response has failed.</summary>
     public bool IsShortOfMemory { get; private set; }
 
+    public bool MayWait => _keptBytes < FairShare.LargeBytesMin || _awaitedBytes > 0;
+
     private long Bytes => _callBytes + _requestBytes + ((_awaitedBytes + _keptBytes) * ResponseCopies);
 
     public static PortCall Of(HttpContext http) => http.Features.GetRequiredFeature<PortCall>();
@@ -185,6 +187,19 @@ internal sealed class PortCall : IResponseBudget, IDisposable
 
     /// <summary>What was kept is sent, or discarded.</summary>
     public void Forget(long bytes) => Keep(-bytes);
+
+    /// <summary>The call no longer refers to any response.</summary>
+    public void ForgetAll()
+    {
+        lock (_lock)
+        {
+            _keptBytes = 0;
+            Update();
+        }
+    }
+
+    /// <summary>Before work that takes much CPU time.</summary>
+    public Task WaitForTurnAsync() => _admission.Turns.WaitAsync(Tenant);
 
     /// <summary>Awaits what only the client can complete. Meanwhile the call may be aborted.</summary>
     public async ValueTask AwaitClientAsync(ValueTask task)

@@ -21,6 +21,9 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     private const int ResponsesPerMessageMax = 1_024;
 
+    /// <summary>As many as the .NET client puts into one message.</summary>
+    private const int RequestsPerTurn = 256;
+
     /// <summary>While memory is short, a stream is read only if its client reads: errors take memory too.</summary>
     private const int ShortWaitingBytesMax = 32 * 1024;
 
@@ -181,8 +184,14 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     {
         RegionError? noShare = BeginMessage(batch.Requests.Count, batch.Token);
         bool isReserved = _call.HasReservedRequest;
-        foreach (Request request in batch.Requests)
+        for (int i = 0; i < batch.Requests.Count; i++)
         {
+            if (i > 0 && i % RequestsPerTurn == 0)
+            {
+                await _call.WaitForTurnAsync();
+            }
+
+            Request request = batch.Requests[i];
             Interlocked.Increment(ref _inFlight);
             if (!HasRoom)
             {

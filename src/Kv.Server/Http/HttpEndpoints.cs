@@ -88,8 +88,11 @@ internal sealed class HttpEndpoints(
         ? WriteAsync(http, StatusCodes.Status503ServiceUnavailable, Plain, why + "\n")
         : WriteAsync(http, StatusCodes.Status200OK, Plain, "ready\n");
 
-    private static async Task WriteAsync(HttpContext http, string type, Func<Task<string>> render) =>
+    private static async Task WriteAsync(HttpContext http, string type, Func<Task<string>> render)
+    {
+        await PortCall.Of(http).WaitForTurnAsync();
         await WriteAsync(http, StatusCodes.Status200OK, type, await render());
+    }
 
     private static Task WriteAsync(HttpContext http, int code, string type, string text)
     {

@@ -32,13 +32,12 @@ internal static class RoutedReads
                 BytesMax = count == 1 ? long.MaxValue : ValueBytesMax,
                 TimeoutMs = call.LeftMs,
             };
-            await call.RunAsync(read);
-            if (read.ReadBytes <= read.BytesMax)
+            if (await TryReadAsync(call, read))
             {
                 return call.Charge(new MultiGetResponse { Results = { read.Values.Select(ToResult) } });
             }
 
-            call.Port.Forget(read.ReadBytes);
+            call.Port.ForgetAll();
             count = Math.Max(1, read.ReadCount / 2);
         }
     }
@@ -72,6 +71,20 @@ internal static class RoutedReads
 
         response.NextKey = response.More ? ByteString.CopyFrom((asked.Reverse ? end : start).Span) : ByteString.Empty;
         return call.Charge(response);
+    }
+
+    /// <summary>False = the values take more than a response may, or than the memory that is free now.</summary>
+    private static async ValueTask<bool> TryReadAsync(RoutedCall call, MultiGetOperation read)
+    {
+        try
+        {
+            await call.RunAsync(read);
+            return read.ReadBytes <= read.BytesMax;
+        }
+        catch (GatewayException e) when (e.Kind == Failure.Limited && !call.Port.MayWait)
+        {
+            return false;
+        }
     }
 
     private static GetResult ToResult(ValueWithRevision? read) => read is not { } found ? new() : new()

@@ -28,6 +28,9 @@ public sealed class DiagnosticsTests
             Names(await TraceAsync(cluster, "txn", folder["txn"])));
 
         Assert.Equal("2\tinfo\terror\n", (await RunAsync("debug", "log-level", "error", "--store=2")).Output);
+
+        // The command's own connection is among the users.
+        Assert.Matches(@"2\tmemory\t.*\t127\.0\.0\.1:", (await RunAsync("store", "usage", "--store=2")).Output);
         await cluster.KillAsync(2);
         (await RunAsync("debug", "log-level", "warn", "--store=3")).FailedWith(1, "store 3 did not confirm");
         Assert.Contains("store-3", (await RunAsync("debug", "bundle", folder["b.zip"])).Succeeded().Output);

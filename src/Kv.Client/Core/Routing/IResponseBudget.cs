@@ -11,6 +11,12 @@ internal interface IResponseBudget
     /// <summary>A response of this size needs no reservation.</summary>
     const uint SmallBytes = 16 * 1024;
 
+    /// <summary>
+    /// Whether the operation may wait for more memory. Operations that wait while they hold much would wait for each
+    /// other.
+    /// </summary>
+    bool MayWait { get; }
+
     /// <summary>Reserves a response that has not arrived yet.</summary>
     bool TryReserve(long bytes);
 

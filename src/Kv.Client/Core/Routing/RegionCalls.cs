@@ -194,7 +194,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         {
             Hop(call, BackoffKind.ServerBusy);
         }
-        else if (call.Deadline == Instant.Never && call.AttemptCount >= LargeResponseAttemptsMax)
+        else if (!MayWaitForMemory(call))
         {
             call.Operation.OnCallFailed(pump, call, new KvTimeoutException("no memory was free for a large response"));
         }
@@ -203,6 +203,10 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             Wait(call, BackoffKind.ServerBusy);
         }
     }
+
+    private static bool MayWaitForMemory(RegionCall call) => call.Deadline == Instant.Never
+        ? call.AttemptCount < LargeResponseAttemptsMax
+        : call.Operation.IsWrite || call.Operation.Budget?.MayWait != false;
 
     private void OnNotLeader(RegionCall call, StoreLane lane, NotLeader notLeader)
     {

@@ -80,8 +80,16 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limi
         UnsafeByteOperations.UnsafeWrap(
             await BodyAsync(limits.ValueBytesMax, "limits.valueBytesMax", MessageCost.RequestCopies));
 
-    public async ValueTask<JsonFields> JsonAsync(params string[] fields) =>
-        JsonFields.Parse(await BodyAsync(JsonBytesMax, "the limit of a JSON body", ApiRoute.JsonCopies), fields);
+    public async ValueTask<JsonFields> JsonAsync(params string[] fields)
+    {
+        ReadOnlyMemory<byte> body = await BodyAsync(JsonBytesMax, "the limit of a JSON body", ApiRoute.JsonCopies);
+        if (body.Length >= FairShare.LargeBytesMin / ApiRoute.JsonCopies)
+        {
+            await call.Port.WaitForTurnAsync();
+        }
+
+        return JsonFields.Parse(body, fields);
+    }
 
     private static ByteString Decode(string text)
     {

@@ -29,18 +29,16 @@ internal static class LockRoutes
         put.Value = ByteString.CopyFromUtf8($"{request.Text("owner") ?? user} #{mark:x16}");
         while (true)
         {
-            WriteResult taken = (await call.WriteAsync([put], mayRepeat: true)).Write;
-            GetResult? held = taken.Outcome == WriteOutcome.Applied ? null
-                : (await call.GetAsync(new Request { Get = new GetCommand { Key = put.Key } })).Get;
-            if (held is null || (held.Value == put.Value && await TouchAsync(request, held.Revision)))
+            (ulong? token, string? owner) = await TryAcquireAsync(request, put);
+            call.Port.ForgetAll();
+            if (token is not null)
             {
-                await request.Http.RespondAsync(json => json.WriteNumber("token", held?.Revision ?? taken.Revision));
+                await request.Http.RespondAsync(json => json.WriteNumber("token", token.Value));
                 return;
             }
 
-            if (held.Found && (waitMs == 0 || !await WaitUntilAbsentAsync(request, patience.Token)))
+            if (owner is not null && (waitMs == 0 || !await WaitUntilAbsentAsync(request, patience.Token)))
             {
-                string owner = JsonFields.Shorten(LockAttempt.OwnerOf(held.Value.Span));
                 await request.Http.FailAsync(new GatewayException(Failure.Locked, $"the lock is held by {owner}"));
                 return;
             }
@@ -56,6 +54,27 @@ internal static class LockRoutes
         Response released = await request.Call.WriteAsync(
             [new() { Kind = MutationKind.CompareAndDelete, Key = request.Key, Expected = expected }]);
         await RespondAsync(request, released.Write.Outcome == WriteOutcome.Applied);
+    }
+
+    /// <summary>Returns the token, or the other owner, or neither if the lock has become free meanwhile.</summary>
+    private static async Task<(ulong? Token, string? Owner)> TryAcquireAsync(ApiRequest request, Mutation put)
+    {
+        RoutedCall call = request.Call;
+        WriteResult taken = (await call.WriteAsync([put], mayRepeat: true)).Write;
+        if (taken.Outcome == WriteOutcome.Applied)
+        {
+            return (taken.Revision, null);
+        }
+
+        taken.Results.Clear();
+        call.Port.ForgetAll();
+        GetResult held = (await call.GetAsync(new Request { Get = new GetCommand { Key = put.Key } })).Get;
+        if (held.Value == put.Value && await TouchAsync(request, held.Revision))
+        {
+            return (held.Revision, null);
+        }
+
+        return (null, held.Found ? JsonFields.Shorten(LockAttempt.OwnerOf(held.Value.Span)) : null);
     }
 
     private static ulong TtlOf(ApiRequest request) => (ulong)(request.Number("ttl_ms", 1, TtlMsMax) ?? TtlMsDefault);
@@ -81,10 +100,11 @@ internal static class LockRoutes
     private static async Task<bool> WaitUntilAbsentAsync(ApiRequest request, CancellationToken patience)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(patience);
+        ByteString end = ByteString.CopyFrom([.. request.Key.Span, 0]);
         try
         {
             await request.Call.WatchAsync(
-                new() { StartKey = request.Key, EndKey = ByteString.CopyFrom([.. request.Key.Span, 0]) },
+                new() { StartKey = request.Key, EndKey = end, KeysOnly = true },
                 (batch, _) => batch.Changes is [.., { Kind: not ChangeKind.Put }]
                     ? ending.CancelAsync()
                     : Task.CompletedTask,
