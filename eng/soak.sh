@@ -21,7 +21,7 @@ disks       |                      |         | *.FreeSpaceChanges_*             
 faults      | KV_TEST_FAULTS       | all     | *.DiskFaultTests.* *.EngineFaultTests.* | disk faults
 files       | KV_TEST_FILES        | all     | *.FileTableTests.*                      | accidents of files
 founding    | KV_TEST_FOUNDINGS    | 50      | *.InitTests.*                           | bootstraps under kills
-fuzz        | KV_TEST_FUZZ_SECONDS | 600     | *.ParserFuzzTests.*                     | seconds of random input for each parser
+fuzz        | KV_TEST_FUZZ_SECONDS | 600     | *.ParserFuzz*                           | seconds of random input for each parser
 history     | KV_TEST_HISTORY      | 50000   | *.HistoryTests.*                        | operations under faults
 idle        |                      |         | *_AndWakeWithinThreeSeconds             | 200 and 1000 idle regions
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
@@ -55,9 +55,9 @@ export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
 export KV_TEST_LIMIT_SECONDS=${KV_TEST_LIMIT_SECONDS:-43200}
 what="${variable:+${2:-$default} }$what"
 
-project=Kv.Cluster.Tests
-[ "$name" != allocations ] || project=Kv.Client.Extensions.Tests
-[ "$name" != fuzz ] || project=Kv.Ctl.Tests
+projects=(Kv.Cluster.Tests)
+[ "$name" != allocations ] || projects=(Kv.Client.Extensions.Tests)
+[ "$name" != fuzz ] || projects=(Kv.Ctl.Tests Kv.Server.Tests Kv.Store.Tests)
 log=artifacts/soak.log
 arguments=()
 read -ra patterns <<<"$tests"
@@ -67,19 +67,24 @@ done
 
 eng/setup.sh
 say "building"
-build_release "tests/$project"
-[ "$project" != Kv.Cluster.Tests ] || use_native_server
+for project in "${projects[@]}"; do
+  build_release "tests/$project"
+done
+[ "${projects[0]}" != Kv.Cluster.Tests ] || use_native_server
 if [ "$name" = upgrade ]; then
   released_versions | xargs -n 1 eng/release.sh
 fi
 
 started=$SECONDS
 exit_code=0
-runner=("tests/$project/bin/Release/net10.0/$project")
-# The packet filters of that soak must not touch the machine's own network.
-[ "$name" != partitions ] || runner=(unshare --net "${runner[@]}")
-"${runner[@]}" "${arguments[@]}" -noColor -noLogo -showLiveOutput 2>&1 | tee "$log" || exit_code=$?
-totals=$(sed -n 's/.*\(Total: [0-9]*, Errors: [0-9]*, Failed: [0-9]*, Skipped: [0-9]*\).*/\1/p' "$log" | tail -n 1)
+: >"$log"
+for project in "${projects[@]}"; do
+  runner=("tests/$project/bin/Release/net10.0/$project")
+  # The packet filters of that soak must not touch the machine's own network.
+  [ "$name" != partitions ] || runner=(unshare --net "${runner[@]}")
+  "${runner[@]}" "${arguments[@]}" -noColor -noLogo -showLiveOutput 2>&1 | tee -a "$log" || exit_code=$?
+done
+totals=$(sed -n 's/.*\(Total: [0-9]*, Errors: [0-9]*, Failed: [0-9]*, Skipped: [0-9]*\).*/\1/p' "$log" | paste -sd " ")
 if [ -z "$totals" ]; then
   stop "$what: the tests ended without a summary, exit code $exit_code (whole output: $log)"
 fi

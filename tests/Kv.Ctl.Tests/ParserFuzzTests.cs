@@ -1,8 +1,11 @@
-using System.Diagnostics;
+using System.Buffers.Text;
 using System.IO.Compression;
 using System.Text;
 using Google.Protobuf;
 using Kv.Base;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Ctl.Access;
 using Kv.Ctl.Tests.Backup;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Engine.Files;
@@ -15,18 +18,9 @@ namespace Kv.Ctl.Tests;
 /// <summary>
 /// Valid inputs, mutated at random: each gives a result or a clear error, in bounded time and memory.
 /// </summary>
-[Soak]
-public sealed class ParserFuzzTests(ITestOutputHelper output) : IDisposable
+[Seeded]
+public sealed class ParserFuzzTests : IDisposable
 {
-    private const long AllocatedBytesMax = 128 << 20;
-
-    private static readonly string[] Fragments =
-    [
-        "\"", "\\", "\\ud800", "{", "}", "[", "]", ",", ":", " ", "\t", "\n", "\r", "\0", "0x", "b64:", "text:",
-        "null", "-1", "1e999", "9223372036854775807",
-        "99999999999999999999", "0001-01-01T00:00:00+14:00", "-----", "\ufeff",
-    ];
-
     private readonly string _folder = Directory.CreateTempSubdirectory("kvctl-fuzz-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -119,6 +113,86 @@ public sealed class ParserFuzzTests(ITestOutputHelper output) : IDisposable
         });
     }
 
+    [Fact]
+    public Task WatchCursors()
+    {
+        var steps = new ChangesResponse();
+        steps.Steps.Add(new RevisionStep { Revision = 7 });
+        steps.Steps.Add(new RevisionStep { StartKey = ByteString.CopyFromUtf8("m"), Revision = 300 });
+        byte[] cursor = [1, .. new byte[sizeof(ulong)], .. steps.ToByteArray()];
+        Assert.Equal(Sealed(cursor), KvCursor.Parse(Sealed(cursor)).ToString());
+        return Fuzzer.RunAsync([cursor, Encoding.Latin1.GetBytes(Sealed(cursor))], static input =>
+        {
+            foreach (string text in (string[])[Sealed(input), Encoding.Latin1.GetString(input)])
+            {
+                string? parsed = null;
+                if (Record.Exception(() => parsed = KvCursor.Parse(text).ToString()) is { } error)
+                {
+                    Assert.Contains("watch cursor", Assert.IsType<FormatException>(error).Message);
+                }
+                else
+                {
+                    Assert.Equal(parsed, KvCursor.Parse(parsed!).ToString());
+                }
+            }
+        });
+    }
+
+    [Fact]
+    public Task ContinuationTokens()
+    {
+        var scan = new ScanOptions { Start = "f"u8.ToArray(), End = "p"u8.ToArray() };
+        byte[] token = [1, .. "key"u8];
+        Assert.Equal(Sealed(token), PageToken.After("key"u8, reverse: false));
+        return Fuzzer.RunAsync([token, Encoding.Latin1.GetBytes(Sealed(token))], input =>
+        {
+            foreach (string text in (string[])[Sealed(input), Encoding.Latin1.GetString(input)])
+            {
+                ScanOptions? rest = null;
+                if (Record.Exception(() => rest = PageToken.Continue(scan, text)) is { } error)
+                {
+                    Assert.IsType<KvInvalidRequestException>(error);
+                }
+                else if (rest is not null)
+                {
+                    // No token widens the scan.
+                    Assert.InRange(rest.Start.Span[0], (byte)'f', (byte)'o');
+                    Assert.Equal(scan.End.ToArray(), rest.End.ToArray());
+                }
+            }
+        });
+    }
+
+    [Fact]
+    public Task PolicyFiles()
+    {
+        byte[] policy = """
+            {"roles":{"r":{"grants":[{"right":"write","prefix":"0x61ff"},{"right":"read","start":"b64:YQ==","end":"z"},
+            {"right":"view"}],"audit":true}},"users":{"u":{"roles":["r"],"certificates":["c"],"watches":3}}}
+            """u8.ToArray();
+        string path = Path.Combine(_folder, "policy.json");
+        Assert.Equal(3, Read(policy).Roles[0].Grants.Count);
+        return Fuzzer.RunAsync([policy, [.. """{"kvstore_backup":1,"access":"""u8, .. policy, (byte)'}']], input =>
+        {
+            AccessPolicy? read = null;
+            if (Record.Exception(() => read = Read(input)) is { } error)
+            {
+                Assert.True(error is CtlException, error.ToString());
+            }
+            else
+            {
+                Assert.Equal(read, Read(Encoding.UTF8.GetBytes(PolicyFile.Write(read!))));
+            }
+        });
+
+        AccessPolicy Read(byte[] bytes)
+        {
+            File.Delete(path);
+            File.WriteAllBytes(path, bytes);
+            return PolicyFile.Read(path);
+        }
+    }
+
     private static void ReadAll(byte[] entry)
     {
         var reader = new EntryReader(entry);
@@ -139,39 +213,10 @@ public sealed class ParserFuzzTests(ITestOutputHelper output) : IDisposable
             result.Error);
     }
 
-    private static byte[] Mutate(byte[] input, DeterministicRandom random)
-    {
-        int start = random.Next(input.Length + 1);
-        int end = Math.Min(input.Length, start + (random.Chance(0.8) ? random.Next(3) : random.Next(input.Length + 1)));
-        byte[] inserted = random.Next(5) switch
-        {
-            0 => [],
-            1 => Encoding.UTF8.GetBytes(Fragments[random.Next(Fragments.Length)]),
-            2 => [.. Enumerable.Repeat(input[start..end].Take(8), random.Next(300)).SelectMany(static part => part)],
-            _ => [.. input[start..end].Select(_ => (byte)(random.Chance(0.3) ? 255 : random.Next(256)))],
-        };
-        return [.. input.AsSpan(..start), .. inserted, .. input.AsSpan(end..)];
-    }
+    private static Task FuzzAsync(byte[][] samples, Func<byte[], Task> parse, int parts = 1) =>
+        Fuzzer.RunAsync(samples, count: 60 / parts, parse, parts);
 
-    private async Task FuzzAsync(byte[][] samples, Func<byte[], Task> parse, int parts = 1)
-    {
-        var random = new DeterministicRandom(TestVariables.Seed());
-        TimeSpan time = TimeSpan.FromSeconds(TestVariables.Number("KV_TEST_FUZZ_SECONDS", 600)) / parts;
-        byte[] input = [];
-        long count = 0;
-        TestScope.Current.OnFailure("the input", () => Convert.ToHexString(input));
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed is var start && start < time; count++)
-        {
-            input = Enumerable.Range(0, random.Next(1, 5))
-                .Aggregate(samples[random.Next(samples.Length)], (bytes, _) => Mutate(bytes, random));
-            long allocated = GC.GetTotalAllocatedBytes();
-
-            await parse(input);
-
-            Assert.InRange(GC.GetTotalAllocatedBytes() - allocated, 0, AllocatedBytesMax);
-            Assert.InRange((watch.Elapsed - start).TotalSeconds, 0, 10);
-        }
-
-        output.WriteLine($"{count} inputs");
-    }
+    /// <summary>The text of a cursor or a token. With a right checksum, the input reaches the code after it.</summary>
+    private static string Sealed(byte[] bytes) =>
+        Base64Url.EncodeToString([.. bytes, .. BitConverter.GetBytes(Crc32C.Compute(bytes))]);
 }

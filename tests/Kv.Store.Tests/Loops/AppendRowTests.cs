@@ -59,6 +59,25 @@ public sealed class AppendRowTests
         }
     }
 
+    [Fact]
+    [Seeded]
+    public Task ParserFuzz_MutatedRows_GiveOnlyEntriesWithTheirChecksum()
+    {
+        AppendRows encoded = Encode(Rows);
+        return Fuzzer.RunAsync([encoded.Rows.ToByteArray()], input =>
+        {
+            List<AppendRow> rows = [];
+            encoded.Rows = ByteString.CopyFrom(input);
+
+            AppendRow.TryDecode(encoded, rows);
+
+            Entry[] entries = [.. rows.SelectMany(row => row.Message.Entries)];
+            Assert.InRange(entries.Length, 0, encoded.Payloads.Count);
+            Assert.All(entries, entry => Assert.Equal(entry.DataCrc, Crc32C.Compute(entry.Data.Span)));
+            AssertDecodes(Encode([.. rows]), isWhole: true, [.. rows]);
+        });
+    }
+
     private static AppendRows Encode(params AppendRow[] rows) => AppendRow.Encode(rows, new());
 
     private static void AssertDecodes(AppendRows encoded, bool isWhole, params AppendRow[] expected)
