@@ -45,6 +45,11 @@ public sealed partial class DataFormatTests : IDisposable
             Assert.Equal(
                 $"next\t{nextOrder}\n",
                 (await Kvctl.RunAsync(cluster.Seeds, "sequence", "get", "orders")).Succeeded().Output);
+            if (File.Exists(_folder["policy.json"]))
+            {
+                await CheckPolicyAndCursorAsync(cluster.Seeds);
+            }
+
             Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
         }
         finally
@@ -71,10 +76,11 @@ public sealed partial class DataFormatTests : IDisposable
         AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.3.0.tar.gz", 105, "--sequences");
 
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
-    [Fact]
-    public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence()
+    [Theory]
+    [InlineData("data-0.2.0.tar.gz")]
+    public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence(string fixture)
     {
-        await ExtractAsync("data-0.2.0.tar.gz");
+        await ExtractAsync(fixture);
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
 
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
@@ -83,6 +89,46 @@ public sealed partial class DataFormatTests : IDisposable
         string[] restored = (await Kvctl.RunAsync(cluster.Seeds, "export", "-", "--sequences")).Succeeded().Output
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));
+    }
+
+    [Long]
+    [Fact]
+    public Task BackupOfRelease030_RestoresWithEveryKeyAndSequence() =>
+        BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence("data-0.3.0.tar.gz");
+
+    private async Task CheckPolicyAndCursorAsync(IReadOnlyList<string> seeds)
+    {
+        string policy = await File.ReadAllTextAsync(_folder["policy.json"], Token);
+        Assert.Equal(policy, await RunAsync("access", "export"));
+        await RunAsync("access", "apply", _folder["policy.json"]);
+        Assert.Equal(policy, await RunAsync("access", "export"));
+
+        string[] watch = ["watch", "--prefix", "order/", "--once", "-o", "plain"];
+        string before = await File.ReadAllTextAsync(_folder["order.before"], Token);
+        string since = await RunAsync([.. watch, "--cursor-file", _folder["order.cursor"]]);
+        Assert.NotEqual(RowsAfter(before), RowsAfter(before + since));
+        Assert.Equal(RowsAfter(await RunAsync(watch)), RowsAfter(before + since));
+
+        async Task<string> RunAsync(params string[] words) => (await Kvctl.RunAsync(seeds, words)).Succeeded().Output;
+    }
+
+    /// <summary>Applies the lines of a watch. A reset or a range delete names its bounds.</summary>
+    private static List<string> RowsAfter(string changes)
+    {
+        var rows = new List<(string Key, string Value)>();
+        foreach (string line in changes.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            string[] fields = line.Split('\t');
+            string key = fields[1];
+            string end = fields[0] is "put" or "delete" or "expire" ? key + '\0' : fields[2];
+            rows.RemoveAll(row => string.CompareOrdinal(row.Key, key) >= 0 && string.CompareOrdinal(row.Key, end) < 0);
+            if (fields[0] == "put")
+            {
+                rows.Add((key, fields[2]));
+            }
+        }
+
+        return [.. rows.Select(row => $"{row}").Order(StringComparer.Ordinal)];
     }
 
     /// <summary>A restore delays each expiry by the time that the write took.</summary>

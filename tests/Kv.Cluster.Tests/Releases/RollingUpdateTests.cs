@@ -26,6 +26,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Theory]
     [InlineData("0.1.0", 4_000)]
     [InlineData("0.2.0", 500)]
+    [InlineData("0.3.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
         Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
@@ -149,7 +150,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             from.Stores[store].Terminate();
             await from.Stores[store].WaitAsync(Patience);
             to.Stores[store].Start();
-            await WaitUntilReadyAsync(to.Stores[store]);
+            await to.Stores[store].WaitForReadyzAsync();
             output.WriteLine(
                 $"{to.Stores[store].Name}: longest pause {load.LongestMs} ms, {load.Written} writes, stalls "
                 + $"{stalls.StalledMs} ms");
@@ -161,24 +162,6 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         await writing;
         Assert.Equal(0, load.Failed);
         return longestMs;
-    }
-
-    private static async Task WaitUntilReadyAsync(LocalStoreProcess store)
-    {
-        using var http = new HttpClient();
-        await Wait.UntilAsync(async () =>
-        {
-            Assert.True(store.IsRunning, store.LastLogLine());
-            try
-            {
-                using HttpResponseMessage ready = await http.GetAsync($"http://{store.Addresses.Http}/readyz", Token);
-                return ready.IsSuccessStatusCode ? null : await ready.Content.ReadAsStringAsync(Token);
-            }
-            catch (HttpRequestException e)
-            {
-                return e.Message;
-            }
-        });
     }
 
     private static async Task WaitForProtocolAsync(LocalCluster cluster)
