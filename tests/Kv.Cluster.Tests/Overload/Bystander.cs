@@ -11,6 +11,7 @@ namespace Kv.Cluster.Tests.Overload;
 internal sealed class Bystander : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan LockTtl = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly HttpClient _http = Flood.NewClient();
@@ -29,6 +30,7 @@ internal sealed class Bystander : IAsyncDisposable
         IAsyncEnumerator<KvChanges> watch = client
             .WatchAsync(KvRange.Prefix("by/watched"), cancellationToken: _stop.Token).GetAsyncEnumerator(_stop.Token);
         ulong lease = 0;
+        KvLock? held = null;
         _loops =
         [
             RepeatAsync("get", async () => await client.GetAsync("by/key"u8.ToArray(), _stop.Token)),
@@ -41,6 +43,13 @@ internal sealed class Bystander : IAsyncDisposable
                 }
             }),
             RepeatAsync("renewal", async () =>
+            {
+                held ??= await client.LockAsync("by/held", new KvLockOptions { TimeToLive = LockTtl }, _stop.Token);
+                Assert.True(held.IsHeld, "the lock is lost");
+                KvExpectation own = KvExpectation.Revision(held.Token);
+                Assert.True((await client.TouchAsync("by/held"u8.ToArray(), own, LockTtl, _stop.Token)).Applied);
+            }),
+            RepeatAsync("http renewal", async () =>
             {
                 if (lease == 0)
                 {

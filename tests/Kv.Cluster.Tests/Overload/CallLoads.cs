@@ -10,6 +10,8 @@ namespace Kv.Cluster.Tests.Overload;
 /// <summary>The heaviest use of each call that takes no list of mutations, and input beyond each limit.</summary>
 internal static class CallLoads
 {
+    private const string Reflection = "grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+
     private static readonly Limits Most = Limits.Default;
 
     private static readonly ScanRequest LargeScan = new() { StartKey = Text("large/"), EndKey = Text("large0") };
@@ -17,8 +19,20 @@ internal static class CallLoads
     /// <summary>Each of its eight million fields would become an element of a list.</summary>
     private static readonly byte[] UnknownFields = Repeat([0x78, 0], 8_000_000);
 
+    private static readonly Google.Protobuf.Reflection.ServiceDescriptor[] ServicesWithoutData =
+    [
+        Admin.Descriptor, Protocol.V1.Access.Descriptor, Protocol.Raft.V1.Raft.Descriptor,
+        Protocol.Placement.V1.Founding.Descriptor,
+    ];
+
     public static IEnumerable<Load> All =>
-        [.. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. Others(), .. BeyondLimits()];
+        [.. Unary("Kv"), .. Unary("Gateway"), .. Pipelined(), .. Http(), .. Others(), .. Lasting(), .. BeyondLimits()];
+
+    private static IEnumerable<string> CallsWithoutData =>
+        ServicesWithoutData
+            .SelectMany(static service => service.Methods)
+            .Select(static method => $"{method.Service.FullName}/{method.Name}")
+            .Concat(["grpc.health.v1.Health/Check", Reflection]);
 
     private static IEnumerable<Load> Unary(string service)
     {
@@ -91,21 +105,56 @@ internal static class CallLoads
         yield return Large(new Load("GET /metrics", "page", null));
     }
 
-    /// <summary>The calls of a service without data are admitted alike, so one stands for all.</summary>
     private static IEnumerable<Load> Others()
     {
         yield return Load.Of("kv.v1.Kv/Routes", "all", new RoutesRequest());
         yield return Load.Of("kv.v1.Kv/WatchRoutes", "all", new RoutesRequest());
         yield return Large(Load.Of("kv.v1.Admin/Diagnose", "all", new DiagnoseRequest()));
-        string[] calls =
-        [
-            "kv.v1.Admin/RegionList", "kv.v1.Access/GetPolicy", "grpc.health.v1.Health/Check",
-            "grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "raft.v1.Raft/Exchange",
-        ];
-        foreach (string call in calls)
+        yield return Large(Load.Of("kv.v1.Admin/RegionList", "all", new RegionListRequest()));
+        yield return Load.Of("kv.v1.Access/GetPolicy", "all", new GetPolicyRequest());
+        yield return new Load("grpc.health.v1.Health/Check", "most callers", null) { Callers = 2_000 };
+        yield return new Load("grpc.health.v1.Health/Watch", "most callers", null) { Callers = 2_000 };
+
+        // The field file_containing_symbol.
+        byte[] describe = [0x22, 11, .. "kv.v1.Admin"u8];
+        yield return Large(new Load(Reflection, "largest file", (_, _) => describe));
+        foreach (string call in CallsWithoutData)
         {
-            yield return new Load(call, "most items", (_, _) => UnknownFields) { Callers = 16 };
+            yield return Beyond("memory.bytesMax", new Load(call, "", (_, _) => UnknownFields)) with { Callers = 2 };
         }
+    }
+
+    /// <summary>Floods that last, and what stays in a store's memory after the response.</summary>
+    private static IEnumerable<Load> Lasting()
+    {
+        var small = new WriteRequest();
+        small.Mutations.Add(
+            Enumerable.Range(0, Most.BatchCountMax).Select(static i => new Mutation { Key = Text($"small/{i}") }));
+        yield return Load.Of("kv.v1.Kv/Write", "most mutations, sustained", small) with { Callers = 64, Rounds = 40 };
+        yield return new Load("GET /metrics", "page, sustained", null) { Rounds = 20 };
+        var puts = new Load("kv.v1.Gateway/Put", "largest value, all regions", (_, region) =>
+            new PutRequest { Key = SpreadKey(region), Value = LargestValue }.ToByteArray())
+        {
+            Callers = SpreadCount,
+            Variants = SpreadCount,
+            Rounds = 16,
+        };
+        yield return puts;
+        yield return puts with { Shape = "largest value, all regions, frozen follower", FreezesFollower = true };
+        yield return new Load("kv.v1.Gateway/Delete", "remembered outcomes, all regions", (_, region) =>
+            new DeleteRequest { Key = Longest(SpreadKey(region).ToStringUtf8()) }.ToByteArray())
+        {
+            Callers = 16 * SpreadCount,
+            Variants = SpreadCount,
+            Rounds = 56,
+            HasIdempotencyKeys = true,
+        };
+        yield return Load.Pipeline(Command.Step, "abandoned intents", 1, (_, i) => new() { Step = LargeHold(i) }) with
+        {
+            Callers = 2,
+            Variants = 20,
+            Rounds = 10,
+        };
     }
 
     private static IEnumerable<Load> BeyondLimits()
@@ -128,7 +177,7 @@ internal static class CallLoads
                 "limits.multiGetCountMax", Load.Of(path + "MultiGet", "", ManyKeys(Most.MultiGetCountMax + 1)));
             yield return Beyond(
                 "limits.messageBytesMax", new Load(path + "Put", "", (_, _) => new byte[Most.MessageBytesMax + 1]));
-            yield return Beyond("memory.bytesMax",
+            yield return Beyond("limits.rewriteBytesMax",
                 Load.Of(path + "Write", "", new WriteRequest { Mutations = { Enumerable.Repeat(append, 10_000) } }));
         }
 
@@ -161,7 +210,14 @@ internal static class CallLoads
     private static Request In(Dataset data, Request request) =>
         new(request) { RegionId = data.Region.Id, Version = data.Region.Epoch.Version };
 
-    private static TransactionStep FailingHold(int number)
+    private static TransactionStep FailingHold(int number) => Hold(
+        OtherRegionKey,
+        [new() { Kind = MutationKind.Check, Key = LargeKey(number), Expected = new() { Absent = true } }]);
+
+    private static TransactionStep LargeHold(int number) => Hold(
+        Longest("0/"), Enumerable.Range(0, 500).Select(i => new Mutation { Key = Longest($"held/{number}/{i}") }));
+
+    private static TransactionStep Hold(ByteString primaryKey, IEnumerable<Mutation> mutations)
     {
         ByteString session = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
         ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1_000;
@@ -170,11 +226,8 @@ internal static class CallLoads
             Kind = StepKind.Hold,
             Identity = new WriteIdentity { Session = session, Sequence = 1, Stamp = now },
             Transaction = new TransactionId { Session = session, Sequence = 2, Stamp = now },
-            Key = OtherRegionKey,
-            Mutations =
-            {
-                new Mutation { Kind = MutationKind.Check, Key = LargeKey(number), Expected = new() { Absent = true } },
-            },
+            Key = primaryKey,
+            Mutations = { mutations },
         };
     }
 }

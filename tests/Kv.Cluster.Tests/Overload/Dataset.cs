@@ -10,6 +10,9 @@ internal sealed class Dataset(KvClient client)
     /// <summary>Many times the memory that a store has for requests, over the copies that they cause.</summary>
     public const int LargeCount = 96;
 
+    /// <summary>Further regions, for what a store keeps per region.</summary>
+    public const int SpreadCount = 32;
+
     /// <summary>Leaves room for appends.</summary>
     private const int StoredBytes = 1_000_000;
 
@@ -27,6 +30,12 @@ internal sealed class Dataset(KvClient client)
     public static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
     public static ByteString LargeKey(int number) => Text($"large/{number % LargeCount:00}");
+
+    /// <summary>The first key of one of the further regions.</summary>
+    public static ByteString SpreadKey(int number) => Text($"0/{number % SpreadCount:00}");
+
+    /// <summary>A key of the greatest length.</summary>
+    public static ByteString Longest(string start) => Text(start.PadRight(Protocol.Limits.Default.KeyBytesMax, 'k'));
 
     /// <summary>In a later region, so that a transaction with it leaves intents on the large values.</summary>
     public static ByteString OtherRegionKey => Text("\u00e9");

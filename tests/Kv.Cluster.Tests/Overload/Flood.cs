@@ -17,11 +17,21 @@ internal sealed class Flood(Load load, Reader reader, string? token)
     /// <summary>How long slow readers hold their calls, and watchers read.</summary>
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(1_200);
 
+    /// <summary>The request was executed.</summary>
+    private static readonly string[] Served = ["ok", "condition_failed", "wrong_value", "locked"];
+
+    /// <summary>The request was rejected for now. The error has to say when to retry.</summary>
+    private static readonly string[] Limited = ["server_is_busy", "limited"];
+
+    /// <summary>The request met others of its flood, or a change of leader, or ran out of time among them.</summary>
+    private static readonly string[] Delayed =
+        ["key_held", "not_leader", "deadline_exceeded", "unavailable", "in_doubt", "undetermined"];
+
     private readonly ConcurrentDictionary<string, int> _outcomes = [];
     private readonly ConcurrentQueue<string> _faults = [];
 
     /// <summary>Calls that got no response, or an unclear one.</summary>
-    public IEnumerable<string> Faults => _faults.Distinct().Take(3);
+    public IEnumerable<string> Faults => _faults.Distinct().Take(2);
 
     public string Outcomes =>
         string.Join(' ', _outcomes.OrderBy(static one => one.Key).Select(static one => $"{one.Key}={one.Value}"));
@@ -47,7 +57,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         Timeout = Timeout.InfiniteTimeSpan,
     };
 
-    /// <summary>Every caller sends once. Routed calls go to all stores, and the others to the leader.</summary>
+    /// <summary>Routed calls go to all stores, and the others to the leader.</summary>
     public async Task RunAsync(
         byte[][] bodies, IReadOnlyList<LocalStoreProcess> stores, int leader, CancellationToken limit)
     {
@@ -58,13 +68,36 @@ internal sealed class Flood(Load load, Reader reader, string? token)
             leaving.CancelAfter(reader == Reader.Gone ? Hold / 8 : Hold);
         }
 
-        await Task.WhenAll(Enumerable.Range(0, load.Callers).Select(caller => Task.Run(() =>
+        await Task.WhenAll(Enumerable.Range(0, load.Callers).Select(caller => Task.Run(async () =>
         {
             LocalStoreProcess store = stores[load.IsRouted && caller % 2 == 1 ? (leader + 1) % stores.Count : leader];
-            return CallAsync(
-                clients[caller / 2 % Connections], NewRequest(store, bodies[caller % bodies.Length]), leaving.Token);
+            for (int round = 0; round < load.Rounds; round++)
+            {
+                HttpRequestMessage request =
+                    NewRequest(store, bodies[((round * load.Callers) + caller) % bodies.Length]);
+                if (load.HasIdempotencyKeys)
+                {
+                    request.Headers.Add("Idempotency-Key", $"{caller}-{round}");
+                }
+
+                await CallAsync(clients[caller / 2 % Connections], request, leaving.Token);
+            }
         })));
+
+        // The rest of an earlier flood may have kept all callers out. One that retries alone has to be served.
+        while (reader == Reader.Quick && load is { Limit: null, IsEndless: false }
+            && !Served.Any(_outcomes.ContainsKey) && _faults.IsEmpty && !limit.IsCancellationRequested)
+        {
+            await Task.Delay(Hold / 4, CancellationToken.None);
+            leader = _outcomes.TryRemove("not_leader", out _) ? (leader + 1) % stores.Count : leader;
+            await CallAsync(clients[0], NewRequest(stores[leader], bodies[0]), limit);
+        }
+
         Array.ForEach(clients, static client => client.Dispose());
+        if (limit.IsCancellationRequested)
+        {
+            _faults.Enqueue("a call got no response, or none was served");
+        }
     }
 
     private static string? Header(HttpResponseMessage response, string name) =>
@@ -116,13 +149,19 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         if (response.IsSuccessStatusCode)
         {
             await response.Content.CopyToAsync(Stream.Null, leaving);
-            End("ok", "", isClear: true);
+            End("ok", "");
             return;
         }
 
         string problem = await response.Content.ReadAsStringAsync(leaving);
-        int status = (int)response.StatusCode;
-        End($"{status}", problem, isClear: status is not (400 or 500) && problem.Length > 0);
+        if (problem.StartsWith('{'))
+        {
+            End(System.Text.Json.JsonElement.Parse(problem).GetProperty("kind").ToString(), problem);
+        }
+        else
+        {
+            End(response.StatusCode == HttpStatusCode.TooManyRequests ? "limited" : $"{response.StatusCode}", problem);
+        }
     }
 
     private async Task ReadGrpcAsync(HttpResponseMessage response, CancellationToken leaving)
@@ -149,16 +188,15 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         if (status != "0")
         {
             string? kind = Header(response, "kv-error");
-            bool isClear = kind is not null || status is "3" or "8";
-            End(kind ?? $"status_{status}", Header(response, "grpc-message") ?? "", isClear);
-        }
-        else if (!load.IsPipeline)
-        {
-            End(error is null ? "ok" : RequestNames.Of(error), error?.Message ?? "", isClear: responses > 0);
+            End(kind ?? $"status_{status}", Header(response, "grpc-message") ?? "");
         }
         else if (responses != load.RequestCount)
         {
             _faults.Enqueue($"{responses} responses to {load.RequestCount} requests");
+        }
+        else if (!load.IsPipeline)
+        {
+            End(error is null ? "ok" : RequestNames.Of(error), error?.Message ?? "");
         }
     }
 
@@ -167,18 +205,20 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         PipelineResponse parsed = PipelineResponse.Parser.ParseFrom(message);
         foreach (Response one in parsed.Responses)
         {
-            End(one.Error is null ? "ok" : RequestNames.Of(one.Error), one.Error?.Message ?? "", isClear: true);
+            End(one.Error is null ? "ok" : RequestNames.Of(one.Error), one.Error?.Message ?? "");
         }
 
         return parsed.Responses.Count;
     }
 
-    private void End(string outcome, string text, bool isClear)
+    private void End(string outcome, string text)
     {
         Count(outcome);
+        bool isClear = Served.Contains(outcome) || (Delayed.Contains(outcome) && text.Length > 0)
+            || (Limited.Contains(outcome) && text.Contains("retry in", StringComparison.Ordinal));
         if (load.Limit is { } limit ? !text.Contains(limit, StringComparison.Ordinal) : !isClear)
         {
-            _faults.Enqueue($"unexpected {outcome}: {text}");
+            _faults.Enqueue($"unexpected {outcome}: {text[..Math.Min(text.Length, 400)]}");
         }
     }
 

@@ -25,7 +25,8 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
 
     public bool IsPipeline => Call == "kv.v1.Kv/Pipeline";
 
-    public bool IsForPeers => Call.StartsWith("raft.", StringComparison.Ordinal);
+    public bool IsForPeers => Call.StartsWith("raft.", StringComparison.Ordinal)
+        || Call.StartsWith("placement.", StringComparison.Ordinal);
 
     /// <summary>Its responses never end, so a quick reader leaves after a while.</summary>
     public bool IsEndless => Call.Contains("watch", StringComparison.OrdinalIgnoreCase);
@@ -34,6 +35,15 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     public string Suffix { get; init; } = "";
 
     public int Callers { get; init; } = 256;
+
+    /// <summary>How often each caller sends.</summary>
+    public int Rounds { get; init; } = 1;
+
+    /// <summary>Each request has a new idempotency key, so that its region has to remember the outcome.</summary>
+    public bool HasIdempotencyKeys { get; init; }
+
+    /// <summary>A store that is not flooded stands still for the first seconds, and then has to catch up.</summary>
+    public bool FreezesFollower { get; init; }
 
     /// <summary>Bodies that differ, as by their keys.</summary>
     public int Variants { get; init; } = 1;

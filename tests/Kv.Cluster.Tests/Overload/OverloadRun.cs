@@ -11,6 +11,12 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
 {
     public const int BudgetMiB = 512;
 
+    /// <summary>Far beyond the time after which a store ends any request.</summary>
+    private static readonly TimeSpan CaseTimeMax = TimeSpan.FromMinutes(3);
+
+    /// <summary>Below the timeout of the bystander's requests to the frozen store.</summary>
+    private static readonly TimeSpan FreezeTime = TimeSpan.FromSeconds(7);
+
     private readonly HttpClient _http = Flood.NewClient();
     private readonly List<string> _faults = [];
     private string? _root;
@@ -24,16 +30,29 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Regions keep their bounds, so that the bystander stays in the flooded one.</summary>
-    public static Task<TestCluster> StartClusterAsync() => TestCluster.StartAsync(
-        stores: 3, regions: 4, "--set", $"memory.bytesMax={BudgetMiB}MiB", "--set", "http.api=true", "--set",
+    public static TestCluster PrepareCluster() => TestCluster.Prepare(
+        stores: 3, "--set", $"memory.bytesMax={BudgetMiB}MiB", "--set", "http.api=true", "--set",
         "placement.regionBytesMax=0", "--set", "placement.regionRequestsMax=0", "--set",
         "placement.regionKeysMax=0");
+
+    public async Task BootstrapAsync()
+    {
+        cluster.Cluster.Start();
+        IEnumerable<ReadOnlyMemory<byte>> spread =
+            Enumerable.Range(1, Dataset.SpreadCount - 1).Select(static i => Dataset.SpreadKey(i).Memory);
+        await cluster.Cluster.FoundAsync(
+            [.. spread, "a"u8.ToArray(), "z"u8.ToArray()], Timeout.InfiniteTimeSpan, Token);
+        await cluster.WaitReadyAsync();
+    }
 
     public async Task TurnAccessControlOnAsync()
     {
         await KvctlAsync("role", "grant", "by", "write", "--prefix", "by/");
+        await KvctlAsync("role", "grant", "all", "write", "--all");
+        await KvctlAsync("role", "grant", "all", "delete-range", "--all");
+        await KvctlAsync("role", "grant", "all", "view");
         _root = await KvctlAsync("user", "add", "root", "--role", "admin");
-        _flooder = await KvctlAsync("user", "add", "flooder", "--role", "admin");
+        _flooder = await KvctlAsync("user", "add", "flooder", "--role", "all", "--role", "monitor");
         _other = await KvctlAsync("user", "add", "other", "--role", "by", "--role", "monitor");
         string file = Path.Combine(cluster.Cluster.Folder, "root.token");
         await File.WriteAllTextAsync(file, _root, Token);
@@ -63,6 +82,7 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
             cluster.Start(i);
         }
 
+        await Task.WhenAll(cluster.Stores.Select(static store => store.WaitForReadyzAsync()));
         await data.LoadAsync(Token);
         _faults.AddRange(CheckStores(out _).Select(static fault => $"after the restart: {fault}"));
         output.WriteLine($"the peak of resident memory: {_peakMiB} MiB");
@@ -79,7 +99,11 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         bodies = load.IsHttp ? bodies : Array.ConvertAll(bodies, Flood.Framed);
         var flood = new Flood(load, reader, _flooder);
         var watch = Stopwatch.StartNew();
-        await flood.RunAsync(bodies, cluster.Stores, leader, Token);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        limit.CancelAfter(CaseTimeMax);
+        await Task.WhenAll(
+            load.FreezesFollower ? FreezeAsync((leader + 2) % cluster.Stores.Count) : Task.CompletedTask,
+            flood.RunAsync(bodies, cluster.Stores, leader, limit.Token));
         double seconds = watch.Elapsed.TotalSeconds;
         (double p99Ms, string[] bystanderFaults) = bystander.Take();
         List<string> faults = [.. flood.Faults, .. bystanderFaults, .. CheckStores(out long peakMiB)];
@@ -101,6 +125,14 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         {
             await data.LoadAsync(Token);
         }
+    }
+
+    private async Task FreezeAsync(int store)
+    {
+        cluster.Pause(store);
+        await Task.Delay(FreezeTime, Token);
+        cluster.Resume(store);
+        await cluster.Stores[store].WaitForReadyzAsync();
     }
 
     /// <summary>Finds what the load's requests have to name, and returns the store that leads the region.</summary>

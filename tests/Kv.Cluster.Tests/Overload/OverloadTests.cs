@@ -46,8 +46,9 @@ public sealed class OverloadTests(ITestOutputHelper output)
 
     private async Task RunAsync(IEnumerable<(Load, Reader)> cases, bool hasAccessControl, bool judgesTime)
     {
-        await using TestCluster cluster = await OverloadRun.StartClusterAsync();
+        await using TestCluster cluster = OverloadRun.PrepareCluster();
         using var run = new OverloadRun(cluster, output) { JudgesTime = judgesTime };
+        await run.BootstrapAsync();
         if (hasAccessControl)
         {
             await run.TurnAccessControlOnAsync();

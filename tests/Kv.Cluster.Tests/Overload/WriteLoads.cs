@@ -11,6 +11,12 @@ internal static class WriteLoads
 {
     private const int TransactionKeysMax = 1_000;
 
+    /// <summary>So many of the longest keys fit a transaction.</summary>
+    private const int LongestKeyCount = 480;
+
+    /// <summary>So many stored values are within limits.rewriteBytesMax.</summary>
+    private const int RewrittenCountMax = 33;
+
     private static readonly Mutation FailingCheck =
         new() { Kind = MutationKind.Check, Key = Text("missing"), Expected = new() { Revision = 1 } };
 
@@ -27,6 +33,22 @@ internal static class WriteLoads
         {
             Callers = 64,
         };
+        yield return new Shape("longest keys", (data, variant, _) =>
+            [.. Enumerable.Range(0, LongestKeyCount).Select(i => Of(row, Longest($"long/{variant}/{i}"), data))])
+        {
+            Callers = 16,
+            Variants = 4,
+        };
+        if (row.Kind == MutationKind.Put)
+        {
+            yield return new Shape("most bytes", (_, variant, countMax) => MostBytes(variant, countMax))
+            {
+                Callers = 32,
+                Variants = 4,
+                HasAllReaders = true,
+            };
+        }
+
         if (row.Takes(MutationFields.Value))
         {
             yield return new Shape("largest value", (data, variant, _) =>
@@ -46,9 +68,10 @@ internal static class WriteLoads
                 HasAllReaders = row.ReturnsValue && !replaces,
                 ReplacesValues = replaces,
             };
-            yield return new Shape("all stored values", (data, _, _) =>
+            int storedCount = row.RewritesValue ? RewrittenCountMax : LargeCount;
+            yield return new Shape("most stored values", (data, _, _) =>
             [
-                .. Enumerable.Range(0, LargeCount).Select(i => Of(row, LargeKey(i), data)),
+                .. Enumerable.Range(0, storedCount).Select(i => Of(row, LargeKey(i), data)),
                 .. replaces ? [FailingCheck] : Array.Empty<Mutation>(),
             ])
             {
@@ -62,8 +85,10 @@ internal static class WriteLoads
         int countMax = Limits.Default.BatchCountMax;
         foreach (string service in (string[])["Kv", "Gateway"])
         {
+            // The gateway takes a range delete only alone.
+            int count = service == "Gateway" && row.Kind == MutationKind.DeleteRange ? 1 : countMax;
             yield return shape.On($"kv.v1.{service}/Write", row, (data, variant) =>
-                new WriteRequest { Mutations = { shape.Mutations(data, variant, countMax) } }.ToByteArray());
+                new WriteRequest { Mutations = { shape.Mutations(data, variant, count).Take(count) } }.ToByteArray());
         }
 
         var pipeline = Load.Pipeline(Request.CommandOneofCase.Write, shape.NameFor(row), shape.PerMessage, (data, i) =>
@@ -89,6 +114,15 @@ internal static class WriteLoads
         {
             yield return shape.On("POST /v1/transact", row, (data, variant) => Json(Transaction(shape, data, variant)));
         }
+    }
+
+    /// <summary>Nearly the 8 MiB of a write, or the 4 MiB of a transaction.</summary>
+    private static Mutation[] MostBytes(int variant, int countMax)
+    {
+        ByteString value = UnsafeByteOperations.UnsafeWrap(LargestValue.Memory[1_024..]);
+        int count = countMax < TransactionKeysMax ? 4 : 8;
+        IEnumerable<ByteString> keys = Enumerable.Range(0, count).Select(i => Text($"sent/{variant}{i}"));
+        return [.. keys.Select(key => new Mutation { Key = key, Value = value })];
     }
 
     private static Mutation[] Transaction(Shape shape, Dataset data, int variant) =>
