@@ -5,6 +5,7 @@ namespace Kv.Simulation.Tests;
 /// <summary>
 /// The slice of drawn worlds that every change must pass; eng/nightly.sh runs as many as there is time for.
 /// </summary>
+[Collection(typeof(AllCores))]
 public sealed class SeedSliceTests(ITestOutputHelper output)
 {
     private const int SliceSeeds = 300;
@@ -48,6 +49,10 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     [Fact]
     public void CorruptPeer_WhoseLeaderJoinedAfterItStoppedApplying_IsRebuilt() =>
         Assert.Empty(new SimCluster(new RunSettings().OptionsOf(6_356)).Run().Problems);
+
+    [Fact]
+    public void RegionFromASplit_ThatWaitsForItsTurnToSend_GetsNoAcknowledgementBeyondALog() =>
+        Assert.Empty(new SimCluster(new RunSettings().OptionsOf(1_035)).Run().Problems);
 
     /// <summary>One read of a good history is changed to a stale one: both checkers must name it.</summary>
     [Fact]

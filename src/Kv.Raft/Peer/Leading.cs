@@ -210,8 +210,13 @@ internal sealed class Leading(PeerCore core)
         long bytes = 0;
         ISendWindow? window = core.Config.SendWindow;
         bool roomForEntries = peer.State != ProgressState.Replicate || !peer.Inflights.IsFull;
-        if (roomForEntries && peer.Next <= core.Log.LastIndex && window?.TryEnter(peer.Id) != false)
+        if (roomForEntries && peer.Next <= core.Log.LastIndex)
         {
+            if (window?.TryEnter(peer.Id) == false)
+            {
+                return false;
+            }
+
             entries = ReadForSending(peer.Next);
             if (entries is null)
             {
