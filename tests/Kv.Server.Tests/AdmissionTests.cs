@@ -55,6 +55,26 @@ public sealed class AdmissionTests(AdmissionTests.Store store) : IClassFixture<A
     }
 
     [Fact]
+    public async Task HealthWatch_WithLargeHeaders_UsesSharesOfConnectionsCallsAndMemory()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string url = $"http://{store.Server.Options.ClientAddress}/grpc.health.v1.Health/Watch";
+        using var watch = new HttpRequestMessage(HttpMethod.Post, url)
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent(new byte[5]) { Headers = { ContentType = new("application/grpc") } },
+            Headers = { { "baggage", new string('b', 30_000) } },
+        };
+
+        using HttpResponseMessage open = await http.SendAsync(watch, HttpCompletionOption.ResponseHeadersRead, Token);
+
+        string address = Assert.Single((await UsageAsync("calls")).Tenants, one => one.Used == 4).Connection;
+        Assert.Contains((await UsageAsync("client_connections")).Tenants, one => one.Connection == address);
+        Assert.Contains((await UsageAsync("memory")).Tenants, one => one.Connection == address && one.Used > 60_000);
+    }
+
+    [Fact]
     public async Task TooManyMutations_AreRejectedBeforeTheyAreDecoded()
     {
         var write = new WriteRequest { Mutations = { Enumerable.Repeat(new Mutation(), 500_000) } };

@@ -82,10 +82,10 @@ internal sealed class GrpcAdmission
     {
         if (route.Gate.IsPipeline)
         {
-            return call.BeginIdle(2 * PortCall.CallBytes, isUrgent: false);
+            return call.BeginPipeline();
         }
 
-        bool isUrgent = route.IsAdministration || route.Method.Service.Name == "Health" || _admission.Callers is null;
+        bool isUrgent = route.IsAdministration || route.IsProbe || _admission.Callers is null;
         return call.Begin(route.IsAdministration ? PortCall.AdministrationBytes : PortCall.CallBytes, isUrgent);
     }
 
@@ -121,6 +121,9 @@ internal sealed class GrpcAdmission
     private sealed record Route(MethodDescriptor Method, MessageGate Gate)
     {
         public bool IsAdministration { get; } = Method.Service.Name is "Admin" or "Access";
+
+        /// <summary>A watch of the health lasts, so it needs a share like any other stream.</summary>
+        public bool IsProbe { get; } = Method.Service.Name == "Health" && !Method.IsServerStreaming;
 
         public bool HasRegionError { get; } =
             Method.Service.Name == "Kv" && Method.OutputType.FindFieldByName("region_error") is not null;

@@ -23,6 +23,7 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     private readonly CallAdmission _admission;
     private readonly Reservation _reservation;
     private readonly Caller? _user;
+    private readonly long _headerBytes;
     private long _callBytes;
     private long _requestBytes;
 
@@ -30,6 +31,7 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     private long _awaitedBytes;
     private long _keptBytes;
 
+    private (Tenant Tenant, long Count)? _countedCalls;
     private bool _hasEntered;
     private bool _isDisposed;
 
@@ -37,6 +39,7 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     {
         _admission = admission;
         Http = http;
+        _headerBytes = LargeHeaderBytes(http.Request.Headers);
         Connection = http.Features.GetRequiredFeature<PortConnection>();
         Tenant own = Connection.TenantIn(admission.Shares);
         _user = admission.Callers?.Of(http, own);
@@ -84,23 +87,19 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     {
         Connection.Enter(1);
         _hasEntered = true;
-        return (isUrgent ? null : TakeConnection()) ?? BeginIdle(bytes, isUrgent);
+        return (isUrgent ? null : TakeConnection()) ?? Admit(bytes, isUrgent);
     }
 
-    /// <summary>Admits a stream that reports its own requests to the connection.</summary>
-    public RegionError? BeginIdle(long bytes, bool isUrgent)
+    /// <summary>Admits a pipeline, which reports its own requests to the connection.</summary>
+    public RegionError? BeginPipeline()
     {
-        lock (_lock)
+        // Its token may come with its first message. Until then it must not share the fate of anonymous callers.
+        if (_user is { Identity.Credential.Length: 0 })
         {
-            _reservation.IsUrgent = isUrgent;
-            if (!_reservation.TryGrowTo(bytes, isUrgent ? Priority.Urgent : Priority.Small))
-            {
-                return _reservation.Reject();
-            }
-
-            _callBytes = bytes;
-            return null;
+            _reservation.MoveTo(_user.Connection);
         }
+
+        return Admit(2 * CallBytes, isUrgent: false);
     }
 
     /// <summary>Null = the tenant may have a request in progress on this connection.</summary>
@@ -223,9 +222,62 @@ internal sealed class PortCall : IResponseBudget, IDisposable
             _reservation.Dispose();
         }
 
+        if (_countedCalls is { } counted)
+        {
+            _admission.Shares.Calls.Return(counted.Tenant, counted.Count);
+        }
+
+        // Kestrel keeps the objects of ended calls for later ones, with their headers.
+        if (_headerBytes > 0 && HttpProtocol.IsHttp2(Http.Request.Protocol))
+        {
+            Http.Request.Headers.Clear();
+        }
+
         if (_hasEntered)
         {
             Connection.Leave(1);
+        }
+    }
+
+    /// <summary>The memory of the headers; 0 = they are a small part of <see cref="CallBytes"/>.</summary>
+    private static long LargeHeaderBytes(IHeaderDictionary headers)
+    {
+        long bytes = 0;
+        foreach ((string name, Microsoft.Extensions.Primitives.StringValues values) in headers)
+        {
+            foreach (string? value in values)
+            {
+                bytes += sizeof(char) * (name.Length + (value?.Length ?? 0));
+            }
+        }
+
+        return bytes > CallBytes / 4 ? bytes : 0;
+    }
+
+    private RegionError? Admit(long bytes, bool isUrgent)
+    {
+        lock (_lock)
+        {
+            if (!isUrgent)
+            {
+                // Large headers count as further calls.
+                long count = 1 + (_headerBytes / CallBytes);
+                if (!_admission.Shares.Calls.TryTake(Tenant, count))
+                {
+                    return _admission.Shares.Calls.Reject(Tenant);
+                }
+
+                _countedCalls = (Tenant, count);
+            }
+
+            _reservation.IsUrgent = isUrgent;
+            if (!_reservation.TryGrowTo(bytes + _headerBytes, isUrgent ? Priority.Urgent : Priority.Small))
+            {
+                return _reservation.Reject();
+            }
+
+            _callBytes = bytes + _headerBytes;
+            return null;
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed record MemoryBudget(long Bytes)
     private const long Mebi = 1L << 20;
 
     /// <summary>Program code, thread stacks, and RocksDB's compactions.</summary>
-    private const long NativeBytes = 144 * Mebi;
+    private const long NativeBytes = 176 * Mebi;
 
     private const long BytesPerRoutedWatch = 4 * Mebi;
 

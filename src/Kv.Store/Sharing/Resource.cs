@@ -22,4 +22,7 @@ public enum Resource
 
     /// <summary>Connections of the HTTP port with a request in progress.</summary>
     HttpConnections,
+
+    /// <summary>gRPC calls, streams and HTTP requests in progress.</summary>
+    Calls,
 }

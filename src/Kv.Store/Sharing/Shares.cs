@@ -10,11 +10,20 @@ public sealed class Shares(StoreOptions options, TimeProvider clock)
 
     private const uint LongLivedRetryMs = 1_000;
 
+    /// <summary>More than a waiting call holds, so that calls always leave memory for their responses.</summary>
+    private const int BytesPerCall = 40 * 1024;
+
     private readonly ConcurrentDictionary<string, Tenant> _users = [];
     private readonly ConcurrentDictionary<Tenant, bool> _connections = [];
 
     public FairPool Memory { get; } = new(
         Resource.Memory, options.RequestBytesMax, "the memory for requests (memory.bytesMax)", clock);
+
+    public FairPool Calls { get; } = new(
+        Resource.Calls,
+        options.RequestBytesMax / BytesPerCall,
+        $"the {options.RequestBytesMax / BytesPerCall} calls in progress (memory.bytesMax)",
+        clock);
 
     public FairPool Writes { get; } = new(
         Resource.Writes, options.ProposalBytesMax, "the bytes of writes that wait (raft.proposalBytesMax)", clock)
@@ -46,7 +55,7 @@ public sealed class Shares(StoreOptions options, TimeProvider clock)
     /// <summary>For the store's own work, and for requests that other stores have admitted.</summary>
     public Tenant Store { get; } = new(Protocol.Access.Policy.StoreUser, isUser: true);
 
-    public IEnumerable<FairPool> Pools => [Memory, Writes, Polls, Watches, Views];
+    public IEnumerable<FairPool> Pools => [Memory, Writes, Polls, Watches, Views, Calls];
 
     public IEnumerable<Tenant> Tenants => _users.Values.Concat(_connections.Keys).Append(Store);
 
