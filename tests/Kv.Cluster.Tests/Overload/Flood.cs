@@ -213,6 +213,8 @@ internal sealed class Flood(Load load, Reader reader, string? token)
 
     private void End(string outcome, string text)
     {
+        // Placement leads the system region.
+        outcome = text.StartsWith("placement runs on another store", StringComparison.Ordinal) ? "not_leader" : outcome;
         Count(outcome);
         bool isClear = Served.Contains(outcome) || (Delayed.Contains(outcome) && text.Length > 0)
             || (Limited.Contains(outcome) && text.Contains("retry in", StringComparison.Ordinal));

@@ -43,6 +43,7 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         await cluster.Cluster.FoundAsync(
             [.. spread, "a"u8.ToArray(), "z"u8.ToArray()], Timeout.InfiniteTimeSpan, Token);
         await cluster.WaitReadyAsync();
+        await KvctlAsync("scheduler", "pause", "balance-load");
     }
 
     public async Task TurnAccessControlOnAsync()
