@@ -53,9 +53,15 @@ run_project() {
   # costs them another twentieth, and a killed one would leave the sockets for debuggers in the temporary folder.
   local -a runtime=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=200)
   runtime+=(DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0)
+  # 16 MiB between collections, as the native kvserver has.
+  runtime+=(DOTNET_GCgen0size=1000000)
   # The simulator computes for minutes in one process: profiles pay there, and so do 64 MiB between collections.
-  # Without a delay it leaves unoptimized code sooner.
-  [ "$project" != Kv.Simulation.Tests ] || runtime=(DOTNET_GCgen0size=4000000 DOTNET_TC_CallCountingDelayMs=0)
+  # Without a delay it leaves unoptimized code sooner. Its buffers below 2 MiB are short-lived, and need no full
+  # collection.
+  if [ "$project" = Kv.Simulation.Tests ]; then
+    runtime=(DOTNET_GCgen0size=4000000 DOTNET_TC_CallCountingDelayMs=0 DOTNET_GCLOHThreshold=200000)
+    runtime+=(DOTNET_gcConcurrent=0 DOTNET_EnableWriteXorExecute=0)
+  fi
   env "${runtime[@]}" timeout --kill-after=20 "$project_seconds" "tests/$project/bin/Release/net10.0/$project" \
     -noColor -noLogo "${filter[@]}" -xml "$results/$project.xml" >"$results/$project.log" 2>"$results/$project.err" \
     </dev/null || exit_code=$?

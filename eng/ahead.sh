@@ -21,9 +21,17 @@ references=()
 for framework in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
   references+=(-r "$(printf '%s\n' "$frameworks/$framework"/10.* | sort -V | tail -n 1)/*.dll")
 done
+# The programs share most of their assemblies, and a change touches few. Each is compiled once.
+compiled=$(dirname "$to")/compiled
+mkdir -p "$compiled"
 for assembly in "$from"/*.dll; do
-  "$compiler" "$assembly" -o "$half/$(basename "$assembly")" -r "$from/*.dll" "${references[@]}" \
-    --targetos linux --targetarch "$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')" -O >"$half/ahead.log"
+  name=$(basename "$assembly")
+  if ! cmp -s "$assembly" "$compiled/$name.source"; then
+    "$compiler" "$assembly" -o "$compiled/$name" -r "$from/*.dll" "${references[@]}" \
+      --targetos linux --targetarch "$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')" -O >"$half/ahead.log"
+    cp "$assembly" "$compiled/$name.source"
+  fi
+  cp "$compiled/$name" "$half/"
 done
 rm -rf "$to"
 mv "$half" "$to"

@@ -26,8 +26,9 @@ build_release() {
   local target=$1 log=artifacts/build.log compiler=kvstore-$$ result=0
   shift
   mkdir -p artifacts
-  # The compiler does not run long enough to gain from profiles of its own code.
-  DOTNET_TieredPGO=0 DOTNET_GCgen0size=10000000 dotnet build "$target" -c Release --no-restore -v q --nologo \
+  # The compiler does not run long enough to gain from profiles of its own code, and need not map that code twice.
+  DOTNET_TieredPGO=0 DOTNET_GCgen0size=10000000 DOTNET_EnableWriteXorExecute=0 \
+    dotnet build "$target" -c Release --no-restore -v q --nologo \
     -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler" "$@" >"$log" 2>&1 </dev/null || result=$?
   stop_compiler "$compiler" >>"$log" 2>&1 || true
   [ "$result" -eq 0 ] || {
