@@ -19,6 +19,9 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     /// <summary>Administration builds its responses before it knows their size.</summary>
     public const int AdministrationBytes = 256 * 1024;
 
+    /// <summary>A tenant with so few calls passes when many other tenants have filled the pool together.</summary>
+    private const int FewCalls = 8;
+
     private readonly Lock _lock = new();
     private readonly CallAdmission _admission;
     private readonly Reservation _reservation;
@@ -93,8 +96,8 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     /// <summary>Admits a pipeline, which reports its own requests to the connection.</summary>
     public RegionError? BeginPipeline()
     {
-        // Its token may come with its first message. Until then it must not share the fate of anonymous callers.
-        if (_user is { Identity.Credential.Length: 0 })
+        // A client's token may come with its first message, so one pipeline per connection does not count as anonymous.
+        if (_user is { Identity.Credential.Length: 0 } && _user.Connection.Used(Resource.Calls) == 0)
         {
             _reservation.MoveTo(_user.Connection);
         }
@@ -262,7 +265,8 @@ internal sealed class PortCall : IResponseBudget, IDisposable
             {
                 // Large headers count as further calls.
                 long count = 1 + (_headerBytes / CallBytes);
-                if (!_admission.Shares.Calls.TryTake(Tenant, count))
+                Priority priority = Tenant.Used(Resource.Calls) + count <= FewCalls ? Priority.Small : Priority.Normal;
+                if (!_admission.Shares.Calls.TryTake(Tenant, count, priority))
                 {
                     return _admission.Shares.Calls.Reject(Tenant);
                 }
