@@ -1,5 +1,5 @@
 // Owns the way in (Queue law): each request is forwarded, waits for held keys, or goes to the admission of its kind.
-// There, everything a client can get wrong is refused by name, before it costs anything.
+// There, everything a client can get wrong is rejected with its cause, before it costs anything.
 using Kv.Base;
 using Kv.Protocol.V1;
 

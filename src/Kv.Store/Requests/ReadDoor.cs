@@ -165,7 +165,7 @@ internal sealed class ReadDoor(
 
         if (result.TtlMs != 0 || region.WasCopiedSince(copyCount))
         {
-            // A read loop judges a value that ends by the region time of its view, and rejects half a batch.
+            // A read loop judges a key with a TTL by the region time of its view, and rejects half a batch.
             return LeaseGet.NeedsDisk;
         }
 

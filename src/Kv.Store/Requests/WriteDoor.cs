@@ -1,4 +1,4 @@
-// How writes come in: refused by name, or encoded, given credits, and handed to the raft loop (Queue law).
+// How writes come in: rejected with the cause, or encoded, given credits, and handed to the raft loop (Queue law).
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Commands;

@@ -1,7 +1,7 @@
 namespace Kv.Store.Transactions;
 
 /// <summary>
-/// What the requests in all key queues cost, counted anew in each turn. Tenants share it (Share law).
+/// What the requests in all key queues cost, counted again in each turn. Tenants share it (Share law).
 /// </summary>
 internal sealed class KeyWaitCosts
 {
