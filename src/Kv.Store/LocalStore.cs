@@ -75,7 +75,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         });
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
-        var writes = new WriteDoor(context, _table, _raft, _reads, _stores, _credits, clock, _memory, pace);
+        var proposer = new Proposer(context, _raft, _reads, _credits, pace);
+        var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memory);
         _door = new Door(context, _table, _raft, _reads, writes, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.Writes.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);

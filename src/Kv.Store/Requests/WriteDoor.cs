@@ -1,4 +1,4 @@
-// How writes come in: rejected with the cause, or encoded, given credits, and handed to the raft loop (Queue law).
+// How writes come in: rejected with the cause, or encoded and handed to the Proposer.
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
@@ -8,12 +8,9 @@ using Kv.Store.Expiring;
 namespace Kv.Store.Requests;
 
 internal sealed class WriteDoor(
-    StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores,
-    ProposalCredits credits, RegionClock regionClock, RegionMemory regionMemory, SpillPace pace)
+    StoreContext context, RegionTable table, RaftLoop raft, Proposer proposer, KnownStores stores,
+    ProposalCredits credits, RegionClock regionClock, RegionMemory regionMemory)
 {
-    /// <summary>Applying a mutation takes about as long as so many bytes of a value.</summary>
-    private const int MutationWorkBytes = 256;
-
     private readonly RegionLocator _locator = new(table);
     private readonly SessionId _ownSession = DrawSession(context);
     private long _ownSequence;
@@ -24,7 +21,7 @@ internal sealed class WriteDoor(
     public RegionError? Write(Request request, IResponseSink sink)
     {
         WriteCommand write = request.Write;
-        if (CheckShareEarly(write.Mutations.Count, sink) is { } busy)
+        if (proposer.CheckShareEarly(write.Mutations.Count, sink) is { } busy)
         {
             return busy;
         }
@@ -75,7 +72,7 @@ internal sealed class WriteDoor(
         byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return Measure(proposal, write.Mutations, keys);
+        return proposer.Submit(proposal, write.Mutations, keys);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)
@@ -124,7 +121,7 @@ internal sealed class WriteDoor(
         };
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return Measure(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
+        return proposer.Submit(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
     }
 
     /// <summary>
@@ -146,7 +143,7 @@ internal sealed class WriteDoor(
             keys.Add(KeySpace.SystemKey(mutation.Key.Span));
         }
 
-        RegionError? error = CheckAdmission(region) ?? ProposeOwn(
+        RegionError? error = CheckAdmission(region) ?? proposer.SubmitOwn(
             region, region.Descriptor.Epoch.Version, EntryCodec.EncodeWrite(OwnIdentity(region), keys, mutations), sink,
             term);
         if (error is not null)
@@ -194,7 +191,7 @@ internal sealed class WriteDoor(
     {
         RegionError? refused = context.Protocol.Current < ProtocolVersion.Expiry
             ? Errors.Busy("the store has not learned yet that the active protocol supports TTLs", 50)
-            : ProposeOwn(
+            : proposer.SubmitOwn(
                 region, since?.Version ?? region.Descriptor.Epoch.Version,
                 EntryCodec.EncodeSweep(OwnIdentity(region), rows), new SweepSink(done),
                 since?.Term ?? Term.Zero);
@@ -246,17 +243,6 @@ internal sealed class WriteDoor(
 
         return null;
     }
-
-    /// <summary>A long write is retried often while it waits, and is not checked and encoded each time.</summary>
-    private RegionError? CheckShareEarly(int mutationCount, IResponseSink sink)
-    {
-        long work = (long)mutationCount * MutationWorkBytes;
-        return work >= FairShare.LargeBytesMin && mutationCount <= context.Options.Limits.BatchCountMax
-            ? credits.Check(TenantOf(sink), credits.CostOf(commandBytes: 0, work))
-            : null;
-    }
-
-    private Tenant TenantOf(IResponseSink sink) => sink.Memory?.Tenant ?? context.Shares.Store;
 
     /// <summary>What refuses any write of the region, before it is encoded.</summary>
     private RegionError? CheckAdmission(RegionHandle region)
@@ -320,114 +306,6 @@ internal sealed class WriteDoor(
         return true;
     }
 
-    /// <summary>Proposes the write once the stored values that it touches are measured (Memory law).</summary>
-    private RegionError? Measure(Proposal proposal, IReadOnlyList<Mutation> mutations, List<byte[]> keys)
-    {
-        if (mutations.Count > 1)
-        {
-            proposal = proposal with { WorkBytes = proposal.WorkBytes + ((long)mutations.Count * MutationWorkBytes) };
-        }
-
-        if (!StoredCost.ReadsValues(mutations))
-        {
-            return Propose(proposal);
-        }
-
-        var cost = new StoredCost(context.Engine, mutations, keys);
-        return cost.TryMeasureCached() ? ProposeMeasured(proposal, cost) : MeasureOnDisk(proposal, cost);
-    }
-
-    private RegionError? MeasureOnDisk(Proposal proposal, StoredCost cost)
-    {
-        var read = new ReadRequest
-        {
-            RequestId = proposal.RequestId,
-            Sink = proposal.Sink,
-            Region = proposal.Region,
-            Version = proposal.Version,
-            Deadline = proposal.Deadline,
-            AnyPeer = false,
-            Measure = () => MeasureAndPropose(proposal, cost),
-        };
-        return reads.TryPostGet(read) ? null : Errors.Busy("too many reads wait for the disk", 50);
-    }
-
-    /// <summary>Measuring reads the values, so it ends as soon as the write is sure to be rejected.</summary>
-    private RegionError? MeasureAndPropose(Proposal proposal, StoredCost cost)
-    {
-        Tenant tenant = TenantOf(proposal.Sink);
-        while (cost.MeasureNext(credits.CostMax) && cost.RewrittenBytes <= context.Options.RewriteBytesMax)
-        {
-            long work = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes;
-            if ((CheckPace(cost) ?? credits.Check(tenant, credits.CostOf(proposal.Command.Length, work))) is { } busy)
-            {
-                return busy;
-            }
-        }
-
-        return ProposeMeasured(proposal, cost);
-    }
-
-    private RegionError? CheckPace(StoredCost cost) =>
-        cost.RewrittenBytes > context.Options.ApplyBytesMax && pace.IsResting
-            ? Errors.Busy(
-                $"writes that rewrite more than {context.Options.ApplyBytesMax} bytes take turns (memory.bytesMax)",
-                200)
-            : null;
-
-    private RegionError? ProposeMeasured(Proposal proposal, StoredCost cost)
-    {
-        long rewriteBytesMax = context.Options.RewriteBytesMax;
-        if (cost.RewrittenBytes > rewriteBytesMax)
-        {
-            return Errors.Invalid(
-                "mutations",
-                $"the write's appends and touches would rewrite more than {rewriteBytesMax} bytes of stored values, "
-                    + "which is the limit (limits.rewriteBytesMax): split the write");
-        }
-
-        if (proposal.Sink.Memory is { } memory && !memory.TryFit(cost.ReturnedBytes))
-        {
-            return memory.Rejection;
-        }
-
-        return CheckPace(cost) ?? Propose(proposal with
-        {
-            WorkBytes = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes,
-            ReturnedBytes = Math.Max(cost.ReturnedBytes, MessageCost.SmallResponseBytes),
-        });
-    }
-
-    private RegionError? ProposeOwn(
-        RegionHandle region, ulong version, byte[] command, IResponseSink sink, Term term) =>
-        Propose(new Proposal(region, version, command, 0, context.DeadlineOf(0), sink) { RequiredTerm = term });
-
-    private RegionError? Propose(in Proposal proposal)
-    {
-        RegionHandle region = proposal.Region;
-        RequestMemory? memory = proposal.Sink.Memory;
-        long cost = credits.CostOf(proposal.Command.Length, proposal.WorkBytes);
-        if (credits.Take(region, TenantOf(proposal.Sink), cost, memory?.IsUrgent == true) is { } busy)
-        {
-            return busy;
-        }
-
-        region.Load.NoteWrittenBytes(proposal.Command.Length);
-        var pending = new PendingWrite(
-            proposal.RequestId, proposal.Sink, region, proposal.Version, proposal.Command, proposal.Deadline, credits)
-        {
-            RequiredTerm = proposal.RequiredTerm,
-            Cost = cost,
-            ReservedValueBytes = proposal.ReturnedBytes,
-        };
-        if (Buggify.At("store.door.full") || !raft.TryPostWrite(pending))
-        {
-            pending.Fail(Errors.Busy("too many requests wait", 50));
-        }
-
-        return null;
-    }
-
     private RegionError? CheckIdentity(WriteIdentity? given, RegionHandle region, out CommandIdentity identity)
     {
         if (given is null)
@@ -472,17 +350,5 @@ internal sealed class WriteDoor(
     private sealed class SweepSink(Action<RegionError?> done) : IResponseSink
     {
         public void OnResponse(Response response) => done(response.Error);
-    }
-
-    /// <summary>An encoded write on its way to the raft loop.</summary>
-    private readonly record struct Proposal(
-        RegionHandle Region, ulong Version, byte[] Command, ulong RequestId, Instant Deadline, IResponseSink Sink)
-    {
-        public Term RequiredTerm { get; init; }
-
-        /// <summary>What applying it costs beyond its bytes.</summary>
-        public long WorkBytes { get; init; }
-
-        public long ReturnedBytes { get; init; }
     }
 }

@@ -1,0 +1,15 @@
+using Kv.Base;
+
+namespace Kv.Store.Requests;
+
+/// <summary>An encoded write on its way to the raft loop.</summary>
+internal readonly record struct Proposal(
+    RegionHandle Region, ulong Version, byte[] Command, ulong RequestId, Instant Deadline, IResponseSink Sink)
+{
+    public Term RequiredTerm { get; init; }
+
+    /// <summary>What applying it costs beyond its bytes.</summary>
+    public long WorkBytes { get; init; }
+
+    public long ReturnedBytes { get; init; }
+}
