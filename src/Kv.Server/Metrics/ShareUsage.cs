@@ -65,6 +65,6 @@ internal sealed class ShareUsage(PortAdmissions admissions)
         User = tenant.IsUser ? tenant.Name : "",
         Connection = tenant.IsUser ? "" : tenant.Name,
         Used = (ulong)tenant.Used(resource),
-        Rejected = (ulong)tenant.RejectedCount,
+        Rejected = (ulong)tenant.RejectedCount(resource),
     };
 }

@@ -83,7 +83,7 @@ public sealed class FairPool(Resource resource, long limit, string limitName, Ti
     public RegionError Reject(Tenant tenant)
     {
         Interlocked.Increment(ref _rejectedCount);
-        tenant.CountRejected();
+        tenant.CountRejected(resource);
         return new RegionError
         {
             Message = $"{tenant} has used up its share of {limitName} on this store; retry in {RetryAfterMs} ms",
@@ -124,7 +124,10 @@ public sealed class FairPool(Resource resource, long limit, string limitName, Ti
     {
         Claim? claim = ActiveClaim();
         bool replaces = claim is null || claim.Tenant.Used(resource) > tenant.Used(resource);
-        if (replaces && wanted <= limit)
+
+        // A write learns its cost step by step, so its retry can need more than it claimed.
+        bool grows = claim?.Tenant == tenant && claim.Wanted < wanted;
+        if ((replaces || grows) && wanted <= limit)
         {
             _claim = new Claim(tenant, wanted, Instant.Now(clock).PlusMs(ClaimMs));
         }

@@ -8,23 +8,23 @@ public sealed class Tenant(string name, bool isUser)
     private static readonly int ResourceCount = Enum.GetValues<Resource>().Length;
 
     private readonly long[] _used = new long[ResourceCount];
-    private long _rejectedCount;
+    private readonly long[] _rejectedCounts = new long[ResourceCount];
 
     public string Name => name;
 
     public bool IsUser => isUser;
 
-    /// <summary>Requests that were rejected because the tenant had used up a share.</summary>
-    public long RejectedCount => Volatile.Read(ref _rejectedCount);
-
     public bool IsIdle => Array.TrueForAll(_used, static used => used == 0);
 
     public long Used(Resource resource) => Volatile.Read(ref _used[(int)resource]);
+
+    /// <summary>Requests that were rejected because the tenant had used up its share.</summary>
+    public long RejectedCount(Resource resource) => Volatile.Read(ref _rejectedCounts[(int)resource]);
 
     public override string ToString() => isUser ? $"user {name}" : $"connection {name}";
 
     /// <summary>Returns the new amount.</summary>
     internal long Add(Resource resource, long amount) => Interlocked.Add(ref _used[(int)resource], amount);
 
-    internal void CountRejected() => Interlocked.Increment(ref _rejectedCount);
+    internal void CountRejected(Resource resource) => Interlocked.Increment(ref _rejectedCounts[(int)resource]);
 }

@@ -22,6 +22,7 @@ public sealed class FairShareTests
         Assert.Equal(
             "user ann has used up its share of the test's limit on this store; retry in 100 ms",
             _pool.Reject(_ann).Message);
+        Assert.Equal((1, 0), (_ann.RejectedCount(Resource.Memory), _ann.RejectedCount(Resource.Views)));
     }
 
     [Fact]
@@ -60,6 +61,19 @@ public sealed class FairShareTests
 
         Assert.True(_pool.TryTake(_bob, Limit / 2));
         Assert.Equal([_bob], shortages);
+    }
+
+    [Fact]
+    public void Claim_GrowsWithTheNeedOfItsTenant()
+    {
+        TakeAll(_ann);
+        Assert.False(_pool.TryTake(_bob, Limit / 3));
+        Assert.False(_pool.TryTake(_bob, Limit * 3 / 4));
+
+        _pool.Return(_ann, Limit);
+        TakeAll(_ann);
+
+        Assert.True(_pool.TryTake(_bob, Limit * 3 / 4));
     }
 
     [Fact]
