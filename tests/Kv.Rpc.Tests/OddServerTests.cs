@@ -1,5 +1,6 @@
 using System.Net;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Rpc.Client;
 using Kv.Rpc.Tests.Proto;
 using Microsoft.AspNetCore.Builder;
@@ -77,6 +78,26 @@ public sealed class OddServerTests
             await call.ReadAsync();
         });
         Assert.Equal((StatusCode.PermissionDenied, "not youé"), (e.StatusCode, e.Detail));
+    }
+
+    [Fact]
+    public async Task Client_WhosePipelineIsRejected_LearnsWhy()
+    {
+        await using WebApplication server = await StartAsync(
+            http => Server.Ports.GrpcCalls.RejectAsync(http, StatusCode.ResourceExhausted, "too many calls"));
+
+        // The client's first write races with the end of the stream.
+        for (int i = 0; i < 30; i++)
+        {
+            using var log = new CapturingLoggers();
+            await using var client = new KvClient(
+                new KvClientOptions { Seeds = [new Uri(server.Urls.First()).Authority], LoggerFactory = log });
+            _ = client.GetAsync("k"u8.ToArray(), Token).AsTask();
+
+            await Wait.UntilAsync(() => log.Lines.Any(line => line.Text.Contains("does not respond")));
+
+            Assert.Contains("too many calls", log.Lines.First(line => line.Text.Contains("does not respond")).Text);
+        }
     }
 
     private static async Task<RpcException> FailAsync(RequestDelegate answer)

@@ -109,6 +109,12 @@ internal sealed class StoreConnection : IAsyncDisposable
         Task<string> writing = WriteAsync(call, lost.Token);
         Task<string> first = await Task.WhenAny(reading, writing).ConfigureAwait(false);
         string reason = await first.ConfigureAwait(false);
+        if (reason.Length == 0)
+        {
+            // A write to a stream that the store has just ended does not learn the status. The reader does.
+            reason = await reading.ConfigureAwait(false);
+        }
+
         await lost.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);
         await writing.ConfigureAwait(false);
