@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Kv.Rpc.Client;
 using Kv.Rpc.Tests.Proto;
 using Kv.Server.Ports;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -99,6 +100,26 @@ public sealed class ConnectionLimitTests
         Assert.Equal([all[1]], all.Where(one => one.IsAborted));
 
         PortConnection? Take(int i) => limit.TryTake(all[i], NullLogger.Instance)?.Features.Get<PortConnection>();
+    }
+
+    [Fact]
+    public void FullPort_ClosesAConnectionOfTheUserWhoHasMost()
+    {
+        var limit = new ConnectionLimit(new IPEndPoint(IPAddress.Loopback, 0), "three", max: 3, TimeProvider.System);
+        var pool = new FairPool(Resource.ClientConnections, 3, "connections", TimeProvider.System);
+        var flooder = new Tenant("flooder", isUser: true);
+        Tenant[] users = [new("other", isUser: true), flooder, flooder, flooder];
+        NotedConnection[] all = [new(), new(), new(), new()];
+
+        foreach ((NotedConnection socket, Tenant user) in all.Zip(users))
+        {
+            PortConnection connection = limit.TryTake(socket, NullLogger.Instance)!.Features.Get<PortConnection>()!;
+            connection.Enter(1);
+            connection.TakeShare(pool, user);
+            connection.Leave(1);
+        }
+
+        Assert.Equal([all[1]], all.Where(one => one.IsAborted));
     }
 
     private static async Task<Socket[]> ConnectAsync(IPEndPoint to, int count)

@@ -4,6 +4,7 @@
 // crowd.
 using System.Diagnostics.Metrics;
 using System.Net;
+using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
@@ -107,11 +108,20 @@ internal sealed class ConnectionLimit
         return new CountedConnection(accepted, () => Leave(connection));
     }
 
-    /// <summary>The connection that has been idle for longest; null = each has a request in progress.</summary>
+    /// <summary>
+    /// Of the tenant with the most connections, the one that has been idle for longest; null = each connection has a
+    /// request in progress.
+    /// </summary>
     private PortConnection? FindIdle()
     {
         bool prefersUnused = _open.Count(static one => !one.WasUsed) > Max / UnusedParts;
-        return _open.Where(one => one.IsIdle && !(prefersUnused && one.WasUsed)).MinBy(static one => one.IdleSince);
+        Dictionary<Tenant, int> counts = _open.Select(static one => one.LastTenant).OfType<Tenant>()
+            .CountBy(static tenant => tenant)
+            .ToDictionary();
+        return _open.Where(one => one.IsIdle && !(prefersUnused && one.WasUsed))
+            .OrderByDescending(one => one.LastTenant is { } tenant ? counts.GetValueOrDefault(tenant) : 1)
+            .ThenBy(static one => one.IdleSince)
+            .FirstOrDefault();
     }
 
     private void NoteRefused(ILogger logger)

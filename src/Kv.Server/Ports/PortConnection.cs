@@ -22,6 +22,9 @@ internal sealed class PortConnection(ConnectionContext socket, TimeProvider cloc
     /// <summary>Whether it has ever had a request.</summary>
     public bool WasUsed { get; private set; }
 
+    /// <summary>Who has last asked for a share for it.</summary>
+    public Tenant? LastTenant { get; private set; }
+
     /// <summary>The tenant of its callers who are no users.</summary>
     public Tenant TenantIn(Shares shares)
     {
@@ -57,6 +60,7 @@ internal sealed class PortConnection(ConnectionContext socket, TimeProvider cloc
                 return null;
             }
 
+            LastTenant = tenant;
             if (!pool.TryTake(tenant, 1))
             {
                 return pool.Reject(tenant);
