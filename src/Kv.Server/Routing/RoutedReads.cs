@@ -32,7 +32,7 @@ internal static class RoutedReads
                 BytesMax = count == 1 ? long.MaxValue : ValueBytesMax,
                 TimeoutMs = call.LeftMs,
             };
-            if (await TryReadAsync(call, read))
+            if (await TryRunAsync(call, read) && read.ReadBytes <= read.BytesMax)
             {
                 return call.Charge(new MultiGetResponse { Results = { read.Values.Select(ToResult) } });
             }
@@ -52,7 +52,7 @@ internal static class RoutedReads
         var response = new ScanResponse { More = true };
         while (response.More && rows > 0 && bytes > 0 && (response.Rows.Count == 0 || call.LeftMs > call.TimeoutMs / 2))
         {
-            ScanPageOperation page = await call.RunAsync(new ScanPageOperation
+            var page = new ScanPageOperation
             {
                 Start = start,
                 End = end,
@@ -62,7 +62,12 @@ internal static class RoutedReads
                 Limit = (uint)rows,
                 BytesMax = (uint)bytes,
                 TimeoutMs = call.LeftMs,
-            });
+            };
+            if (!await TryRunAsync(call, page))
+            {
+                break;
+            }
+
             response.Rows.Add(page.Rows);
             rows -= page.Rows.Count;
             bytes -= page.Rows.Sum(static row => row.CalculateSize());
@@ -73,13 +78,13 @@ internal static class RoutedReads
         return call.Charge(response);
     }
 
-    /// <summary>False = the values take more than a response may, or than the memory that is free now.</summary>
-    private static async ValueTask<bool> TryReadAsync(RoutedCall call, MultiGetOperation read)
+    /// <summary>False = memory is short, and the call holds too many values already to wait for more.</summary>
+    private static async ValueTask<bool> TryRunAsync(RoutedCall call, RegionOperation read)
     {
         try
         {
             await call.RunAsync(read);
-            return read.ReadBytes <= read.BytesMax;
+            return true;
         }
         catch (GatewayException e) when (e.Kind == Failure.Limited && !call.Port.MayWait)
         {
