@@ -58,20 +58,41 @@ public sealed class AdmissionTests(AdmissionTests.Store store) : IClassFixture<A
     public async Task HealthWatch_WithLargeHeaders_UsesSharesOfConnectionsCallsAndMemory()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        string url = $"http://{store.Server.Options.ClientAddress}/grpc.health.v1.Health/Watch";
-        using var watch = new HttpRequestMessage(HttpMethod.Post, url)
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent(new byte[5]) { Headers = { ContentType = new("application/grpc") } },
-            Headers = { { "baggage", new string('b', 30_000) } },
-        };
 
-        using HttpResponseMessage open = await http.SendAsync(watch, HttpCompletionOption.ResponseHeadersRead, Token);
+        using HttpResponseMessage open = await WatchHealthAsync(http);
 
         string address = Assert.Single((await UsageAsync("calls")).Tenants, one => one.Used == 4).Connection;
         Assert.Contains((await UsageAsync("client_connections")).Tenants, one => one.Connection == address);
         Assert.Contains((await UsageAsync("memory")).Tenants, one => one.Connection == address && one.Used > 60_000);
+    }
+
+    [Fact]
+    public async Task NewConnection_IsServed_WhenOthersHaveUsedUpTheCallsTogether()
+    {
+        var crowd = new List<IDisposable>();
+        for (int i = 0; i < 6; i++)
+        {
+            var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            HttpResponseMessage watch;
+            do
+            {
+                watch = await WatchHealthAsync(http);
+                crowd.Add(watch);
+            }
+            while (!watch.Headers.Contains("grpc-status"));
+
+            crowd.Add(http);
+        }
+
+        ResourceUsage calls = await UsageAsync("calls");
+        await using (var late = new KvClient(new KvClientOptions { Seeds = [store.Server.Options.ClientAddress] }))
+        {
+            Assert.Equal("yes"u8.ToArray(), await late.GetAsync("ready"u8.ToArray(), Token));
+        }
+
+        Assert.True((long)calls.Used >= FairShare.CapacityOf((long)calls.Limit), $"{calls}");
+        crowd.ForEach(one => one.Dispose());
+        await WaitUntilReleasedAsync();
     }
 
     [Fact]
@@ -129,6 +150,20 @@ public sealed class AdmissionTests(AdmissionTests.Store store) : IClassFixture<A
         }
 
         Assert.Empty(pool);
+    }
+
+    /// <summary>Its large header makes it count as four calls.</summary>
+    private Task<HttpResponseMessage> WatchHealthAsync(HttpClient http)
+    {
+        string url = $"http://{store.Server.Options.ClientAddress}/grpc.health.v1.Health/Watch";
+        var watch = new HttpRequestMessage(HttpMethod.Post, url)
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent(new byte[5]) { Headers = { ContentType = new("application/grpc") } },
+            Headers = { { "baggage", new string('b', 30_000) } },
+        };
+        return http.SendAsync(watch, HttpCompletionOption.ResponseHeadersRead, Token);
     }
 
     private Task<RpcException> RejectedAsync(WriteRequest write) => Assert.ThrowsAsync<RpcException>(

@@ -39,6 +39,7 @@ internal sealed class GrpcAdmission
         if (!_routes.TryGetValue(http.Request.Path.Value ?? "", out Route? route))
         {
             await next(http);
+            LargeHeaders.Release(http.Request.Headers);
             return;
         }
 

@@ -42,7 +42,7 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     {
         _admission = admission;
         Http = http;
-        _headerBytes = LargeHeaderBytes(http.Request.Headers);
+        _headerBytes = LargeHeaders.BytesOf(http.Request.Headers);
         Connection = http.Features.GetRequiredFeature<PortConnection>();
         Tenant own = Connection.TenantIn(admission.Shares);
         _user = admission.Callers?.Of(http, own);
@@ -230,31 +230,15 @@ internal sealed class PortCall : IResponseBudget, IDisposable
             _admission.Shares.Calls.Return(counted.Tenant, counted.Count);
         }
 
-        // Kestrel keeps the objects of ended calls for later ones, with their headers.
         if (_headerBytes > 0 && HttpProtocol.IsHttp2(Http.Request.Protocol))
         {
-            Http.Request.Headers.Clear();
+            LargeHeaders.Release(Http.Request.Headers);
         }
 
         if (_hasEntered)
         {
             Connection.Leave(1);
         }
-    }
-
-    /// <summary>The memory of the headers; 0 = they are a small part of <see cref="CallBytes"/>.</summary>
-    private static long LargeHeaderBytes(IHeaderDictionary headers)
-    {
-        long bytes = 0;
-        foreach ((string name, Microsoft.Extensions.Primitives.StringValues values) in headers)
-        {
-            foreach (string? value in values)
-            {
-                bytes += sizeof(char) * (name.Length + (value?.Length ?? 0));
-            }
-        }
-
-        return bytes > CallBytes / 4 ? bytes : 0;
     }
 
     private RegionError? Admit(long bytes, bool isUrgent)

@@ -84,6 +84,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
                 ReceiveMessageBytesMax = options.Store.Limits.MessageBytesMax,
                 ConnectionsMax = ClientConnections(options),
                 StreamWindowBytes = options.Memory.StreamWindowBytes,
+                ReadAheadBytes = options.Memory.ReadAheadBytes,
                 MessageLimitSetting = "limits.messageBytesMax",
                 Admission = admission,
             },

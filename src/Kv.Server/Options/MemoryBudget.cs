@@ -28,6 +28,9 @@ internal sealed record MemoryBudget(long Bytes)
     /// <summary>The HTTP/2 flow-control window of a client's call.</summary>
     public int StreamWindowBytes => (int)Math.Clamp(Bytes / 4_096, 128 * Kibi, 4 * Mebi);
 
+    /// <summary>What a client's connection receives before it is parsed.</summary>
+    public int ReadAheadBytes => (int)Math.Clamp(Bytes / 131_072, 8 * Kibi, 128 * Kibi);
+
     /// <summary>RocksDB's memtables.</summary>
     public long WriteBufferBytes => Math.Min(Bytes / 16, 192 * Mebi);
 

@@ -53,7 +53,7 @@ internal sealed class GrpcListener : IAsyncDisposable
             // Handlers only hand messages over and never block, so a message is parsed on the thread that received it.
             sockets.UnsafePreferInlineScheduling = true;
             sockets.WaitForDataBeforeAllocatingBuffer = false;
-            sockets.MaxReadBufferSize = Math.Min(port.StreamWindowBytes / 2, 1024 * 1024);
+            sockets.MaxReadBufferSize = port.ReadAheadBytes;
         });
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(port.EndPoint, port.Name, port.ConnectionsMax, TimeProvider.System)]);
@@ -173,5 +173,16 @@ internal sealed class GrpcListener : IAsyncDisposable
         ConnectionGuard guard = new(port.FirstBytesTimeout, isTls: port.Tls is not null, log);
         listen.Use(next => connection => guard.RunAsync(connection, next));
         port.Tls?.Apply(listen, log);
+
+        // Only stores call a port without users.
+        if (port.Admission.Callers is not null)
+        {
+            var pace = CallPace.OnThreadPool();
+            listen.Use(next => connection =>
+            {
+                connection.Transport = new PacedInput(connection.Transport, pace);
+                return next(connection);
+            });
+        }
     }
 }

@@ -29,6 +29,9 @@ internal sealed record GrpcPort
     /// <summary>Bytes that the client of one call may send before the server has read them.</summary>
     public int StreamWindowBytes { get; init; } = 4 * 1024 * 1024;
 
+    /// <summary>What a connection receives before it is parsed. No reservation covers it.</summary>
+    public int ReadAheadBytes { get; init; } = 1024 * 1024;
+
     /// <summary>The setting of <see cref="ReceiveMessageBytesMax"/>; null = it has none.</summary>
     public string? MessageLimitSetting { get; init; }
 

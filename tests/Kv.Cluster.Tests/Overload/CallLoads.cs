@@ -115,6 +115,16 @@ internal static class CallLoads
         yield return new Load("grpc.health.v1.Health/Check", "most callers", null) { Callers = 2_000 };
         yield return new Load("grpc.health.v1.Health/Watch", "most callers", null) { Callers = 2_000 };
 
+        string baggage = new('b', 30_000);
+        Load gets = Load.Of("kv.v1.Gateway/Get", "largest headers", new GetRequest { Key = LargeKey(0) }) with
+        {
+            Callers = 8_000,
+            Baggage = baggage,
+        };
+        yield return Large(gets);
+        yield return gets with { Shape = "largest headers, many connections", Connections = 500 };
+        yield return new Load("GET /v1/keys/", "largest headers", null) { Suffix = "large/00", Baggage = baggage };
+
         // The field file_containing_symbol.
         byte[] describe = [0x22, 11, .. "kv.v1.Admin"u8];
         yield return Large(new Load(Reflection, "largest file", (_, _) => describe));

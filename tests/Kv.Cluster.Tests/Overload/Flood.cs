@@ -12,8 +12,6 @@ namespace Kv.Cluster.Tests.Overload;
 
 internal sealed class Flood(Load load, Reader reader, string? token)
 {
-    private const int Connections = 8;
-
     /// <summary>How long slow readers hold their calls, and watchers read.</summary>
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(1_200);
 
@@ -61,7 +59,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
     public async Task RunAsync(
         byte[][] bodies, IReadOnlyList<LocalStoreProcess> stores, int leader, CancellationToken limit)
     {
-        HttpClient[] clients = [.. Enumerable.Range(0, Connections).Select(static _ => NewClient())];
+        HttpClient[] clients = [.. Enumerable.Range(0, load.Connections).Select(static _ => NewClient())];
         using var leaving = CancellationTokenSource.CreateLinkedTokenSource(limit);
         if (reader != Reader.Quick || load.IsEndless)
         {
@@ -80,7 +78,12 @@ internal sealed class Flood(Load load, Reader reader, string? token)
                     request.Headers.Add("Idempotency-Key", $"{caller}-{round}");
                 }
 
-                await CallAsync(clients[caller / 2 % Connections], request, leaving.Token);
+                if (load.Baggage is { } baggage)
+                {
+                    request.Headers.Add("baggage", baggage);
+                }
+
+                await CallAsync(clients[caller / 2 % clients.Length], request, leaving.Token);
             }
         })));
 

@@ -36,6 +36,12 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
 
     public int Callers { get; init; } = 256;
 
+    /// <summary>That the gRPC callers share.</summary>
+    public int Connections { get; init; } = 8;
+
+    /// <summary>A header that each request carries.</summary>
+    public string? Baggage { get; init; }
+
     /// <summary>How often each caller sends.</summary>
     public int Rounds { get; init; } = 1;
 
