@@ -1,7 +1,8 @@
 """The Python client of KvStore."""
 
+from . import aio
 from ._client import Client
-from ._connection import Tls
+from ._credentials import Tls
 from ._errors import (
     AccessDeniedError,
     ConflictError,
@@ -34,4 +35,5 @@ __all__ = [
     "Transaction",
     "UnavailableError",
     "WrongValueError",
+    "aio",
 ]

@@ -1,86 +1,89 @@
-"""Locks: acquisition, renewal in a thread, and release."""
+"""Locks: waiting, acquisition and release."""
 
-import math
-import secrets
-import threading
+import os
+import socket
 import time
-from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing
 
 from ._connection import Connection
-from ._errors import KvError, LockLostError, LockTimeoutError
+from ._errors import LockLostError, LockTimeoutError, UnavailableError
+from ._lease import ABORT_SECONDS, Lease
+from ._lock_queue import LockQueue
 from ._proto import kv_pb2 as pb
-from ._values import to_ttl_ms
-
-# The rest of the TTL allows for clocks that run at different rates.
-_TRUSTED_SHARE = 0.95
+from ._values import Data, Duration, to_bytes, to_seconds
+from ._watch import Watch
 
 
 class Lock:
     """A held lock. `token` is its fencing token, which increases with every acquisition."""
 
-    def __init__(self, connection: Connection, name: bytes, token: int, ttl: float, sent: float) -> None:
-        self.name = name
-        self.token = token
-        self._connection = connection
-        self._ttl = ttl
-        self._expires = sent + ttl * _TRUSTED_SHARE
-        self._released = threading.Event()
+    def __init__(self, lease: Lease) -> None:
+        self.name = lease.key
+        self.token = lease.revision
+        self._lease = lease
 
     @property
     def is_held(self) -> bool:
-        """False as soon as another caller may hold the lock."""
-        return not self._released.is_set() and time.monotonic() < self._expires
-
-    def _send(self, kind: pb.MutationKind, ttl_ms: int = 0) -> bool:
-        mutation = pb.Mutation(kind=kind, key=self.name, expected=pb.Expectation(revision=self.token), ttl_ms=ttl_ms)
-        timeout = min(self._ttl / 2, self._connection.timeout)
-        return self._connection.write(mutation, timeout=timeout).outcome == pb.WRITE_OUTCOME_APPLIED
-
-    def _renew(self) -> None:
-        while not self._released.wait(max(self._ttl / 30, self._expires - self._ttl * 0.6 - time.monotonic())):
-            sent = time.monotonic()
-            if not self.is_held:
-                return
-            with suppress(KvError):
-                is_renewed = self._send(pb.MUTATION_KIND_TOUCH, to_ttl_ms(self._ttl)) and self.is_held
-                self._expires = sent + self._ttl * _TRUSTED_SHARE if is_renewed else -math.inf
-
-    def _release(self) -> bool:
-        """Whether it was held until now. If the cluster is unreachable, the lock expires by itself."""
-        was_held = self.is_held
-        self._released.set()
-        with suppress(KvError):
-            return self._send(pb.MUTATION_KIND_COMPARE_AND_DELETE)
-        return was_held
+        """False as soon as another caller may hold the lock, and in a child process."""
+        return self._lease.is_held
 
 
-@contextmanager
-def hold(connection: Connection, name: bytes, ttl: float, wait: float, owner: str) -> Iterator[Lock]:
-    lock = _acquire(connection, name, ttl, time.monotonic() + wait, owner)
-    try:
-        threading.Thread(target=lock._renew, name="kvstore-lock", daemon=True).start()
-        yield lock
-    finally:
-        was_held = lock._release()
-    if not was_held:
-        raise LockLostError(f"the lock {name!r} was lost before the block ended")
+def lost_in_block(lease: Lease) -> LockLostError:
+    return LockLostError(f"the lock {lease.key!r} was lost before the block ended: {lease.cause_of_loss}")
 
 
-def _acquire(connection: Connection, name: bytes, ttl: float, deadline: float, owner: str) -> Lock:
-    value = f"{owner} #{secrets.token_hex(8)}".encode()
-    put = pb.Mutation(kind=pb.MUTATION_KIND_PUT_LEASE, key=name, value=value, ttl_ms=to_ttl_ms(ttl))
-    while True:
-        sent = time.monotonic()
-        taken = response = connection.write(put)
-        if taken.outcome == pb.WRITE_OUTCOME_APPLIED and time.monotonic() - sent > ttl / 2:
-            # Little of the TTL is left after a slow write.
-            sent, own = time.monotonic(), pb.Expectation(revision=taken.revision)
-            response = connection.write(
-                pb.Mutation(kind=pb.MUTATION_KIND_TOUCH, key=name, expected=own, ttl_ms=put.ttl_ms)
-            )
-        if response.outcome == pb.WRITE_OUTCOME_APPLIED:
-            return Lock(connection, name, taken.revision, ttl, sent)
-        with closing(connection.watch(pb.WatchRequest(start_key=name, end_key=name + b"\0"), deadline)) as batches:
-            if not any(batch.changes and batch.changes[-1].kind != pb.CHANGE_KIND_PUT for batch in batches):
-                raise LockTimeoutError(f"the lock {name!r} is held by another caller")
+class LockAttempt:
+    """One call that wants a lock."""
+
+    def __init__(self, connection: Connection, name: Data, *, ttl: Duration, wait: Duration, owner: str | None) -> None:
+        self._connection = connection
+        self._name = to_bytes(name)
+        self._ttl = to_seconds(ttl)
+        self._deadline = time.monotonic() + to_seconds(wait)
+        self._owner = owner or f"{socket.gethostname()}/{os.getpid()}"
+        self._queue = LockQueue(connection, self._name)
+
+    async def acquire(self, *, fair: bool) -> Lease:
+        must_queue = fair and await self._queue.find_predecessor()
+        if not must_queue and (lease := await self._try_take()):
+            return lease
+        try:
+            if fair and time.monotonic() < self._deadline:
+                await self._queue.join(self._ttl, self._owner)
+            return await self._wait_and_take()
+        except BaseException:
+            if self._queue.ticket is not None:
+                await self._queue.ticket.release(ABORT_SECONDS)
+            raise
+
+    async def _wait_and_take(self) -> Lease:
+        may_be_free = False
+        while True:
+            if self._queue.ticket is not None and (predecessor := await self._queue.find_predecessor()):
+                await self._wait_until_absent(predecessor)
+                may_be_free = True
+                continue
+            if not may_be_free:
+                await self._wait_until_absent(self._name)
+            if lease := await self._try_take():
+                lease.ticket = self._queue.ticket
+                return lease
+            may_be_free = False
+
+    async def _try_take(self) -> Lease | None:
+        lease = Lease(self._connection, self._name, self._ttl, self._owner)
+        return lease if await lease.take() else None
+
+    async def _wait_until_absent(self, key: bytes) -> None:
+        request = pb.WatchRequest(start_key=key, end_key=key + b"\0")
+        with closing(Watch(self._connection, request, self._deadline - time.monotonic())) as watch:
+            try:
+                while batch := await watch.next():
+                    if batch.changes and batch.changes[-1].kind != "put":
+                        return
+            except UnavailableError:
+                if time.monotonic() < self._deadline:
+                    raise
+        if watch.outage:
+            raise LockTimeoutError(f"the lock {self._name!r} was held when a store last responded: {watch.outage}")
+        raise LockTimeoutError(f"the lock {self._name!r} is held by another caller")

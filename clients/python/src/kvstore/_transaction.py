@@ -1,77 +1,124 @@
 """Optimistic transactions, and their retries."""
 
 import inspect
+import os
 import time
-from collections.abc import Callable
-from typing import TypeVar
 
-from ._connection import Connection, back_off
-from ._errors import ConflictError, KvError, LockLostError
+from ._connection import Connection
+from ._errors import ConflictError, InvalidRequestError, KvError, LockLostError
 from ._lock import Lock
+from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._values import Data, Duration, check_of, put_of, to_bytes
+from ._waiting import back_off, run_blocking
 
-T = TypeVar("T")
 
-
-class Transaction:
-    """One run of a transaction's function. Its writes commit together, if no key that it has read has changed."""
+class BaseTransaction:
+    """The reads and writes of one run of a transaction's function."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._writes: dict[bytes, pb.Mutation] = {}
-
-    def get(self, key: Data) -> bytes | None:
-        """Returns the value, with this transaction's own writes; None = the key is absent."""
-        if (written := self._writes.get(to_bytes(key))) is not None:
-            return None if written.kind == pb.MUTATION_KIND_DELETE else written.value
-        read = self._read(to_bytes(key))
-        return read.value if read.found else None
+        self._pid = os.getpid()
+        self._has_ended = False
 
     def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
         """Sets the key at the commit."""
+        self._check_open()
         self._writes[to_bytes(key)] = put_of(key, value, ttl)
 
     def delete(self, key: Data) -> None:
         """Deletes the key at the commit."""
+        self._check_open()
         self._writes[to_bytes(key)] = pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key))
 
-    def require(self, lock: Lock) -> None:
-        """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
-        if self._read(lock.name).revision != lock.token:
-            raise LockLostError(f"the lock {lock.name!r} has expired or was released")
+    async def _get(self, key: Data) -> bytes | None:
+        self._check_open()
+        if (written := self._writes.get(to_bytes(key))) is not None:
+            return None if written.kind == pb.MUTATION_KIND_DELETE else written.value
+        read = await self._read(to_bytes(key))
+        return read.value if read.found else None
 
-    def _read(self, key: bytes) -> pb.GetResponse:
+    async def _require(self, lock: Lock) -> None:
+        self._check_open()
+        read = await self._read(lock.name)
+        if read.revision != lock.token or read.value != lock._lease.value:
+            raise LockLostError(f"the lock {lock.name!r} has expired or was released: {lock._lease.cause_of_loss}")
+
+    async def _read(self, key: bytes) -> pb.GetResponse:
         if key not in self._reads:
-            self._reads[key] = self._connection.call("Get", pb.GetRequest(key=key), pb.GetResponse)
+            # Concurrent reads of one key must all return the revision that the commit checks.
+            self._reads.setdefault(key, await self._connection.read(key))
         return self._reads[key]
 
-    def _commit(self) -> bool:
+    def _check_open(self) -> None:
+        check_not_forked(self._pid, "transaction")
+        if self._has_ended:
+            raise InvalidRequestError("the transaction has ended: use it only until its function returns")
+
+    def _end(self) -> None:
+        self._has_ended = True
+
+    async def _commit(self, result: object) -> bool:
+        """False = a conflict."""
+        self._check_open()
+        self._end()
+        if self._is_deferred_work(result):
+            if inspect.iscoroutine(result):
+                result.close()
+            raise TypeError(
+                f"the transaction's function returned a {type(result).__name__}, which would not run before the "
+                "commit: use a plain function, or await all work in a transaction of kvstore.aio"
+            )
+        return await self._send()
+
+    async def _abort(self, error: Exception) -> bool:
+        """False = a conflict: the function may have failed on reads from different moments."""
+        self._end()
+        self._writes.clear()
+        return isinstance(error, KvError) or await self._send()
+
+    def _is_deferred_work(self, result: object) -> bool:
+        if inspect.isgenerator(result):
+            # A generator expression that does not refer to the transaction is an ordinary result.
+            variables = inspect.getgeneratorlocals(result).values()
+            return result.__name__ != "<genexpr>" or any(variable is self for variable in variables)
+        return inspect.isawaitable(result) or inspect.isasyncgen(result)
+
+    async def _send(self) -> bool:
         if not self._writes and len(self._reads) < 2:
             return True
         checks = [check_of(key, read.revision if read.found else None) for key, read in self._reads.items()]
         request = pb.TransactRequest(mutations=[*checks, *self._writes.values()])
-        response = self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
+        response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
 
-def run(connection: Connection, function: Callable[[Transaction], T]) -> T:
-    if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
-        raise TypeError("a transaction is a plain function: the body of this one would not run before the commit")
-    deadline, attempt = time.monotonic() + connection.timeout, 0
-    while time.monotonic() < deadline:
-        transaction = Transaction(connection)
-        try:
-            result = function(transaction)
-        except Exception as error:
-            # The function may have failed on reads from different moments. Then it runs again.
-            transaction._writes.clear()
-            if isinstance(error, KvError) or transaction._commit():
-                raise
-        else:
-            if transaction._commit():
-                return result
-        attempt += 1
-        time.sleep(back_off(min(attempt, 6)))
-    raise ConflictError(f"the transaction conflicted with other writes {attempt} times in {connection.timeout:g} s")
+class Transaction(BaseTransaction):
+    """One run of a transaction's function. Its writes commit together, if no key that it has read has changed."""
+
+    def get(self, key: Data) -> bytes | None:
+        """Returns the value, with this transaction's own writes; None = the key is absent."""
+        return run_blocking(self._get(key))
+
+    def require(self, lock: Lock) -> None:
+        """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
+        run_blocking(self._require(lock))
+
+
+class Conflicts:
+    """Spaces the runs of a transaction, and ends them at the client's timeout."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._deadline = time.monotonic() + connection.timeout
+        self._count = 0
+
+    async def pause(self) -> None:
+        self._count += 1
+        await self._connection.closed.wait(back_off(min(self._count, 6)))
+        if time.monotonic() >= self._deadline:
+            raise ConflictError(
+                f"the transaction conflicted with other writes {self._count} times in {self._connection.timeout:g} s"
+            )

@@ -1,0 +1,52 @@
+"""The classification of failed attempts."""
+
+from dataclasses import dataclass, field
+
+import grpc
+
+from ._errors import AccessDeniedError, InvalidRequestError, KvError, WrongValueError
+
+_FINAL: dict[str, type[KvError]] = {
+    "invalid": InvalidRequestError,
+    "unauthenticated": AccessDeniedError,
+    "denied": AccessDeniedError,
+    "wrong_value": WrongValueError,
+    "corrupt": KvError,
+    "disk_full": KvError,
+}
+
+
+@dataclass(frozen=True)
+class Failure:
+    """One failed attempt. `kind` is one of the gateway's, or "unreachable" if nothing was sent."""
+
+    kind: str
+    reason: str
+    trailers: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the same request would fail again, on any store."""
+        return self.kind in _FINAL
+
+    @property
+    def is_denial(self) -> bool:
+        return _FINAL.get(self.kind) is AccessDeniedError
+
+    def to_error(self) -> KvError:
+        return _FINAL[self.kind](self.reason)
+
+
+def to_failure(error: grpc.RpcError) -> Failure:
+    """Unless a store or gRPC says otherwise, an attempt is in doubt."""
+    trailers = dict(error.trailing_metadata() or ())
+    reason = error.details() or error.code().name
+    if "kv-error" in trailers:
+        return Failure(trailers["kv-error"], reason, trailers)
+    if error.code() == grpc.StatusCode.UNIMPLEMENTED:
+        return Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
+    if reason.startswith(("failed to connect to all addresses", "DNS resolution failed", "errors resolving")):
+        return Failure("unreachable", reason)
+    if reason.startswith("a message is over the limit"):
+        return Failure("invalid", reason)
+    return Failure("in_doubt", reason, trailers)

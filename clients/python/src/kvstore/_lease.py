@@ -1,0 +1,171 @@
+"""The lease of a lock, or of a ticket in its queue.
+
+One thread takes, renews and deletes the key, and the caller only signals and waits. So neither a cancellation nor a
+blocked event loop can leave a step half done. The TTL counts from when a write was first sent.
+"""
+
+import logging
+import math
+import os
+import secrets
+import time
+
+from ._connection import Connection
+from ._errors import InDoubtError, KvError
+from ._process import check_not_forked
+from ._proto import kv_pb2 as pb
+from ._values import to_ttl_ms
+from ._waiting import Signal, run_in_thread
+
+# The rest of the TTL allows for clocks that run at different rates.
+_TRUSTED_SHARE = 0.95
+_RETRY_SECONDS_MAX = 2
+
+# How long a caller that fails or is cancelled waits for the delete, which then continues in the background.
+ABORT_SECONDS = 1
+
+_log = logging.getLogger("kvstore")
+
+
+class Lease:
+    def __init__(self, connection: Connection, key: bytes, ttl: float, owner: str) -> None:
+        self.key = key
+        self.value = f"{owner} #{secrets.token_hex(8)}".encode()
+        self.ticket: Lease | None = None  # Ends with this lease.
+        self._connection = connection
+        self._ttl = ttl
+        self._ttl_ms = to_ttl_ms(ttl)
+        self._timeout = min(ttl / 2, connection.timeout)
+        self._pid = os.getpid()
+        self._released = Signal()
+
+        # Only the lease's thread writes these.
+        self.revision = 0
+        self._renewed = -math.inf
+        self._take_error: Exception | None = None
+        self._problem = ""
+        self._was_deleted: bool | None = None
+        self._decided = Signal()
+        self._ended = Signal()
+
+    @property
+    def is_held(self) -> bool:
+        return not self._released.is_set and self._seconds_left() > 0
+
+    @property
+    def cause_of_loss(self) -> str:
+        if self._pid != os.getpid():
+            return "it stays with the parent process after a fork"
+        if self._problem:
+            return self._problem
+        if self._seconds_left() <= 0:
+            return "it was not renewed within its TTL, as when the process is paused"
+        return "its key has expired or was deleted"
+
+    async def take(self) -> bool:
+        """False = another caller holds the key."""
+        try:
+            run_in_thread("kvstore-lock", self._run())
+            await self._decided.wait()
+            check_not_forked(self._pid, "lock wait")
+            if self._take_error is not None:
+                raise self._take_error
+        except BaseException:
+            await self.release(ABORT_SECONDS)
+            raise
+        return self.revision != 0
+
+    async def release(self, seconds: float = math.inf) -> bool:
+        """Returns whether the lease was held until now. If the cluster is unreachable, the key expires by itself."""
+        if self._pid != os.getpid():
+            return False
+        was_held = self.is_held
+        self._released.set()
+        # A renewal may be in progress before the delete.
+        deadline = time.monotonic() + min(seconds, 2 * self._timeout)
+        if self.ticket is not None:
+            await self.ticket.release(seconds)
+        await self._ended.wait(deadline - time.monotonic())
+        return was_held if self._was_deleted is None else self._was_deleted
+
+    def _seconds_left(self) -> float:
+        if self._pid != os.getpid():
+            return 0
+        return self._renewed + self._ttl * _TRUSTED_SHARE - time.monotonic()
+
+    async def _run(self) -> None:
+        try:
+            await self._put()
+        except Exception as error:
+            self._take_error = error
+        self._decided.set()
+        if self.revision and self._take_error is None:
+            await self._keep()
+        if self.revision or isinstance(self._take_error, InDoubtError):
+            await self._delete()
+        self._ended.set()
+
+    async def _put(self) -> None:
+        check_not_forked(self._pid, "lock wait")
+        sent = time.monotonic()
+        put = pb.Mutation(kind=pb.MUTATION_KIND_PUT_LEASE, key=self.key, value=self.value, ttl_ms=self._ttl_ms)
+        response = await self._connection.write(put)
+        if response.outcome != pb.WRITE_OUTCOME_APPLIED:
+            return
+        self.revision = response.revision
+        if time.monotonic() - sent > self._ttl / 2:
+            # Little of the TTL is left after a slow write.
+            sent = time.monotonic()
+            if not await self._write_own(pb.MUTATION_KIND_TOUCH, self._connection.timeout, self._ttl_ms):
+                self.revision = 0
+        self._renewed = sent
+
+    async def _keep(self) -> None:
+        failures = 0
+        while not await self._released.wait(self._seconds_to_renewal(failures)) and self.is_held:
+            failures = 0 if await self._try_renew() else failures + 1
+        # Under gevent this thread is a greenlet, which a fork copies.
+        if not self._released.is_set and self._pid == os.getpid():
+            _log.error("the lock %r is lost: %s", self.key, self.cause_of_loss)
+            if self.ticket is not None:
+                await self.ticket.release()
+            await self._released.wait()
+
+    def _seconds_to_renewal(self, failures: int) -> float:
+        if failures:
+            return min(0.05 * failures, self._ttl / 30, _RETRY_SECONDS_MAX)
+        return self._renewed + self._ttl / 3 - time.monotonic()
+
+    async def _try_renew(self) -> bool:
+        sent = time.monotonic()
+        try:
+            is_own = await self._write_own(pb.MUTATION_KIND_TOUCH, self._timeout, self._ttl_ms)
+        except Exception as error:
+            if not self._problem:
+                _log.warning("the renewal of the lock %r failed, retrying: %s", self.key, error)
+            self._problem = f"its renewal failed with {type(error).__name__}: {error}"
+            return False
+        if self._seconds_left() <= 0:
+            return False
+        if not is_own:
+            self._problem = "its key has expired or was deleted"
+            self._renewed = -math.inf
+            return False
+        if self._problem:
+            _log.info("the renewal of the lock %r has resumed", self.key)
+        self._problem = ""
+        self._renewed = sent
+        return True
+
+    async def _delete(self) -> None:
+        try:
+            if self._pid == os.getpid():
+                self._was_deleted = await self._write_own(pb.MUTATION_KIND_COMPARE_AND_DELETE, self._timeout)
+        except KvError as error:
+            _log.warning("the lock %r could not be released, and expires within its TTL: %s", self.key, error)
+
+    async def _write_own(self, kind: pb.MutationKind, timeout: float, ttl_ms: int = 0) -> bool:
+        # Unlike the revision, the value is known after a put in doubt, and does not recur in a replaced cluster.
+        mutation = pb.Mutation(kind=kind, key=self.key, expected=pb.Expectation(value=self.value), ttl_ms=ttl_ms)
+        response = await self._connection.write(mutation, timeout=timeout)
+        return response.outcome == pb.WRITE_OUTCOME_APPLIED

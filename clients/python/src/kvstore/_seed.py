@@ -1,0 +1,150 @@
+"""Single attempts at one address, on a gRPC channel that opens on demand."""
+
+import os
+import time
+from weakref import WeakSet
+
+import grpc
+
+from ._credentials import Headers, PemFiles
+from ._failure import Failure, to_failure
+from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
+from ._waiting import Signal, is_blocking, run_in_thread
+
+_OPTIONS = [
+    ("grpc.max_receive_message_length", 32 << 20),
+    ("grpc.enable_http_proxy", 0),
+    # A new channel must not inherit the connection or the backoff of an old one.
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1000),
+    # Despite its name, this is the timeout for connecting.
+    ("grpc.min_reconnect_backoff_ms", CONNECT_SECONDS_MAX * 1000),
+    ("grpc.keepalive_time_ms", 4000),
+    ("grpc.keepalive_timeout_ms", 5000),
+    ("grpc.http2.ping_timeout_ms", 5000),
+    ("grpc.http2.max_pings_without_data", 0),
+]
+
+_REOPEN_SECONDS_MIN = 0.5
+_CLOSED = Failure("unreachable", "the connection was closed")
+NO_RESPONSE = Failure("in_doubt", "no response in time")
+
+
+class Seed:
+    def __init__(self, address: str, pem_files: PemFiles | None) -> None:
+        self.address = address
+        self._pem_files = pem_files
+        self._channel: grpc.Channel | None = None
+        self._channels_in_use = WeakSet[grpc.Channel]()
+        self._opened = 0.0
+        self._is_closed = False
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._channel = None
+        with process.calling_grpc():
+            while self._channels_in_use:
+                self._channels_in_use.pop().close()
+
+    def reconnect(self) -> None:
+        """Replaces a channel that failed to connect: by itself, grpcio 1.51 can take half a minute to recover."""
+        if time.monotonic() - self._opened > _REOPEN_SECONDS_MIN:
+            self._channel = None
+
+    async def call(self, method: str, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
+        channel = self._open()
+        try:
+            with process.calling_grpc():
+                send = channel.unary_unary(f"/kv.v1.Gateway/{method}")
+                # Blocking in gRPC is fastest, but would occupy one of the ten threads of gevent's pool.
+                if is_blocking.get() and not uses_gevent():
+                    return bytes(send(body, timeout=seconds, metadata=headers))
+                call = send.future(body, timeout=seconds, metadata=headers)
+        except grpc.RpcError as error:
+            return to_failure(error)
+        except ValueError as error:
+            return _CLOSED if str(error).startswith("Cannot invoke RPC") else Failure("in_doubt", str(error))
+        return await _result_of(call, seconds)
+
+    def stream(self, method: str, body: bytes, headers: Headers) -> "Stream | Failure":
+        channel = self._open()
+        try:
+            with process.calling_grpc():
+                return Stream(channel, channel.unary_stream(f"/kv.v1.Gateway/{method}")(body, metadata=headers))
+        except ValueError:
+            return _CLOSED
+
+    def _open(self) -> grpc.Channel:
+        channel = self._channel
+        if channel is None or not process.is_open(channel):
+            channel = process.open(self._create_channel)
+            self._channel = channel
+            self._channels_in_use.add(channel)
+            self._opened = time.monotonic()
+            if self._is_closed:
+                channel.close()
+        return channel
+
+    def _create_channel(self) -> grpc.Channel:
+        if self._pem_files is None:
+            return grpc.insecure_channel(self.address, _OPTIONS)
+        return grpc.secure_channel(self.address, grpc.ssl_channel_credentials(*self._pem_files), _OPTIONS)
+
+
+async def _result_of(call: grpc.Future, seconds: float) -> bytes | Failure:
+    done = Signal()
+    call.add_done_callback(lambda _: done.set())
+    try:
+        if not await done.wait(seconds):
+            return NO_RESPONSE
+        return bytes(call.result()) if call.code() == grpc.StatusCode.OK else to_failure(call)
+    finally:
+        call.cancel()
+
+
+class Stream:
+    """The responses of a call. A thread reads one ahead, because a read of gRPC blocks and takes no timeout."""
+
+    def __init__(self, channel: grpc.Channel, call: grpc.Call) -> None:
+        self._channel = channel  # Only a referenced channel is closed with its client, or before a fork.
+        self._call = call
+        self._pid = os.getpid()
+        self._next: bytes | Failure = _CLOSED
+        self._arrived = Signal()
+        self._taken = Signal()
+        self._is_closed = False
+        run_in_thread("kvstore-watch", self._read_ahead())
+
+    async def read(self, seconds: float) -> bytes | Failure:
+        """Returns the next response. A failure ends the stream."""
+        if not await self._arrived.wait(seconds):
+            return NO_RESPONSE
+        response = self._next
+        self._arrived = Signal()
+        self._taken.set()
+        return response
+
+    def close(self) -> None:
+        if self._pid == os.getpid():
+            self._is_closed = True
+            self._taken.set()
+            self._call.cancel()
+
+    async def _read_ahead(self) -> None:
+        while True:
+            self._next = self._receive()
+            self._taken = Signal()
+            self._arrived.set()
+            if self._is_closed or isinstance(self._next, Failure):
+                return
+            await self._taken.wait()
+
+    def _receive(self) -> bytes | Failure:
+        with process.calling_grpc():
+            try:
+                return bytes(next(self._call))
+            except grpc.RpcError as error:
+                return to_failure(error)
+            except (StopIteration, ValueError):
+                return _CLOSED

@@ -1,0 +1,96 @@
+"""A watch that resumes from its cursor after a failure."""
+
+import logging
+import math
+import os
+import time
+
+from ._connection import Connection, Retries
+from ._credentials import Headers
+from ._failure import Failure
+from ._process import check_not_forked
+from ._proto import kv_pb2 as pb
+from ._seed import NO_RESPONSE, Stream
+from ._values import Batch, to_batch
+
+_log = logging.getLogger("kvstore")
+
+
+class Watch:
+    """With a cursor, given or received, it waits through outages. Without one it fails after the client's timeout."""
+
+    def __init__(self, connection: Connection, request: pb.WatchRequest, duration: float) -> None:
+        self._connection = connection
+        self._request = request
+        self._ends = time.monotonic() + duration
+        self._pid = os.getpid()
+        self._retries = Retries(connection, connection.timeout)
+        self._has_response = False
+        self._seed = connection.current
+        self._credentials: Headers = []
+        self._stream: Stream | None = None
+
+    @property
+    def outage(self) -> str:
+        """Why the watch is not following; empty = no failure is known."""
+        return self._retries.reasons()
+
+    def close(self) -> None:
+        if self._stream is not None:
+            self._stream.close()
+            self._stream = None
+
+    async def next(self) -> Batch | None:
+        """None = the duration has passed, or the client is closed."""
+        while time.monotonic() < self._deadline() and not self._connection.closed.is_set:
+            check_not_forked(self._pid, "watch")
+            was_following = self._stream is not None
+            outcome = await self._read()
+            if isinstance(outcome, bytes):
+                return self._accept(pb.WatchResponse.FromString(outcome))
+            self.close()
+            if outcome is NO_RESPONSE and self._has_response:
+                break
+            if was_following:
+                self._retries = Retries(self._connection, self._connection.timeout)
+            await self._recover(outcome)
+        if self._retries.count and not self._has_response and not self._connection.closed.is_set:
+            raise self._retries.to_error("no store served the watch in time")
+        return None
+
+    def _deadline(self) -> float:
+        return min(self._ends, math.inf if self._request.cursor else self._retries.deadline)
+
+    async def _read(self) -> bytes | Failure:
+        if self._stream is None:
+            self._seed = self._connection.current
+            self._credentials = self._connection.token.headers()
+            opened = self._seed.stream("Watch", self._request.SerializeToString(), self._credentials)
+            if isinstance(opened, Failure):
+                return opened
+            self._stream = opened
+        return await self._stream.read(self._read_seconds())
+
+    def _read_seconds(self) -> float:
+        left = self._deadline() - time.monotonic()
+        if not self._has_response and self._retries.count == 0:
+            # A duration that is shorter than a round trip must not look like an outage.
+            left = max(left, self._retries.attempt_seconds())
+        return left if self._request.cursor else min(left, self._retries.attempt_seconds())
+
+    def _accept(self, response: pb.WatchResponse) -> Batch:
+        if self._retries.count > len(self._connection.seeds):
+            _log.info("the watch of %r has resumed", self._request.start_key)
+        self._retries = Retries(self._connection, self._connection.timeout)
+        self._request.cursor = response.cursor
+        self._has_response = True
+        return to_batch(response)
+
+    async def _recover(self, failure: Failure) -> None:
+        self._retries.record(self._seed, failure)
+        # A slow reader finds a denial late, when the right may be back.
+        if not (failure.is_denial and self._retries.count == 1):
+            self._retries.raise_if_final(failure, self._credentials)
+        if self._retries.count == len(self._connection.seeds) + 1:
+            _log.warning("no store serves the watch of %r, retrying: %s", self._request.start_key, self.outage)
+        await self._retries.pause(failure, self._deadline())

@@ -1,0 +1,187 @@
+"""The client for asyncio. Results, errors and Tls are those of `kvstore`."""
+
+import inspect
+import math
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager, closing
+from typing import Self, TypeVar
+
+from ._connection import Connection
+from ._credentials import Tls, TokenSource
+from ._lock import Lock, LockAttempt, lost_in_block
+from ._proto import kv_pb2 as pb
+from ._scan import KEYS_PER_CALL, Scan
+from ._transaction import BaseTransaction, Conflicts
+from ._values import Batch, Data, Duration, Entry, check_of, put_of, to_bytes, to_entry, to_range, to_seconds, to_ttl_ms
+from ._watch import Watch
+
+__all__ = ["Client", "Transaction"]
+
+T = TypeVar("T")
+
+
+class Transaction(BaseTransaction):
+    """One run of a transaction's function. Await `get` and `require`; `put` and `delete` only buffer a write."""
+
+    async def get(self, key: Data) -> bytes | None:
+        """Returns the value, with this transaction's own writes; None = the key is absent."""
+        return await self._get(key)
+
+    async def require(self, lock: Lock) -> None:
+        """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
+        await self._require(lock)
+
+
+class Client:
+    """A client of one cluster, with the arguments and methods of `kvstore.Client`. Any event loop can use it.
+
+    A cancelled write takes effect once or not at all. A cancelled task releases its lock and its place in a queue.
+    """
+
+    def __init__(
+        self,
+        seeds: str | Sequence[str],
+        *,
+        timeout: Duration = 10,
+        tls: Tls | None = None,
+        token: str | Callable[[], str] | None = None,
+    ) -> None:
+        addresses = seeds.replace(",", " ").split() if isinstance(seeds, str) else list(seeds)
+        self._connection = Connection(addresses, to_seconds(timeout), tls, TokenSource(token))
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Closes the connections. Watches end, and operations in progress fail."""
+        self._connection.close()
+
+    async def get(self, key: Data) -> bytes | None:
+        """Returns the value; None = the key is absent."""
+        entry = await self.get_entry(key)
+        return entry.value if entry else None
+
+    async def get_entry(self, key: Data) -> Entry | None:
+        """Returns the value with its revision and TTL; None = the key is absent."""
+        read = await self._connection.read(to_bytes(key))
+        return to_entry(to_bytes(key), read) if read.found else None
+
+    async def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Returns the values in the order of the keys. Use a transaction to read them at one point in time."""
+        if isinstance(keys, str):
+            raise TypeError("multi_get takes a list of keys")
+        wanted, values = list(map(to_bytes, keys)), list[bytes | None]()
+        while rest := wanted[len(values) : len(values) + KEYS_PER_CALL]:
+            response = await self._connection.call("MultiGet", pb.MultiGetRequest(keys=rest), pb.MultiGetResponse)
+            values += (read.value if read.found else None for read in response.results)
+        return values
+
+    async def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> int:
+        """Sets the key, and returns its new revision."""
+        response = await self._connection.write(put_of(key, value, ttl))
+        return response.revision
+
+    async def compare_and_put(
+        self, key: Data, value: Data, *, expected: Entry | Data | None, ttl: Duration | None = None
+    ) -> bool:
+        """Sets the key if it still has the entry's revision, has the expected value, or is absent (None)."""
+        if isinstance(expected, Entry):
+            check = check_of(key, expected.revision)
+        else:
+            check = check_of(key, None if expected is None else to_bytes(expected))
+        response = await self._connection.write(check, put_of(key, value, ttl))
+        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+
+    async def delete(self, key: Data) -> None:
+        """Deletes the key. A missing key is not an error."""
+        await self._connection.write(pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key)))
+
+    async def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""
+        add = pb.Mutation(kind=pb.MUTATION_KIND_ADD, key=to_bytes(key), number=by, ttl_ms=to_ttl_ms(ttl))
+        response = await self._connection.write(add)
+        return int(response.results[0].value)
+
+    async def next_sequence(self, key: Data, count: int = 1) -> range:
+        """Allocates the next numbers of the key's sequence, which starts at 0."""
+        taken = await self._connection.write(
+            pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE, key=to_bytes(key), number=count)
+        )
+        return range(taken.results[0].start, taken.results[0].start + count)
+
+    async def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+    ) -> AsyncIterator[Entry]:
+        """Yields the keys with a prefix, or from `start` to before `end`. It reads a page at a time."""
+        scan = Scan(self._connection, to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
+        while rows := await scan.next():
+            for row in rows:
+                yield row
+
+    async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
+        """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
+        conflicts = Conflicts(self._connection)
+        while True:
+            transaction = Transaction(self._connection)
+            try:
+                returned = function(transaction)
+                result: T = await returned if inspect.isawaitable(returned) else returned
+            except Exception as error:
+                if await transaction._abort(error):
+                    raise
+            else:
+                if await transaction._commit(result):
+                    return result
+            finally:
+                transaction._end()
+            await conflicts.pause()
+
+    @asynccontextmanager
+    async def lock(
+        self, name: Data, *, ttl: Duration = 10, wait: Duration = math.inf, owner: str | None = None, fair: bool = False
+    ) -> AsyncIterator[Lock]:
+        """Holds a lock for an `async with` block, and renews it. The lock expires one TTL after its holder crashes.
+
+        Callers that pass `fair` get the lock in the order of their arrival.
+        Raises LockTimeoutError after `wait`, and LockLostError at the end of the block if the lock was lost.
+        """
+        attempt = LockAttempt(self._connection, name, ttl=ttl, wait=wait, owner=owner)
+        lease = await attempt.acquire(fair=fair)
+        try:
+            yield Lock(lease)
+        finally:
+            was_held = await lease.release()
+        if not was_held:
+            raise lost_in_block(lease)
+
+    async def watch(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        cursor: str | None = None,
+        from_now: bool = False,
+        keys_only: bool = False,
+        duration: Duration = math.inf,
+    ) -> AsyncGenerator[Batch, None]:
+        """Yields the rows of a range and then its changes, through outages. It starts with the first iteration.
+
+        With `from_now`, every write that begins after the first batch with `is_current` is delivered.
+        Raises UnavailableError if no store responds within `duration` or, without a cursor, the client's timeout.
+        """
+        request = pb.WatchRequest(cursor=cursor, from_now=from_now, keys_only=keys_only)
+        request.start_key, request.end_key = to_range(prefix, start, end)
+        with closing(Watch(self._connection, request, to_seconds(duration))) as watch:
+            while batch := await watch.next():
+                yield batch
