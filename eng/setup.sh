@@ -56,6 +56,8 @@ missing_packages() {
     command -v ip >/dev/null 2>&1 || echo iproute2
     command -v curl >/dev/null 2>&1 || echo curl
     /usr/bin/python3 -c 'import ensurepip, wheel' 2>/dev/null || printf '%s\n' python3-venv python3-wheel
+    /usr/bin/python3 -c 'import aiohttp, gevent, gunicorn' 2>/dev/null ||
+      printf '%s\n' python3-{aiohttp,gevent,gunicorn}
     command -v socat >/dev/null 2>&1 || echo socat
     command -v systemd-analyze >/dev/null 2>&1 || echo systemd
   fi
@@ -133,9 +135,11 @@ install_node_modules() {
     say "npm could not install what $from needs, and its tests are skipped (whole output: $log)"
 }
 
-# Installs programs that Debian lacks from conda-forge. Without micromamba they have to be in PATH.
+# Installs programs that Debian lacks from conda-forge, into the directory of artifacts/tools that is named first.
+# Without micromamba they have to be in PATH.
 install_programs() {
-  local folder=$PWD/artifacts/tools/$purpose log=artifacts/micromamba.log
+  local folder=$PWD/artifacts/tools/$1 log=artifacts/micromamba.log
+  shift
   if [ ! -x "$folder/bin/${1%%=*}" ] && command -v micromamba >/dev/null; then
     micromamba create -y -p "$folder" --override-channels -c conda-forge "$@" >"$log" 2>&1 </dev/null ||
       report_missing "micromamba could not install $* (whole output: $log)"
@@ -151,11 +155,12 @@ case "$purpose" in
     ;;
   long)
     install_node_modules tests/browser artifacts/browser
-    install_programs grpcurl
+    install_programs long grpcurl
+    install_programs python python 'grpcio>=1.83' protobuf aiohttp gevent gunicorn
     ;;
   lint)
     install_node_modules tests/browser artifacts/browser
-    install_programs ruff=0.16 mypy=2 types-protobuf
+    install_programs lint ruff=0.16 mypy=2 types-protobuf
     ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.

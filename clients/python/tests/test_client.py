@@ -10,10 +10,9 @@ from datetime import timedelta
 from unittest import mock
 
 import grpc
+from support import SEEDS, address_of, run_program
 
 import kvstore
-
-SEEDS = os.environ["KVCTL_SEEDS"]
 
 
 class LosingProxy(grpc.GenericRpcHandler):
@@ -154,3 +153,37 @@ class ClientTests(unittest.TestCase):
             "PEM": lambda: self.connect(SEEDS, tls=kvstore.Tls(__file__)),
         }.items():
             self.assertRaisesRegex(kvstore.InvalidRequestError, cause, call)
+
+    def test_transaction_rejects_writes_that_would_miss_the_commit(self):
+        async def save(tx):
+            tx.put("dropped", "1")
+
+        def generate(tx):
+            yield tx.put("dropped", "1")
+
+        for function in (save, generate, lambda tx: save(tx), lambda tx: (tx.put(key, "1") for key in ["dropped"])):
+            self.assertRaisesRegex(TypeError, "before the commit", self.kv.transact, function)
+        ended = self.kv.transact(lambda tx: tx)
+        self.assertRaisesRegex(kvstore.InvalidRequestError, "ended", ended.put, "dropped", "1")
+        self.assertRaisesRegex(kvstore.InvalidRequestError, "ended", ended.delete, "dropped")
+        self.assertEqual(list(self.kv.transact(lambda tx: (value for value in [tx.get("dropped")]))), [None])
+
+    def test_watch_that_reaches_no_store_fails(self):
+        frozen = address_of(self.enterContext(socket.create_server(("127.0.0.1", 0))))
+        self.assertRaises(kvstore.UnavailableError, list, self.connect(frozen, timeout=0.1).watch())
+        self.assertRaises(kvstore.UnavailableError, list, self.connect(self.closed_port()).watch(duration=0.1))
+
+    def test_keeps_the_last_good_token(self):
+        kv = self.connect(SEEDS, token=mock.Mock(side_effect=["valid", FileNotFoundError("app.token"), ""]))
+        with self.assertLogs("kvstore") as logs:
+            self.assertEqual([kv.add("last-good") for _ in range(3)], [1, 2, 3])
+        [warning] = logs.output
+        self.assertIn("app.token", warning)
+
+    def test_ignores_a_web_proxy(self):
+        proxies = dict.fromkeys(["http_proxy", "https_proxy", "grpc_proxy"], f"http://{self.closed_port()}")
+        with mock.patch.dict(os.environ, proxies, no_proxy=""):
+            self.assertIsNone(self.connect(SEEDS).get("none"))
+
+    def test_child_works_and_never_acts_for_its_parent(self):
+        run_program("forks.py", "1")

@@ -24,6 +24,12 @@ public sealed class PythonPackageTests
         Assert.True(readme.Contains(Convert.ToHexStringLower(current)), "run eng/python-messages.sh");
     }
 
+    /// <summary>With Debian's grpcio, the oldest that the package accepts, and with conda-forge's newest.</summary>
+    [Long]
+    [Fact]
+    public Task ItsFaultAndDeploymentTests_Pass() =>
+        Task.WhenAll(RunAllTestsAsync("/usr/bin/python3"), RunAllTestsAsync("artifacts/tools/python/bin/python"));
+
     /// <summary>grpcio and protobuf are the system's, so that the test needs no package index.</summary>
     [Long]
     [Theory]
@@ -48,5 +54,23 @@ public sealed class PythonPackageTests
             cluster.Stores);
 
         Assert.Contains("put b'user/ann' b'Anna'", printed);
+    }
+
+    private static async Task RunAllTestsAsync(string python)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1);
+        string missing = await Examples.RunAsync(
+            "bash", $"{python} -W ignore -c 'import aiohttp, gevent, grpc, gunicorn' || true", cluster.Stores);
+        OptionalTool.Require(missing.Length == 0, $"run eng/setup.sh --long: {missing}");
+
+        string printed = await Examples.RunAsync(
+            "bash",
+            $"""
+            export KVSERVER='{Programs.KvServer}' KVCTL='{Programs.KvCtl}'
+            {python} -m unittest discover clients/python/tests '*test_*.py'
+            """,
+            cluster.Stores);
+
+        Assert.Matches(@"Ran [1-9]\d* tests", printed);
     }
 }

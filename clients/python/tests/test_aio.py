@@ -1,0 +1,83 @@
+"""The asyncio client, and fair locks."""
+
+import asyncio
+import inspect
+import threading
+import unittest
+
+from support import PATIENCE, SEEDS
+
+import kvstore.aio
+
+
+class AioTests(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.kv = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
+
+    async def wait_for_keys(self, prefix, count):
+        async with asyncio.timeout(PATIENCE):
+            while len(keys := [row.key async for row in self.kv.scan(prefix)]) != count:
+                await asyncio.sleep(0.01)
+        return keys
+
+    async def take_turn(self, name):
+        async with self.kv.lock(name, ttl=600, fair=True) as lock:
+            return lock.token
+
+    def test_both_clients_have_the_same_methods(self):
+        def methods(client):
+            return {
+                name: [(each.name, each.kind, each.default) for each in inspect.signature(method).parameters.values()]
+                for name, method in vars(client).items()
+                if not name.startswith("_")
+            }
+
+        self.assertEqual(methods(kvstore.aio.Client), methods(kvstore.Client))
+
+    async def test_concurrent_transactions_reach_a_watch(self):
+        async def increment(tx):
+            await tx.require(lock)
+            tx.put("aio/sum", str(int(await tx.get("aio/sum")) + 1))
+
+        batches = self.kv.watch("aio/sum", duration=PATIENCE)
+        await anext(batches)
+        await self.kv.transact(lambda tx: tx.put("aio/sum", "0"))
+        async with self.kv.lock("aio/lock", ttl=600) as lock:
+            await asyncio.gather(*(self.kv.transact(lambda tx: increment(tx)) for _ in range(4)))
+        await anext(change async for batch in batches for change in batch.changes if change.value == b"4")
+
+    async def test_fair_waiters_queue_behind_a_foreign_ticket_and_skip_a_cancelled_one(self):
+        foreign = "aio/fair#waiting/00000000000000ff-00000000"
+        await self.kv.put(foreign, "another client")
+        waiters = []
+        for count in range(2, 6):
+            waiters.append(asyncio.create_task(self.take_turn("aio/fair")))
+            tickets = await self.wait_for_keys("aio/fair#", count)
+        self.assertRegex(tickets[-1], rb"#waiting/0000000000000103-[0-9a-f]{8}$")
+        waiters.pop(1).cancel()
+        await self.wait_for_keys("aio/fair#", 4)
+        await self.kv.delete(foreign)
+        tokens = await asyncio.gather(*waiters)
+        self.assertEqual(tokens, sorted(tokens))
+        await self.wait_for_keys("aio/fair", 0)
+
+    async def test_name_that_is_too_long_for_tickets_waits_unfairly(self):
+        for length in (8170, 8192):
+            await asyncio.gather(self.take_turn("a" * length), self.take_turn("a" * length))
+
+    async def test_lock_that_is_granted_after_a_cancellation_is_released(self):
+        cancelled = threading.Event()
+
+        def delay_the_request():
+            cancelled.wait(PATIENCE)
+
+        batches = self.kv.watch("aio/late", duration=PATIENCE)
+        await anext(batches)
+        async with kvstore.aio.Client(SEEDS, timeout=PATIENCE, token=delay_the_request) as slow:
+            task = asyncio.create_task(slow.lock("aio/late", ttl=600).__aenter__())
+            while not task.done():
+                await asyncio.sleep(0)
+                task.cancel()
+            cancelled.set()
+            await anext(change async for batch in batches for change in batch.changes if change.kind == "delete")
