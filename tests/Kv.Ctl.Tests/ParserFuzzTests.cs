@@ -172,6 +172,7 @@ public sealed class ParserFuzzTests : IDisposable
             """u8.ToArray();
         string path = Path.Combine(_folder, "policy.json");
         Assert.Equal(3, Read(policy).Roles[0].Grants.Count);
+        Assert.Throws<CtlException>(() => Read([.. """{"kvstore_backup":1,"ac\ud800ess":{}}"""u8]));
         return Fuzzer.RunAsync([policy, [.. """{"kvstore_backup":1,"access":"""u8, .. policy, (byte)'}']], input =>
         {
             AccessPolicy? read = null;

@@ -44,7 +44,8 @@ internal static partial class PolicyFile
                 Users = { content.Users.Select(static one => Of(one.Key, Given(one.Value))) },
             };
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidDataException)
+        catch (Exception e) when (
+            e is JsonException or FormatException or InvalidDataException or InvalidOperationException)
         {
             string why = e.Message.Replace($"{typeof(PolicyFile)}+", "", StringComparison.Ordinal);
             throw CtlException.Usage($"{path} is no policy file: {why}");

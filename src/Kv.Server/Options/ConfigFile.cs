@@ -48,6 +48,11 @@ internal static class ConfigFile
                 ExitCode.Configuration,
                 $"{path} is not valid JSON, line {e.LineNumber + 1}: {e.Message.Split(". ")[0]}");
         }
+        catch (InvalidOperationException e)
+        {
+            // Half of a surrogate pair shows only when its text is read.
+            throw new StartException(ExitCode.Configuration, $"{path} is not valid JSON: {e.Message}");
+        }
 
         return settings;
     }
