@@ -288,10 +288,12 @@ public sealed class SimStore
     }
 
     /// <summary>
-    /// In every fourth world the stores have different, tiny bounds, and must still agree (Memory law).
+    /// In every fourth world the stores have different, tiny bounds, and must still agree (Memory law). Writes
+    /// beyond the bound reach watchers folded.
     /// </summary>
-    private long ApplyBytesMax =>
-        _options.Seed % 4 == 1 ? 16L << (int)(2 * (Id.Value % 4)) : _options.Store.ApplyBytesMax;
+    private long ApplyBytesMax => _options.Seed % 4 == 1 && !_options.ExpectsEveryChange
+        ? 16L << (int)(2 * (Id.Value % 4))
+        : _options.Store.ApplyBytesMax;
 
     /// <summary>In another fourth, regions have to take turns at sending entries.</summary>
     private long SendBytesMax => _options.Seed % 4 == 3 ? 512 : _options.Store.SendBytesMax;

@@ -125,8 +125,12 @@ public sealed class GatewayTests(ITestOutputHelper output)
                     : new(HttpMethod.Get, url),
                 HttpCompletionOption.ResponseHeadersRead)));
             Assert.All(unread, response => Assert.Contains((int)response.StatusCode, (int[])[200, 429, 503]));
-            Assert.Contains(unread, response => response.IsSuccessStatusCode);
+            Assert.True(unread.Any(response => response.IsSuccessStatusCode), $"{url} served nobody");
             Array.ForEach(unread, response => response.Dispose());
+
+            // The store releases the memory when it has noticed that the callers are gone.
+            await Wait.UntilAsync(async () => (await http.GetStringAsync(new Uri(new Uri(url), "/metrics")))
+                .Contains("kv_share_used{resource=\"http_connections\"} 0") ? null : $"the end of {url}");
         }
 
         Assert.All(cluster.Stores, store => Assert.DoesNotContain("OutOfMemory", File.ReadAllText(store.LogPath)));
