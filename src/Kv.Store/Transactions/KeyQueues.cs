@@ -48,7 +48,8 @@ internal sealed class KeyQueues : Pump
     /// <summary>Queues a request if its keys may be contended, otherwise admits it. Safe from any thread.</summary>
     public void Submit(Request request, IResponseSink sink)
     {
-        if (NewWaiter(request, sink) is not { } waiter || !_mailbox.TryPost((waiter, null)))
+        if (NewWaiter(request, sink) is not { } waiter || Buggify.At("store.keys.full")
+            || !_mailbox.TryPost((waiter, null)))
         {
             _admit(request, sink);
         }
@@ -79,7 +80,7 @@ internal sealed class KeyQueues : Pump
         _costs.Clear();
         foreach (KeyQueue queue in _queues)
         {
-            if (queue.IsChanged || isDue)
+            if (queue.IsChanged || isDue || Buggify.At("store.keys.serveEarly"))
             {
                 queue.Serve(now, Math.Max(_regionClock.Now(), queue.Region.RegionTime), _costs, _ready);
                 queue.Region.IsContended = queue.IsContended;

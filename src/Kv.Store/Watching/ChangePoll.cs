@@ -13,6 +13,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
     /// <summary>A larger write would not fit a response (Wire law), so pages deliver it.</summary>
     private const int WriteBytesMax = 2 << 20;
 
+    private readonly KeyInterval _regionKeys = KeyInterval.Of(region.Descriptor);
     private (byte[] Key, Hold Hold)[] _met = [];
 
     public ChangesRequest Asked => request.Changes;
@@ -85,8 +86,11 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
 
         ulong reached = block.To;
         var write = new List<Change>();
+        KeyInterval watched = MaybeWatched().And(block.Keys);
+        bool hasAllKeys = spans is [var only] && only.Keys == watched;
         for (int i = 0; i < changes.Length;)
         {
+            int first = i;
             ulong revision = changes[i].Revision;
             for (write.Clear(); i < changes.Length && changes[i].Revision == revision; i++)
             {
@@ -106,6 +110,11 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
             }
 
             write.ForEach(Add);
+            if (!hasAllKeys && write.Count > 0)
+            {
+                IEnumerable<Change?> whole = changes[first..i].Select(one => watched.Clip(one, Asked.KeysOnly));
+                Response.IsFolded |= !whole.OfType<Change>().SequenceEqual(write);
+            }
         }
 
         foreach ((KeyInterval keys, ulong had) in spans)
@@ -147,6 +156,11 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
         : region.Damage is not null ? Errors.DataDamaged(region)
         : region.Descriptor.Epoch.Version != version ? Errors.EpochNotMatch(region)
         : null;
+
+    /// <summary>Where the poll ends at the edge of its region, the watch may go on.</summary>
+    private KeyInterval MaybeWatched() => new(
+        Keys.Start == _regionKeys.Start ? KeyInterval.All.Start : Keys.Start,
+        Keys.End == _regionKeys.End ? KeyInterval.All.End : Keys.End);
 
     private static bool Continues(ChangeBlock block, ulong revision) =>
         revision != 0 && block.From <= revision && revision < block.To;

@@ -70,14 +70,18 @@ internal sealed class WatchLoop : Pump
     /// <summary>Apply never waits: while this loop is behind, updates lose their changes (Queue law).</summary>
     public void Post(FeedUpdate update)
     {
-        update.Block = Volatile.Read(ref _postedBytes) > _context.Options.WatchRingBytes ? null : update.Block;
+        if (Volatile.Read(ref _postedBytes) > _context.Options.WatchRingBytes || Buggify.At("store.watch.blockLost"))
+        {
+            update.Block = null;
+        }
+
         Interlocked.Add(ref _postedBytes, update.Block?.Bytes ?? 0);
         _mailbox.Post(update);
     }
 
     public void Post(ChangePoll poll)
     {
-        if (!_polls.TryPost(poll.Tenant, poll))
+        if (Buggify.At("store.watch.full") || !_polls.TryPost(poll.Tenant, poll))
         {
             poll.Fail(Errors.Busy("too many watchers wait", 200));
         }
@@ -145,6 +149,7 @@ internal sealed class WatchLoop : Pump
         RegionFeed feed = region.Feed!;
         int parked = feed.Parked.Count;
         bool leads = region.Leader.Peer == region.Self && !region.IsGone;
+        releasesAll |= parked > 0 && Buggify.At("store.watch.releaseEarly");
         feed.Release(poll => releasesAll || !leads || poll.Deadline <= _now);
         _parkedCount -= parked - feed.Parked.Count;
         return feed.Trim() && !region.IsGone;

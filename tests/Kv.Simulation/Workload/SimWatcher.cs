@@ -26,7 +26,7 @@ internal sealed class SimWatcher(
     private bool _isStalled;
     private bool _hasBeenCurrent;
 
-    /// <summary>Stores keep all changes and nothing fails, so no batch may be folded after the first rows.</summary>
+    /// <summary>Stores keep all changes and nothing fails, so after the first rows no put may be missing.</summary>
     public required bool ExpectsEveryChange { get; init; }
 
     /// <summary>From now on it reads without pauses.</summary>
@@ -112,7 +112,6 @@ internal sealed class SimWatcher(
             }
 
             _cursor = batch.Cursor;
-            Require(!(ExpectsEveryChange && _hasBeenCurrent && batch.IsFolded), () => "got a folded batch");
             Seen.Add(batch.Any(one => one.Kind == KvChangeKind.Reset) ? "reset" : batch.IsFolded ? "folded" : "live");
             if (batch.IsCurrent)
             {
@@ -154,7 +153,7 @@ internal sealed class SimWatcher(
                 : truth?.Value is null || truth.Expires,
             () => $"has revision {held?.Revision} of {Name(key)} at {to} (from {from}), where apply had {truth}");
         Require(
-            batch.IsFolded || to == from || effects.Of(key)
+            (batch.IsFolded && !(ExpectsEveryChange && _hasBeenCurrent)) || to == from || effects.Of(key)
                 .Where(one => one.Revision > from && one.Revision <= to && one.Value is not null)
                 .All(put => batch.Response.Changes.Any(one => one.Key == key && one.Revision == put.Revision)),
             () => $"missed a put of {Name(key)} between revisions {from} and {to}");
