@@ -39,8 +39,11 @@ public static class ProtocolVersion
     /// <summary>Transactions with an idempotency key.</summary>
     public const uint CommitOnce = 7;
 
+    /// <summary>Regions store the outcomes of idempotency keys in the engine, for their full time.</summary>
+    public const uint KeyedOutcomes = 8;
+
     /// <summary>The newest version that this program knows.</summary>
-    public const uint Newest = Forwarding;
+    public const uint Newest = KeyedOutcomes;
 
     /// <summary>
     /// While any store has a label of this name, the active version does not rise. A label, because the hold has to be

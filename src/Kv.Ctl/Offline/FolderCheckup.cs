@@ -5,6 +5,7 @@ using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Log;
 using Kv.Engine.RocksDb;
+using Kv.Store.Meta;
 using Kv.Store.Offline;
 
 namespace Kv.Ctl.Offline;
@@ -169,10 +170,10 @@ internal sealed partial class FolderCheckup
         };
         foreach (OfflinePeer peer in _store?.Peers.Where(static peer => peer.Life is "live" or "quarantined") ?? [])
         {
-            foreach (ColumnFamily family in (ColumnFamily[])[ColumnFamily.Data, ColumnFamily.Aux])
+            foreach (RowRange range in RegionRows.Of(peer.Region.Start, peer.Region.End))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (ReadAll(engine, family, peer) is { } reason)
+                if (ReadAll(engine, range) is { } reason)
                 {
                     damage.TryAdd(FileIn(reason), (reason, []));
                     damage[FileIn(reason)].Regions.Add(peer.Region.Id.Value);
@@ -196,11 +197,11 @@ internal sealed partial class FolderCheckup
         }
     }
 
-    private static string? ReadAll(ReadOnlyEngine engine, ColumnFamily family, OfflinePeer peer)
+    private static string? ReadAll(ReadOnlyEngine engine, RowRange range)
     {
         try
         {
-            using IEngineIterator rows = engine.Iterate(family, peer.Region.Start, peer.Region.End);
+            using IEngineIterator rows = engine.Iterate(range.Family, range.Start, range.End);
             for (rows.SeekToFirst(); rows.Valid; rows.Next())
             {
                 // Each block is checked as it is read.
@@ -216,8 +217,7 @@ internal sealed partial class FolderCheckup
 
     private IEnumerable<ulong> RegionsIn(TableFile table) => (_store?.Peers ?? []).Where(peer =>
         peer.Life is "live" or "quarantined"
-        && peer.Region.Start.AsSpan().SequenceCompareTo(table.LargestKey) <= 0
-        && peer.Region.End.AsSpan().SequenceCompareTo(table.SmallestKey) > 0)
+        && RegionRows.Overlap(peer.Region, table.SmallestKey, table.LargestKey))
         .Select(static peer => peer.Region.Id.Value);
 
     private void CheckEngineLogs()

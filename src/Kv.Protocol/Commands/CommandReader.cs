@@ -13,11 +13,18 @@ public ref struct CommandReader
     {
         _reader = new SpanReader(command);
         byte kind = _reader.ReadByte();
+        if ((kind & (byte)OutcomeOptions.Stored) != 0)
+        {
+            Options = (OutcomeOptions)kind & (OutcomeOptions.Stored | OutcomeOptions.Tentative);
+            kind -= (byte)Options;
+        }
+
         Version = _reader.ReadByte();
         IsStep = kind == (byte)CommandKind.Step && Version is EntryCodec.StepVersion or EntryCodec.KeepingStepVersion;
         if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
         {
-            throw new UnknownCommandException($"command kind {kind} version {Version} is not known to this version");
+            throw new UnknownCommandException(
+                $"command kind {command[0]} version {Version} is not known to this version");
         }
 
         var session = SessionId.Read(_reader.Take(SessionId.Bytes));
@@ -42,6 +49,8 @@ public ref struct CommandReader
     public bool IsStep { get; }
 
     public CommandStep Step { get; }
+
+    public OutcomeOptions Options { get; }
 
     /// <summary>
     /// Whether it holds nothing but puts and deletes, so that it reads nothing and has nothing to tell.

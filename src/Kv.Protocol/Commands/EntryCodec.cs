@@ -159,6 +159,9 @@ public static partial class EntryCodec
         return output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Changes an encoded command.</summary>
+    public static void AddOptions(byte[] command, OutcomeOptions options) => command[0] |= (byte)options;
+
     /// <summary>One entry of encoded commands, in order.</summary>
     public static byte[] EncodeEntry(ulong regionVersion, ulong regionTime, ReadOnlySpan<byte[]> commands)
     {

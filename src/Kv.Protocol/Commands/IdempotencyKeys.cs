@@ -15,6 +15,9 @@ public static class IdempotencyKeys
     /// <summary>Shared by all keys, since a session costs a region more than an outcome. Its mark stays 0.</summary>
     public static ByteString Session { get; } = ByteString.CopyFromUtf8("idempotency keys");
 
+    /// <inheritdoc cref="Session"/>
+    public static SessionId SessionId { get; } = SessionId.Read(Session.Span);
+
     public static ulong SequenceOf(string user, string key, IMessage write)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -27,6 +27,7 @@ internal static class EntryCheck
             var reader = new EntryReader(data);
             while (reader.TryRead(out CommandReader command))
             {
+                reads |= command.Identity.Session == IdempotencyKeys.SessionId;
                 if (command.IsPlain)
                 {
                     while (command.TryRead(out MutationKind kind, out _, out _))

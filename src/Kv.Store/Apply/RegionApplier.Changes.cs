@@ -59,8 +59,7 @@ internal sealed partial class RegionApplier
     {
         RegionDescriptor last = Handle.Descriptor;
         End(life, gone, batch);
-        batch.Inner.DeleteRange(ColumnFamily.Data, last.Start, last.End);
-        batch.Inner.DeleteRange(ColumnFamily.Aux, last.Start, last.End);
+        RegionRows.Delete(batch.Inner, last.Start, last.End);
         return new GoneChange { Before = last, Region = Record.Descriptor };
     }
 

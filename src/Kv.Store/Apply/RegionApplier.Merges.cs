@@ -129,6 +129,7 @@ internal sealed partial class RegionApplier
             RegionTime = Math.Max(_state.RegionTime, other.RegionTime),
             Floor = Math.Max(_state.Floor, other.Floor),
             Kept = KeptChanges.Merged(_state, other),
+            Keyed = _state.Keyed.MergedWith(other.Keyed),
         };
         (_once, ulong floor) = OnceTable.Join(
             batch, (last, source._once, other.Tail), (joined, _once, tail), _state.Index, _outcomeBytesMax,

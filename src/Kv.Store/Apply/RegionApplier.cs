@@ -12,70 +12,6 @@ using Kv.Store.Transactions;
 
 namespace Kv.Store.Apply;
 
-internal enum CommandStatus : byte
-{
-    Applied = 0,
-    EpochNotMatch = 1,
-    KeyNotInRegion = 2,
-    BelowFloor = 3,
-    BelowMark = 4,
-
-    /// <summary>The region is about to be taken over by a neighbour.</summary>
-    Merging = 5,
-
-    /// <summary>What it had to read is damaged, and there is no other copy of the region.</summary>
-    Damaged = 6,
-
-    /// <summary>A transaction holds a key that it needs.</summary>
-    KeyHeld = 7,
-
-    /// <summary>Transactions hold as many keys as may be held.</summary>
-    TooManyHolds = 8,
-
-    /// <summary>
-    /// The stamp of a transaction lies far ahead of region time: whether it will take effect is open.
-    /// </summary>
-    StampAhead = 9,
-}
-
-/// <summary>
-/// What apply decided on one command. <paramref name="Told"/> is the whole answer of a write that has more to tell than
-/// its revision; null for all others.
-/// </summary>
-internal readonly record struct CommandResult(
-    CommandStatus Status, ulong Revision, ulong Floor, ulong RegionTime, WriteResult? Told = null)
-{
-    /// <summary>What <see cref="CommandStatus.KeyHeld"/> is about.</summary>
-    public Hold? Hold { get; init; }
-
-    /// <summary>The internal key of that.</summary>
-    public byte[]? HeldKey { get; init; }
-
-    /// <summary>The region as a view of it begins here; null for all else.</summary>
-    public ViewStepResult? Opened { get; init; }
-}
-
-/// <summary>What an entry needs before it is applied.</summary>
-internal enum EntryNeeds : byte
-{
-    Nothing = 0,
-
-    /// <summary>It reads: the batch must be readable.</summary>
-    Reads = 1,
-
-    /// <summary>This version does not know it: the peer stops before it.</summary>
-    Stop = 2,
-
-    /// <summary>It changes the region itself: it has a batch of its own (see Change).</summary>
-    Alone = 3,
-
-    /// <summary>It removes this very peer: see <see cref="RegionApplier.Removal"/>.</summary>
-    Farewell = 4,
-
-    /// <summary>It opens a view: all before it has to be in the engine, and nothing behind it.</summary>
-    View = 5,
-}
-
 internal sealed partial class RegionApplier
 {
     /// <summary>A stamp this far ahead of region time cannot be honest; keeping its outcome would never end.</summary>
@@ -94,6 +30,10 @@ internal sealed partial class RegionApplier
     private AppliedState _state;
     private OnceTable? _once;
     private Action<AppliedCommand>? _observer;
+
+    // Of the command that is being applied.
+    private ApplyBatch? _batch;
+    private OutcomeOptions _options;
 
     // The earliest end that values were given since the last Publish; 0 = none.
     private ulong _expiry;
@@ -161,6 +101,7 @@ internal sealed partial class RegionApplier
         Handle.RegionTime = _state.RegionTime;
         Handle.StampTime = _state.StampTime;
         Handle.KeptUntil = Kept.Until;
+        Handle.OutcomesDue = _state.Keyed.Exist ? _state.Keyed.OldestStamp + _outcomeAge + FloorStep : 0;
         if (_expiry != 0)
         {
             Handle.LowerNextExpiry(_expiry);
@@ -284,10 +225,12 @@ internal sealed partial class RegionApplier
         _state = _state with { Index = entry.Index, Term = entry.Term, RegionTime = regionTime };
         bool versionHolds = reader.Header.RegionVersion == descriptor.Epoch.Version;
         _once ??= OnceTable.Load(batch.Engine, descriptor, _outcomeBytesMax, _state.Floor, _state.Tail);
+        _batch = batch;
         batch.SetWriter(this);
         Changes?.BeginEntry(_state.Revision);
         for (int place = 0; reader.TryRead(out CommandReader command); place++)
         {
+            _options = command.Options;
             guarded.BeginCommand(awaited?[place]);
             CommandResult result = versionHolds
                 ? ApplyCommand(ref command, descriptor, entry.Index, batch, guarded)
@@ -299,7 +242,7 @@ internal sealed partial class RegionApplier
         ulong ageFloor = regionTime > _outcomeAge ? (regionTime - _outcomeAge) / FloorStep * FloorStep : 0;
         OutcomeTail? tail = _state.Tail;
         ulong floor = _once.EndEntry(batch.Inner, _state.Floor, ageFloor, ref tail);
-        _state = _state with { Floor = floor, Tail = tail };
+        _state = _state with { Floor = floor, Tail = tail, Keyed = _state.Keyed.Expire(batch, descriptor, ageFloor) };
     }
 
     private CommandResult ApplyCommand(scoped ref CommandReader command, RegionDescriptor descriptor, LogIndex index,
@@ -345,6 +288,12 @@ internal sealed partial class RegionApplier
             }
         }
 
+        if (_options.HasFlag(OutcomeOptions.Tentative) && told?.Outcome == WriteOutcome.ConditionFailed)
+        {
+            guarded.OmitShortenedValues();
+            return new CommandResult(CommandStatus.Applied, revision, 0, _state.RegionTime, told);
+        }
+
         return Remember(identity, index, span, told, guarded);
     }
 
@@ -363,9 +312,20 @@ internal sealed partial class RegionApplier
         in CommandIdentity identity, LogIndex index, scoped CommandSpan span, WriteResult? told,
         GuardedWrite? guarded = null)
     {
-        _once!.Record(
-            identity, index, span.First, span.Last, _state.Revision, span.EndsBeforeLast,
-            told is null ? null : RememberedResult.Of(told));
+        byte[]? result = told is null ? null : RememberedResult.Of(told);
+        if (_options.HasFlag(OutcomeOptions.Stored) && identity.Session == IdempotencyKeys.SessionId)
+        {
+            ulong stamp = Math.Max(identity.Stamp, _state.RegionTime);
+            _state = _state with
+            {
+                Keyed = _state.Keyed.Record(_batch!, span.First, identity.Sequence, stamp, _state.Revision, result),
+            };
+        }
+        else
+        {
+            _once!.Record(identity, index, span.First, span.Last, _state.Revision, span.EndsBeforeLast, result);
+        }
+
         guarded?.OmitShortenedValues();
         _observer?.Invoke(new AppliedCommand(
             Handle.Id, index, identity, _state.Revision, told, span.First.ToArray(), span.Last.ToArray(),
@@ -387,6 +347,11 @@ internal sealed partial class RegionApplier
                 staysAhead ? CommandStatus.StampAhead : CommandStatus.BelowFloor, 0, _state.Floor, _state.StampTime);
         }
 
+        if (identity.Session == IdempotencyKeys.SessionId && FindKeyed(firstKey, identity.Sequence) is { } keyed)
+        {
+            return keyed;
+        }
+
         switch (_once!.Check(identity, firstKey, _state.Floor, out ulong revision, out byte[]? remembered))
         {
             case OnceVerdict.Duplicate:
@@ -405,6 +370,18 @@ internal sealed partial class RegionApplier
     /// <summary>A value was given this end; 0 = none was.</summary>
     public void NoteExpiry(ulong expiry) =>
         _expiry = expiry == 0 ? _expiry : _expiry == 0 ? expiry : Math.Min(_expiry, expiry);
+
+    private CommandResult? FindKeyed(ReadOnlySpan<byte> key, ulong sequence)
+    {
+        try
+        {
+            return _state.Keyed.Find(_batch!, key, sequence, _state.RegionTime);
+        }
+        catch (EngineDamagedException) when (DataDamage.IsOnlyCopy(Handle.Descriptor))
+        {
+            return new CommandResult(CommandStatus.Damaged, _state.Revision, 0, _state.RegionTime);
+        }
+    }
 
     private static void Mutate(ApplyBatch batch, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
         ulong revision)

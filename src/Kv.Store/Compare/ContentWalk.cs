@@ -13,10 +13,14 @@ internal sealed class ContentWalk(IEngineReader view, RegionDescriptor region) :
     private const ulong Offset = 0xcbf29ce484222325;
     private const ulong Prime = 0x100000001b3;
 
-    private static readonly ColumnFamily[] Families = [ColumnFamily.Data, ColumnFamily.Aux, ColumnFamily.Meta];
+    private readonly RowRange[] _ranges =
+    [
+        .. RegionRows.Of(region.Start, region.End),
+        new(ColumnFamily.Meta, MetaKeys.Outcomes(region.Id, LogIndex.Zero), MetaKeys.OutcomesEnd(region.Id)),
+    ];
 
     private IEngineIterator? _rows;
-    private int _family;
+    private int _walkedCount;
 
     public ulong Hash { get; private set; } = Offset;
 
@@ -42,7 +46,8 @@ internal sealed class ContentWalk(IEngineReader view, RegionDescriptor region) :
         {
             if (_rows is null)
             {
-                _rows = Rows(Families[_family]);
+                RowRange range = _ranges[_walkedCount];
+                _rows = view.Walk(range.Family, range.Start, range.End);
                 _rows.SeekToFirst();
             }
 
@@ -57,7 +62,7 @@ internal sealed class ContentWalk(IEngineReader view, RegionDescriptor region) :
 
             _rows.Dispose();
             _rows = null;
-            if (++_family == Families.Length)
+            if (++_walkedCount == _ranges.Length)
             {
                 AddApplied(view.Get(ColumnFamily.Meta, MetaKeys.Applied(region.Id)));
                 HasEnded = true;
@@ -88,10 +93,6 @@ internal sealed class ContentWalk(IEngineReader view, RegionDescriptor region) :
         Span<byte> state = stackalloc byte[AppliedState.BytesMax];
         Add(state[..applied.Write(state)]);
     }
-
-    private IEngineIterator Rows(ColumnFamily family) => family == ColumnFamily.Meta
-        ? view.Walk(family, MetaKeys.Outcomes(region.Id, LogIndex.Zero), MetaKeys.OutcomesEnd(region.Id))
-        : view.Walk(family, region.Start, region.End);
 
     private void Add(ReadOnlySpan<byte> bytes)
     {

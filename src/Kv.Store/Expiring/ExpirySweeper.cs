@@ -143,6 +143,7 @@ internal sealed class ExpirySweeper : Pump
         {
             _turn = (_turn + 1) % all.Count;
             RegionHandle region = all[_turn];
+            ExpireOutcomes(region);
             ulong next = region.NextExpiry;
             if (next != ulong.MaxValue && IsLed(region) && IsDue(region, next))
             {
@@ -152,6 +153,16 @@ internal sealed class ExpirySweeper : Pump
         }
 
         return null;
+    }
+
+    /// <summary>Any entry deletes expired outcomes. An idle region gets one that removes no value.</summary>
+    private void ExpireOutcomes(RegionHandle region)
+    {
+        ulong due = region.OutcomesDue;
+        if (due != 0 && IsLed(region) && due <= _regionClock.Now(region))
+        {
+            _sweep!(region, null, [new DueValue(region.Descriptor.Start, 0)], static _ => { });
+        }
     }
 
     /// <summary>A sleeping region is also walked when many values may be due. The walk itself wakes nobody.</summary>

@@ -31,8 +31,7 @@ internal static class DataDamage
 
     /// <summary>Whether the table may hold keys of the region.</summary>
     public static bool Touches(TableDamage table, RegionDescriptor region) =>
-        table.FirstKey.AsSpan().SequenceCompareTo(region.End) < 0
-        && table.LastKey.AsSpan().SequenceCompareTo(region.Start) >= 0;
+        RegionRows.Overlap(region, table.FirstKey, table.LastKey);
 
     /// <summary>
     /// Nobody could bring the region's data back: it stays, and what is damaged of it is answered by name.

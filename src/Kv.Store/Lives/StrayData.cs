@@ -12,7 +12,7 @@ namespace Kv.Store.Lives;
 internal static class StrayData
 {
     /// <summary>
-    /// Deletes it before any peer is loaded, and when installs that were cut short are finished. Costs two looks for
+    /// Deletes it before any peer is loaded, and when installs that were cut short are finished. Costs four seeks for
     /// each gap between the ranges held, and is done anew if it is lost. Removes nothing on a store that ever had a
     /// peer of a recovered region: recovery leaves a part of an old range out when others hold what lies before it. Nor
     /// where peers may have been forgotten, before placement can replace them.
@@ -50,7 +50,7 @@ internal static class StrayData
                 .Select(static one => one.Descriptor).OrderBy(static region => region.Start, KeyOrder.Instance),
         ];
         using IEngineIterator data = engine.Iterate(ColumnFamily.Data, KeySpace.SystemStart, KeySpace.UserEnd);
-        using IEngineIterator aux = engine.Iterate(ColumnFamily.Aux, KeySpace.SystemStart, KeySpace.UserEnd);
+        using IEngineIterator aux = engine.Iterate(ColumnFamily.Aux, KeySpace.SystemStart, end: null);
         using IEngineBatch batch = engine.NewBatch();
         byte[] at = KeySpace.SystemStart;
         int found = 0;
@@ -72,19 +72,19 @@ internal static class StrayData
     private static int Clear(
         IEngineBatch batch, IEngineIterator data, IEngineIterator aux, byte[] start, byte[] end)
     {
-        if (KeyOrder.Instance.Compare(start, end) >= 0 || (!HoldsAny(data) && !HoldsAny(aux)))
+        if (KeyOrder.Instance.Compare(start, end) >= 0 || !Array.Exists(RegionRows.Of(start, end), HoldsAny))
         {
             return 0;
         }
 
-        batch.DeleteRange(ColumnFamily.Data, start, end);
-        batch.DeleteRange(ColumnFamily.Aux, start, end);
+        RegionRows.Delete(batch, start, end);
         return 1;
 
-        bool HoldsAny(IEngineIterator rows)
+        bool HoldsAny(RowRange range)
         {
-            rows.Seek(start);
-            return rows.Valid && rows.Key.SequenceCompareTo(end) < 0;
+            IEngineIterator rows = range.Family == ColumnFamily.Data ? data : aux;
+            rows.Seek(range.Start);
+            return rows.Valid && rows.Key.SequenceCompareTo(range.End) < 0;
         }
     }
 }

@@ -15,19 +15,21 @@ namespace Kv.Store.Meta;
 internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Revision, ulong RegionTime, ulong Floor)
 {
     /// <summary>Most that the state alone takes.</summary>
-    public const int BytesMax = PlainBytes + sizeof(uint) + KeptBytes;
+    public const int BytesMax = PlainBytes + sizeof(uint) + KeptBytes + KeyedBytes;
 
     /// <summary>Of a row of meta, with the newest outcomes.</summary>
     public const int RowBytesMax = BytesMax + sizeof(ulong) + OutcomeTail.RowBytesMax;
 
     private const int PlainBytes = 41;
     private const int KeptBytes = 2 * sizeof(ulong);
+    private const int KeyedBytes = 2 * sizeof(ulong);
     private const byte Format = 1;
 
-    // Added to the format for what follows: marks, kept changes, tail.
+    // Added to the format for what follows: marks, kept changes, keyed outcomes, tail.
     private const byte HasTail = 1;
     private const byte HasMarks = 2;
     private const byte HasKept = 4;
+    private const byte HasKeyed = 8;
 
     /// <summary>The newest outcome row, if it stands here; null = all have rows of their own.</summary>
     public OutcomeTail? Tail { get; init; }
@@ -37,6 +39,9 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
 
     /// <summary>What the region remembers for watchers (Change law).</summary>
     public KeptChanges Kept { get; init; }
+
+    /// <summary>The outcomes of idempotency keys (Once law).</summary>
+    public KeyedOutcomes Keyed { get; init; }
 
     /// <summary>
     /// What a write sent now is stamped with. Where time stands still, because a clock that was ahead is right again,
@@ -69,6 +74,14 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
             length += KeptBytes;
         }
 
+        if (Keyed.Exist)
+        {
+            destination[0] += HasKeyed;
+            BinaryPrimitives.WriteUInt64LittleEndian(destination[length..], Keyed.FirstStamp);
+            BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + sizeof(ulong))..], Keyed.SecondStamp);
+            length += KeyedBytes;
+        }
+
         return length;
     }
 
@@ -93,8 +106,9 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
         int flags = bytes.IsEmpty ? -1 : bytes[0] - Format;
         bool hasTail = (flags & HasTail) != 0;
         int keptAt = PlainBytes + ((flags & HasMarks) != 0 ? sizeof(uint) : 0);
-        int length = keptAt + ((flags & HasKept) != 0 ? KeptBytes : 0);
-        if (flags is < 0 or > (HasTail | HasMarks | HasKept)
+        int keyedAt = keptAt + ((flags & HasKept) != 0 ? KeptBytes : 0);
+        int length = keyedAt + ((flags & HasKeyed) != 0 ? KeyedBytes : 0);
+        if (flags is < 0 or > (HasTail | HasMarks | HasKept | HasKeyed)
             || (hasTail ? bytes.Length <= length + sizeof(ulong) : bytes.Length != length))
         {
             throw new MalformedDataException($"applied state of {bytes.Length} bytes is not of a known format");
@@ -108,9 +122,12 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[33..]))
         {
             MarkedKeys = keptAt > PlainBytes ? BinaryPrimitives.ReadUInt32LittleEndian(bytes[PlainBytes..]) : 0,
-            Kept = length == keptAt ? default : new KeptChanges(
+            Kept = keyedAt == keptAt ? default : new KeptChanges(
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[keptAt..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[(keptAt + sizeof(ulong))..])),
+            Keyed = length == keyedAt ? default : new KeyedOutcomes(
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[keyedAt..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[(keyedAt + sizeof(ulong))..])),
             Tail = hasTail
                 ? new OutcomeTail(
                     new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[length..])),

@@ -77,6 +77,13 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>Only the watch loop uses it.</summary>
     public RegionFeed? Feed { get; set; }
 
+    /// <summary>The region time from which an entry deletes outcomes of idempotency keys; 0 = it has none.</summary>
+    public ulong OutcomesDue
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The region time up to which it records changes for watchers. Written by the apply loop.</summary>
     public ulong KeptUntil
     {

@@ -62,6 +62,13 @@ internal static class StepChecks
             return Errors.Invalid("once", $"it needs a valid id, a DECIDE and protocol {ProtocolVersion.CommitOnce}");
         }
 
+        if (step.Failure is < WriteOutcome.Applied or > WriteOutcome.TransactionAborted
+            || step.FailedIndexes.Count > limits.BatchCountMax
+            || step.FailedIndexes.Any(static index => index > int.MaxValue))
+        {
+            return Errors.Invalid("failure", "it is no outcome of a transaction");
+        }
+
         if (step.PatienceMs > PatienceMsMax)
         {
             return Errors.Invalid("patience_ms",

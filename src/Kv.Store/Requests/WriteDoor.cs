@@ -69,7 +69,16 @@ internal sealed class WriteDoor(
             StoreLog.RegionCleared(context.Logger, descriptor.Id.Value);
         }
 
+        OutcomeOptions options = OptionsOf(identity.Session);
+        if (write.IsTentative && options == OutcomeOptions.None)
+        {
+            return identity.Session == IdempotencyKeys.SessionId
+                ? Errors.Busy($"protocol {ProtocolVersion.KeyedOutcomes} is not active on this store yet", 50)
+                : Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
+        }
+
         byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
+        EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         return proposer.Submit(proposal, write.Mutations, keys);
@@ -110,16 +119,19 @@ internal sealed class WriteDoor(
         }
 
         region!.Load.NoteWrite(key);
+        OutcomeOptions options = OptionsOf(transaction?.Session);
+        bool recordsFailure = step.Kind == StepKind.Ask && options != OutcomeOptions.None;
         var command = new CommandStep
         {
             Kind = step.Kind,
             Transaction = transaction ?? new TransactionIdentity(identity.Session, identity.Sequence, identity.Stamp),
             Anchor = step.Key.IsEmpty ? [] : KeySpace.ToInternal(step.Key.Span),
-            Spans = KeySpans.Encode(step.Spans),
+            Spans = recordsFailure ? FailureOf(step) : KeySpans.Encode(step.Spans),
             PatienceMs = step.PatienceMs,
             Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
         };
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
+        EntryCodec.AddOptions(encoded, options);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         return proposer.Submit(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
     }
@@ -242,6 +254,19 @@ internal sealed class WriteDoor(
         }
 
         return null;
+    }
+
+    private OutcomeOptions OptionsOf(SessionId? session) =>
+        session == IdempotencyKeys.SessionId && context.Protocol.Current >= ProtocolVersion.KeyedOutcomes
+            ? OutcomeOptions.Stored
+            : OutcomeOptions.None;
+
+    /// <summary>The outcome that an Ask records; null = the transaction is aborted.</summary>
+    private static byte[]? FailureOf(TransactionStep ask)
+    {
+        var failure = new WriteResult { Outcome = ask.Failure };
+        failure.Results.Add(ask.FailedIndexes.Select(static at => new MutationResult { Index = at, Failed = true }));
+        return ask.Failure == WriteOutcome.Applied ? null : RememberedResult.Of(failure);
     }
 
     /// <summary>What refuses any write of the region, before it is encoded.</summary>

@@ -4,6 +4,7 @@ using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
 using Kv.Engine.Log;
+using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Store.Meta;
 
@@ -21,8 +22,13 @@ internal sealed class SnapshotInstall(IEngine engine, SnapshotFiles files)
         foreach (PeerRecord ended in absorbed)
         {
             StoreMeta.AddGrave(batch, ended);
-            batch.DeleteRange(ColumnFamily.Data, ended.Descriptor.Start, ended.Descriptor.End);
-            batch.DeleteRange(ColumnFamily.Aux, ended.Descriptor.Start, ended.Descriptor.End);
+            RegionRows.Delete(batch, ended.Descriptor.Start, ended.Descriptor.End);
+        }
+
+        // The tables have no tombstones for these: each table of aux would then overlap all other regions.
+        foreach ((byte[] start, byte[] end) in OutcomeKeys.Ranges(content.Descriptor.Start, content.Descriptor.End))
+        {
+            batch.DeleteRange(ColumnFamily.Aux, start, end);
         }
 
         batch.Put(ColumnFamily.Meta, MetaKeys.Install(content.Descriptor.Id), content.Encode());

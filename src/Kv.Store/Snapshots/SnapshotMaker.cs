@@ -20,6 +20,7 @@ internal sealed class SnapshotMaker : IDisposable
 
     // Of the part under work: its rows and writer while it is written, then its file while it is summed.
     private IEngineIterator? _rows;
+    private Queue<RowRange> _ranges = new();
     private IEngineTableWriter? _table;
     private StateFileWriter? _state;
     private IFile? _written;
@@ -108,16 +109,26 @@ internal sealed class SnapshotMaker : IDisposable
             // The tombstone takes away what the receiver has of the region, also when there is no key here.
             _table = _engine.NewTableWriter(_files.PathOf(_number, kind));
             _table.DeleteRange(start, end);
-            _rows = _view.Iterate(
-                kind == SnapshotFileKind.Data ? ColumnFamily.Data : ColumnFamily.Aux, start, end);
+            ColumnFamily family = kind == SnapshotFileKind.Data ? ColumnFamily.Data : ColumnFamily.Aux;
+            _ranges = new Queue<RowRange>(RegionRows.Of(start, end).Where(range => range.Family == family));
+            _rows = Iterate(_ranges.Dequeue());
         }
 
         _rows.SeekToFirst();
     }
 
+    private IEngineIterator Iterate(RowRange range) => _view.Iterate(range.Family, range.Start, range.End);
+
     private long WriteRow(SnapshotFileKind kind)
     {
-        if (!_rows!.Valid)
+        while (!_rows!.Valid && _ranges.TryDequeue(out RowRange next))
+        {
+            _rows.Dispose();
+            _rows = Iterate(next);
+            _rows.SeekToFirst();
+        }
+
+        if (!_rows.Valid)
         {
             if (_state is not null && _applied.Tail is { } tail)
             {

@@ -96,7 +96,7 @@ internal sealed class RegionHolds(RegionApplier owner)
             return step.Kind switch
             {
                 StepKind.Hold or StepKind.Decide => HoldOrDecide(ref command, descriptor, index, batch, guarded),
-                StepKind.Ask => Ask(step, descriptor, index),
+                StepKind.Ask => Ask(step, command.Options, descriptor, index),
                 StepKind.Settle => Settle(command.Identity, step, index, batch),
                 StepKind.Forget => Forget(step.Transaction, batch),
                 _ => throw Invariant.Unreachable(step.Kind),
@@ -221,7 +221,8 @@ internal sealed class RegionHolds(RegionApplier owner)
     /// Whoever met a hold asks here. The verdict counts first, then the outcome that is remembered. Where there is
     /// neither, "aborted" becomes the outcome, so that a Decide which is still under way comes too late.
     /// </summary>
-    private CommandResult Ask(scoped CommandStep step, RegionDescriptor descriptor, LogIndex index)
+    private CommandResult Ask(
+        scoped CommandStep step, OutcomeOptions options, RegionDescriptor descriptor, LogIndex index)
     {
         if (!descriptor.Contains(step.Anchor))
         {
@@ -244,7 +245,9 @@ internal sealed class RegionHolds(RegionApplier owner)
 
         owner.RaiseRevision();
         var span = new CommandSpan { First = step.Anchor, Last = step.Anchor };
-        return owner.Remember(identity, index, span, Aborted());
+        bool hasFailure = options.HasFlag(OutcomeOptions.Stored) && !step.Spans.IsEmpty;
+        WriteResult outcome = hasFailure ? RememberedResult.Restore(step.Spans, owner.State.Revision) : Aborted();
+        return owner.Remember(identity, index, span, outcome);
     }
 
     /// <summary>

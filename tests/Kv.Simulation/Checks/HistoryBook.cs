@@ -224,6 +224,7 @@ public sealed class HistoryBook(RaftChecker raft, KeySet keys, SimClock clock, A
         }
 
         WriteIdentity identity = request.Write?.Identity ?? request.Step.Identity;
+        session = identity.Session == IdempotencyKeys.Session ? IdempotencyKeys.SessionId : session;
         ulong sequence = identity.Sequence;
         byte[] key = KeySpace.ToInternal((request.Write?.Mutations ?? request.Step.Mutations)[0].Key.Span);
         List<Decision> decisions = _decided.GetValueOrDefault((session, sequence)) ?? [];

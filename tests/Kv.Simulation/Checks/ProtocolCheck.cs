@@ -86,6 +86,11 @@ internal static class ProtocolCheck
         var reader = new EntryReader(entry);
         while (reader.TryRead(out CommandReader command))
         {
+            if (command.Options != OutcomeOptions.None)
+            {
+                return ProtocolVersion.KeyedOutcomes;
+            }
+
             version = command.Version >= EntryCodec.ExpiringVersion ? ProtocolVersion.Expiry : version;
         }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Kv.Client.Core;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Simulation.Workload;
@@ -24,17 +25,44 @@ public sealed partial class SimClient
             Value = adds ? ByteString.Empty : ByteString.CopyFromUtf8(word),
         };
         _growth.Begin(key, word, operation);
+        if (operation.Id % 2 == 0 && _pump.Session.NewestRegionTime > 0 && _network.IsDisturbed)
+        {
+            GrowInCopies(key, word, mutation, operation);
+            return;
+        }
+
         _pump.Submit(WriteOperation.Of(mutation, completed: done =>
         {
             End(operation, done);
             MutationResult? told = ((WriteOperation)done).Result;
             if (operation.Outcome == SimOutcome.Ok && told is not null)
             {
-                long size = adds ? long.Parse(told.Value.ToStringUtf8(), CultureInfo.InvariantCulture) : told.Start;
-                _growth.End(key, word, size);
+                _growth.End(key, word, SizeOf(key, told));
             }
         }));
     }
+
+    /// <summary>With an idempotency key. A copy follows seconds after a success, and must not take effect.</summary>
+    private void GrowInCopies(int key, string word, Mutation mutation, SimOperation operation)
+    {
+        var write = new Request { Write = new WriteCommand { Mutations = { mutation } } };
+        TransactionId once = IdempotencyKeys.IdOf("", word, write, _pump.Session.NewestRegionTime);
+        _pump.Submit(new RelayOperation(write, once) { Completed = OnFirst });
+
+        void OnFirst(ClientOperation done)
+        {
+            End(operation, done);
+            if (((RelayOperation)done).Response?.Write is { Results: [var told] })
+            {
+                _growth.End(key, word, SizeOf(key, told));
+                long pauseNs = 1_000_000L * _random.Next(1, 15_000);
+                _events.After(pauseNs, _nextName, () => _pump.Submit(new RelayOperation(write, once)));
+            }
+        }
+    }
+
+    private long SizeOf(int key, MutationResult told) =>
+        _growth.IsNumber(key) ? long.Parse(told.Value.ToStringUtf8(), CultureInfo.InvariantCulture) : told.Start;
 
     /// <summary>At the end of a run.</summary>
     private void ReadGrowth()

@@ -38,6 +38,9 @@ internal sealed class ApplyRig : IDisposable
 
     public RegionApplier Applier { get; }
 
+    /// <summary>Of the next entries.</summary>
+    public ulong RegionTime { get; set; } = 1_000;
+
     public GuardedWrite Guarded { get; } = new();
 
     /// <summary>Waits for every command; null = the peer is a follower.</summary>
@@ -118,7 +121,7 @@ internal sealed class ApplyRig : IDisposable
     {
         var results = new List<CommandResult>();
         IAwaitedResponse[]? awaited = Caller is null ? null : [.. commands.Select(_ => Caller)];
-        Entry entry = EntryOf(EntryCodec.EncodeEntry(5, 1_000, commands));
+        Entry entry = EntryOf(EntryCodec.EncodeEntry(5, RegionTime, commands));
         EntryNeeds needs = Applier.Check(entry);
         Assert.NotEqual(EntryNeeds.Stop, needs);
         if (needs == EntryNeeds.Reads && !_batch.IsReadable)

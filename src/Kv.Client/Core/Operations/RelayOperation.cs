@@ -52,6 +52,7 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
         if (IsWrite)
         {
             request.Write = new WriteCommand { Mutations = { asked.Write.Mutations } };
+            request.Write.IsTentative = asked.Write.IsTentative;
             request.Write.Identity = once is null
                 ? call.Identify()
                 : new WriteIdentity { Session = once.Session, Sequence = once.Sequence, Stamp = _stamp };

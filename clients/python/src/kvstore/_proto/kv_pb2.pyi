@@ -463,8 +463,10 @@ class TransactResponse(_message.Message):
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., outcome: _Optional[_Union[WriteOutcome, str]] = ..., failed_keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class TransactionStep(_message.Message):
-    __slots__ = ["committed", "identity", "key", "kind", "mutations", "once", "patience_ms", "spans", "transaction"]
+    __slots__ = ["committed", "failed_indexes", "failure", "identity", "key", "kind", "mutations", "once", "patience_ms", "spans", "transaction"]
     COMMITTED_FIELD_NUMBER: _ClassVar[int]
+    FAILED_INDEXES_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
     IDENTITY_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
@@ -474,6 +476,8 @@ class TransactionStep(_message.Message):
     SPANS_FIELD_NUMBER: _ClassVar[int]
     TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     committed: bool
+    failed_indexes: _containers.RepeatedScalarFieldContainer[int]
+    failure: WriteOutcome
     identity: _common_pb2.WriteIdentity
     key: bytes
     kind: StepKind
@@ -482,7 +486,7 @@ class TransactionStep(_message.Message):
     patience_ms: int
     spans: _containers.RepeatedCompositeFieldContainer[KeySpan]
     transaction: _common_pb2.TransactionId
-    def __init__(self, kind: _Optional[_Union[StepKind, str]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., key: _Optional[bytes] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ..., patience_ms: _Optional[int] = ..., committed: bool = ..., once: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ...) -> None: ...
+    def __init__(self, kind: _Optional[_Union[StepKind, str]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., key: _Optional[bytes] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ..., patience_ms: _Optional[int] = ..., committed: bool = ..., once: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., failure: _Optional[_Union[WriteOutcome, str]] = ..., failed_indexes: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class UnreachableLeader(_message.Message):
     __slots__ = ["for_ms", "store_id"]
@@ -611,14 +615,16 @@ class WatchResponse(_message.Message):
     def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., cursor: _Optional[str] = ..., is_current: bool = ..., is_folded: bool = ...) -> None: ...
 
 class WriteCommand(_message.Message):
-    __slots__ = ["first_index", "identity", "mutations"]
+    __slots__ = ["first_index", "identity", "is_tentative", "mutations"]
     FIRST_INDEX_FIELD_NUMBER: _ClassVar[int]
     IDENTITY_FIELD_NUMBER: _ClassVar[int]
+    IS_TENTATIVE_FIELD_NUMBER: _ClassVar[int]
     MUTATIONS_FIELD_NUMBER: _ClassVar[int]
     first_index: int
     identity: _common_pb2.WriteIdentity
+    is_tentative: bool
     mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
-    def __init__(self, identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., first_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., first_index: _Optional[int] = ..., is_tentative: bool = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ["context", "first_index", "identity", "mutations"]
