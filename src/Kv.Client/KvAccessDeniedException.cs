@@ -8,7 +8,11 @@ namespace Kv.Client;
 /// <param name="message">The error message, in one line.</param>
 public sealed class KvAccessDeniedException(string message) : KvException(message)
 {
+    /// <summary>Whether the credentials were rejected, and not a right was missing.</summary>
+    internal bool IsUnauthenticated { get; private init; }
+
     /// <summary>Null = the error is no denial.</summary>
-    internal static KvException? Of(RegionError error) =>
-        error is { InvalidRequest.Denied: not Denial.None } ? new KvAccessDeniedException(error.Message) : null;
+    internal static KvException? Of(RegionError error) => error.InvalidRequest?.Denied is { } why and not Denial.None
+        ? new KvAccessDeniedException(error.Message) { IsUnauthenticated = why == Denial.Unauthenticated }
+        : null;
 }

@@ -1,6 +1,8 @@
 using System.Collections;
+using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
 
 namespace Kv.Client;
 
@@ -8,6 +10,17 @@ namespace Kv.Client;
 public sealed class KvChanges : IReadOnlyList<KvChange>
 {
     private readonly KeyPrefix _prefix;
+
+    /// <summary>Creates a batch for a test double. Its cursor is the start of a watch.</summary>
+    /// <param name="changes">The changes, in order.</param>
+    /// <param name="isCurrent">See <see cref="IsCurrent"/>.</param>
+    /// <param name="isFolded">See <see cref="IsFolded"/>.</param>
+    public KvChanges(IEnumerable<KvChange> changes, bool isCurrent = true, bool isFolded = false)
+    {
+        Response = new ChangesResponse { Changes = { changes.Select(ToMessage) }, IsFolded = isFolded };
+        Cursor = new KvCursor(0, RevisionMap.Zero);
+        IsCurrent = isCurrent;
+    }
 
     internal KvChanges(ChangesResponse response, KvCursor cursor, bool isCurrent, KeyPrefix prefix = default) =>
         (Response, Cursor, IsCurrent, _prefix) = (response, cursor, isCurrent, prefix);
@@ -38,6 +51,15 @@ public sealed class KvChanges : IReadOnlyList<KvChange>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     internal KvChanges Below(KeyPrefix prefix) => new(Response, Cursor, IsCurrent, _prefix.Then(prefix));
+
+    private static Change ToMessage(KvChange change) => new()
+    {
+        Kind = (ChangeKind)change.Kind,
+        Key = ByteString.CopyFrom(change.Key.IsEmpty ? change.Range.Start.Span : change.Key.Span),
+        EndKey = ByteString.CopyFrom(change.Range.End.Span),
+        Value = ByteString.CopyFrom(change.Value.Span),
+        Revision = change.Revision,
+    };
 
     private KvChange Convert(Change change)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Kv.Client.Core;
 
@@ -11,6 +12,16 @@ public sealed partial class KvClient
 
     /// <summary>The internal error that has stopped the client; null = none.</summary>
     internal KvException? Fault { get; private set; }
+
+    /// <inheritdoc cref="ClientPump.LastFailure"/>
+    internal string? LastFailure => _pump.LastFailure;
+
+    /// <summary>The background work that is failing now, with the causes.</summary>
+    internal ConcurrentDictionary<BackgroundWork, Exception> Degraded { get; } = [];
+
+    /// <summary>The client inside any decorators; null = it is another implementation.</summary>
+    internal static KvClient? Inside(IKvClient client) =>
+        client is DelegatingKvClient decorator ? Inside(decorator.Inner) : client as KvClient;
 
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
     {

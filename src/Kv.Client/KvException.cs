@@ -19,4 +19,7 @@ public class KvException : Exception
     /// return false.
     /// </summary>
     public virtual bool MaybeApplied => false;
+
+    /// <summary>Whether another cluster has taken the place of the client's, so that waiting does not help.</summary>
+    internal bool IsClusterReplaced { get; set; }
 }

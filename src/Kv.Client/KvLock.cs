@@ -3,6 +3,7 @@
 // (Expiry law).
 using Google.Protobuf;
 using Kv.Client.Core;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
@@ -30,6 +31,10 @@ public sealed class KvLock : IAsyncDisposable
     private readonly Task _renewing;
     private long _renewedAt;
     private int _isReleased;
+    private volatile Exception? _renewalFailure;
+
+    /// <summary>A renewal has found the key absent, or another's.</summary>
+    private volatile bool _isGone;
 
     internal KvLock(
         IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt)
@@ -60,6 +65,9 @@ public sealed class KvLock : IAsyncDisposable
     /// </summary>
     public CancellationToken Lost { get; }
 
+    /// <summary>Gets why the lock was lost; null = it was not.</summary>
+    public string? LostReason => _isGone || Lost.IsCancellationRequested ? WhyLost : null;
+
     /// <summary>
     /// Gets whether the lock is certainly held now, provided that clock rates differ by less than 5 %.
     /// </summary>
@@ -67,6 +75,10 @@ public sealed class KvLock : IAsyncDisposable
 
     /// <summary>Gets how long the lock is sure to be held without another renewal; zero once it is not held.</summary>
     public TimeSpan TimeLeft => IsHeld && Left is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+
+    internal string WhyLost => _isGone
+        ? "its key has expired, or was deleted or overwritten"
+        : $"no renewal succeeded in time: {_renewalFailure?.Message ?? WhyNoResponse}";
 
     /// <summary>The key with all prefixes of its client; null if that client may map keys in its own way.</summary>
     internal ByteString? StoredKey => KeyPrefix.Of(_client) is { } prefix
@@ -76,12 +88,16 @@ public sealed class KvLock : IAsyncDisposable
     /// <summary>A fair caller's place in the queue, which ends with the lock: so the next waiter wakes once.</summary>
     internal KvLock? Ticket { get; set; }
 
+    private string WhyNoResponse => KvClient.Inside(_client)?.LastFailure is { } failure
+        ? $"the cluster did not respond ({failure})"
+        : "the cluster did not respond, or this process was paused";
+
     private TimeSpan Left => _timeToLive - (_timeToLive / ReserveParts)
         - _clock.GetElapsedTime(Volatile.Read(ref _renewedAt));
 
     /// <summary>
-    /// Releases the lock. An unreachable cluster is not an error: the client retries while the lock is held, and then
-    /// the lock expires.
+    /// Releases the lock. An unreachable cluster is not an error: this method waits while the lock is held, and the
+    /// client then keeps trying in the background.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -91,15 +107,19 @@ public sealed class KvLock : IAsyncDisposable
         }
 
         Task leaving = LeaveQueueAsync();
-        await _released.CancelAsync().ConfigureAwait(false);
-        await _renewing.ConfigureAwait(false);
+        await StopRenewingAsync().ConfigureAwait(false);
         TimeSpan left = Left;
+        bool isGone = _isGone;
         if (!Lost.IsCancellationRequested && left > TimeSpan.Zero)
         {
             _lost.CancelAfter(Timeout.InfiniteTimeSpan);
             using var late = new CancellationTokenSource(left, _clock);
-            await TryAsync(() => _client.CompareAndDeleteAsync(
-                TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), late.Token)).ConfigureAwait(false);
+            isGone = await TryAsync(() => DeleteAsync(late.Token)).ConfigureAwait(false) is not null;
+        }
+
+        if (!isGone)
+        {
+            _ = DeleteAfterOutageAsync();
         }
 
         await leaving.ConfigureAwait(false);
@@ -129,39 +149,83 @@ public sealed class KvLock : IAsyncDisposable
         _lost.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
     }
 
+    private Task StopRenewingAsync()
+    {
+        Cancel(_released);
+        return _renewing;
+
+        // On this thread, so that the simulator can run it.
+        static void Cancel(CancellationTokenSource source) => source.Cancel();
+    }
+
+    private ValueTask<ConditionalReceipt> DeleteAsync(CancellationToken cancellationToken) =>
+        _client.CompareAndDeleteAsync(
+            TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), cancellationToken);
+
+    /// <summary>A new leader gives each lease its full TTL again, and the next holder would wait for that.</summary>
+    private async Task DeleteAfterOutageAsync()
+    {
+        using var work = new BackgroundWork(_client, "lock release", Name) { Clock = _clock };
+        await work.RetryAsync(
+            () => DeleteAsync(CancellationToken.None).AsTask(), BackgroundWork.IsOutage, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     private async Task RenewAsync()
     {
-        byte[] key = TextBytes.Of(Name, nameof(Name));
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(Lost, _released.Token);
+        using var work = new BackgroundWork(_client, "lock", Name);
         TimeSpan wait = _timeToLive / RenewalsPerTime;
-        while (true)
+        while (!_isGone)
         {
-            await Task.Delay(wait, _clock, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Pause.ForAsync(wait, _clock, ending.Token).ConfigureAwait(false);
             if (ending.IsCancellationRequested)
             {
-                await LeaveQueueAsync().ConfigureAwait(false);
-                return;
+                break;
             }
 
-            long sentAt = _clock.GetTimestamp();
-            ConditionalReceipt? receipt = await TryAsync(
-                () => _client.TouchAsync(key, KvExpectation.Revision(Token), _timeToLive, ending.Token))
-                .ConfigureAwait(false);
-            if (receipt is { Applied: false })
+            wait = await TryRenewAsync(ending.Token).ConfigureAwait(false);
+            if (!ending.IsCancellationRequested)
             {
-                // Another's, or nobody's: it was ended, or deleted by hand.
-                _lost.CancelAfter(TimeSpan.Zero);
-                await LeaveQueueAsync().ConfigureAwait(false);
-                return;
-            }
-
-            wait = _timeToLive / RetriesPerTime;
-            if (receipt is not null)
-            {
-                Extend(sentAt);
-                TimeSpan next = (_timeToLive / RenewalsPerTime) - _clock.GetElapsedTime(sentAt);
-                wait = next > TimeSpan.Zero ? next : TimeSpan.Zero;
+                work.Report(_renewalFailure);
             }
         }
+
+        if (LostReason is { } reason)
+        {
+            work.Log?.LogWarning("the lock {Name} was lost: {Reason}", Name, reason);
+        }
+
+        await LeaveQueueAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the time until the next renewal.</summary>
+    private async Task<TimeSpan> TryRenewAsync(CancellationToken cancellationToken)
+    {
+        long sentAt = _clock.GetTimestamp();
+        try
+        {
+            ConditionalReceipt receipt = await _client.TouchAsync(
+                TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), _timeToLive, cancellationToken)
+                .ConfigureAwait(false);
+            _isGone = !receipt.Applied;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            // The end of the TTL is not the cause.
+            _renewalFailure = cancellationToken.IsCancellationRequested ? _renewalFailure : cause;
+            return _timeToLive / RetriesPerTime;
+        }
+
+        if (_isGone)
+        {
+            _lost.CancelAfter(TimeSpan.Zero);
+            return TimeSpan.Zero;
+        }
+
+        _renewalFailure = null;
+        Extend(sentAt);
+        TimeSpan next = (_timeToLive / RenewalsPerTime) - _clock.GetElapsedTime(sentAt);
+        return next > TimeSpan.Zero ? next : TimeSpan.Zero;
     }
 }

@@ -31,4 +31,7 @@ public sealed record KvLockOptions
 
     /// <summary>Null = the client's.</summary>
     internal TimeProvider? Clock { get; init; }
+
+    /// <summary>The source of marks and lots.</summary>
+    internal Func<ulong> Random { get; init; } = Core.LockProtocol.DrawMark;
 }

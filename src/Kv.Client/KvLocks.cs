@@ -2,16 +2,12 @@
 // the call that took it, by which that call knows its own write when the answer was lost.
 using System.Runtime.CompilerServices;
 using Kv.Client.Core;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
 /// <summary>Provides distributed locks and leader election. They require protocol 5 on every store.</summary>
 public static class KvLocks
 {
-    /// <summary>Between two attempts while the cluster is unavailable.</summary>
-    private static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(250);
-
     /// <summary>
     /// Waits until a lock is free, and acquires it. Locks are not reentrant: a second acquisition by the holder waits
     /// too.
@@ -40,16 +36,17 @@ public static class KvLocks
         this IKvClient client, string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var attempt = new LockAttempt(client, name, options ?? KvLockOptions.Default);
+        using BackgroundWork wait = NewWork(client, "lock wait", name, options);
+        var attempt = new LockAttempt(client, name, options ?? KvLockOptions.Default, () => wait.Report(cause: null));
         while (true)
         {
             try
             {
                 return await attempt.WaitAndTakeAsync(cancellationToken).ConfigureAwait(false);
             }
-            catch (KvException cause) when (options is { WaitThroughOutages: true } && IsOutage(cause))
+            catch (KvException cause) when (options is { WaitThroughOutages: true } && BackgroundWork.IsOutage(cause))
             {
-                await PauseAsync(client, name, options, cause, cancellationToken).ConfigureAwait(false);
+                await wait.BackOffAsync(cause, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -96,7 +93,7 @@ public static class KvLocks
         ArgumentNullException.ThrowIfNull(client);
         ValueWithRevision? held = await client.GetWithRevisionAsync(
             TextBytes.Of(name, nameof(name)), options: null, cancellationToken).ConfigureAwait(false);
-        return held is { } value ? LockAttempt.OwnerOf(value.Value) : null;
+        return held is { } value ? LockProtocol.OwnerOf(value.Value) : null;
     }
 
     /// <summary>
@@ -141,7 +138,7 @@ public static class KvLocks
                 {
                     // The next turn follows.
                 }
-                catch (KvException cause) when (cause is KvLockLostException || IsOutage(cause))
+                catch (KvException cause) when (cause is KvLockLostException || BackgroundWork.IsOutage(cause))
                 {
                     failure = cause;
                 }
@@ -149,7 +146,8 @@ public static class KvLocks
 
             if (failure is not null)
             {
-                await PauseAsync(client, name, options, failure, cancellationToken).ConfigureAwait(false);
+                using BackgroundWork election = NewWork(client, "election", name, options);
+                await election.BackOffAsync(failure, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -179,29 +177,14 @@ public static class KvLocks
         {
             if (batch is [.., var last])
             {
-                yield return last.Kind == KvChangeKind.Put ? LockAttempt.OwnerOf(last.Value.Span) : null;
+                yield return last.Kind == KvChangeKind.Put ? LockProtocol.OwnerOf(last.Value.Span) : null;
             }
         }
     }
 
-    private static bool IsOutage(Exception? cause) =>
-        cause is KvTimeoutException or KvUndeterminedException or KvDiskFullException
-            or KvUnavailableException { IsClosed: false }
-        || (cause is KvBatchException or KvMultiGetException or KvDeleteRangeException
-            && IsOutage(cause.InnerException));
-
-    private static KvClientOptions? OptionsOf(IKvClient client) =>
-        client is DelegatingKvClient decorator ? OptionsOf(decorator.Inner) : (client as KvClient)?.Options;
-
     internal static TimeProvider ClockOf(IKvClient client, KvLockOptions options) =>
-        options.Clock ?? OptionsOf(client)?.Clock ?? TimeProvider.System;
+        options.Clock ?? KvClient.Inside(client)?.Options.Clock ?? TimeProvider.System;
 
-    private static Task PauseAsync(
-        IKvClient client, string name, KvLockOptions options, KvException cause, CancellationToken cancellationToken)
-    {
-        cancellationToken.ThrowIfCancellationRequested();
-        OptionsOf(client)?.LoggerFactory?.CreateLogger("Kv.Client")
-            .LogWarning("will try again to take the lock {Name}: {Reason}", name, cause.Message);
-        return Task.Delay(OutagePause, options.Clock ?? TimeProvider.System, cancellationToken);
-    }
+    private static BackgroundWork NewWork(IKvClient client, string kind, string name, KvLockOptions? options) =>
+        new(client, kind, name) { Clock = options?.Clock ?? TimeProvider.System };
 }

@@ -4,15 +4,20 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// A local copy of the keys with a prefix, which follows the cluster until it is disposed. In an outage it keeps its
-/// rows, and expires none by itself. This type is thread-safe.
+/// A local copy of the keys with a prefix, which follows the cluster until it is disposed. Through an outage or a
+/// denial it keeps its rows, expires none by itself, and then resumes. This type is thread-safe.
 /// </summary>
 public sealed class KvMirror : IAsyncDisposable
 {
+    internal const long BytesMaxDefault = 256 << 20;
+
     private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
+    private readonly IKvClient _client;
+    private readonly KvRange _range;
+    private readonly BackgroundWork _work;
     private readonly MirrorRows _next;
     private volatile ImmutableSortedDictionary<KvBytes, KeyValueEntry> _rows;
     private long _confirmedTicks;
@@ -21,8 +26,11 @@ public sealed class KvMirror : IAsyncDisposable
     private TaskCompletionSource? _wanted;
     private CancellationTokenSource? _current;
 
-    private KvMirror(long bytesMax)
+    private KvMirror(IKvClient client, KvBytes prefix, long bytesMax, string kind)
     {
+        _client = client;
+        _range = KvRange.Prefix(prefix.ToArray());
+        _work = new BackgroundWork(client, kind, KeyText.Of(prefix.Span));
         _next = new MirrorRows(bytesMax);
         _rows = _next.Snapshot();
     }
@@ -36,12 +44,15 @@ public sealed class KvMirror : IAsyncDisposable
     /// <summary>Gets the time up to which the rows are known to be complete. It advances at least every 30 s.</summary>
     public DateTimeOffset ConfirmedAt => new(Volatile.Read(ref _confirmedTicks), TimeSpan.Zero);
 
+    /// <summary>Gets why the mirror does not follow the cluster now; null = it does.</summary>
+    public Exception? Failure => _work.Failure;
+
     /// <summary>Gets a task that ends when the mirror stops following, with the reason if it has failed.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
     /// <summary>Waits until the rows hold everything that was acknowledged before this call.</summary>
     /// <param name="cancellationToken">Cancels the wait, which otherwise lasts through an outage.</param>
-    /// <exception cref="KvException">The mirror has failed.</exception>
+    /// <exception cref="KvException">The mirror was denied or has failed, or the cluster was replaced.</exception>
     public Task SyncAsync(CancellationToken cancellationToken = default) =>
         WaitAsync(Request().Task, cancellationToken);
 
@@ -50,14 +61,25 @@ public sealed class KvMirror : IAsyncDisposable
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _work.Dispose();
+    }
+
+    /// <summary>Returns at once. The task ends with the first copy of the rows, or with the first failure.</summary>
+    internal static (KvMirror Mirror, Task First) Start(IKvClient client, KvBytes prefix, long bytesMax, string kind)
+    {
+        var mirror = new KvMirror(client, prefix, bytesMax, kind);
+        Task first = mirror.Request().Task;
+        mirror.Completion = mirror.RunAsync();
+        return (mirror, first);
     }
 
     internal static async Task<KvMirror> OpenAsync(
-        IKvClient client, KvRange range, long bytesMax, CancellationToken cancellationToken)
+        IKvClient client, KvBytes prefix, long bytesMax, string kind, CancellationToken cancellationToken)
     {
-        var mirror = new KvMirror(bytesMax);
-        Task first = mirror.Request().Task;
-        mirror.Completion = mirror.FollowAsync(client, range);
+        // A watch would wait for an unavailable cluster.
+        await client.ExistsAsync(prefix.IsEmpty ? new byte[1] : prefix.Memory, options: null, cancellationToken)
+            .ConfigureAwait(false);
+        (KvMirror mirror, Task first) = Start(client, prefix, bytesMax, kind);
         try
         {
             await mirror.WaitAsync(first, cancellationToken).ConfigureAwait(false);
@@ -85,55 +107,78 @@ public sealed class KvMirror : IAsyncDisposable
         ObjectDisposedException.ThrowIf(!confirmed.IsCompleted, this);
     }
 
-    /// <summary>Each watch resumes from the last cursor, and confirms the rows when it is current.</summary>
-    private async Task FollowAsync(IKvClient client, KvRange range)
+    private async Task RunAsync()
     {
-        TimeProvider clock = KvLocks.ClockOf(client, KvLockOptions.Default);
-        while (!_stop.IsCancellationRequested)
+        try
         {
-            using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            TaskCompletionSource? served;
-            lock (_lock)
+            while (!_stop.IsCancellationRequested)
             {
-                (served, _wanted) = (_wanted, null);
+                await _work.RetryAsync(FollowAsync, BackgroundWork.MayPass, _stop.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            // It was disposed between two attempts.
+        }
+    }
+
+    /// <summary>Each watch resumes from the last cursor, and confirms the rows when it is current.</summary>
+    private async Task FollowAsync()
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        TaskCompletionSource? served;
+        lock (_lock)
+        {
+            served = _wanted;
+            _wanted = null;
+        }
+
+        long began = KvLocks.ClockOf(_client, KvLockOptions.Default).GetUtcNow().UtcTicks;
+        var options = new KvWatchOptions { From = _next.Cursor, OnStall = _work.Report };
+        try
+        {
+            await foreach (KvChanges batch in _client.WatchAsync(_range, options, ending.Token).ConfigureAwait(false))
+            {
+                _next.Apply(batch);
+                if (batch.IsCurrent)
+                {
+                    Publish(began, ending);
+                    served?.TrySetResult();
+                }
             }
 
-            long began = clock.GetUtcNow().UtcTicks;
-            try
+            // The watch of a test double may end.
+            await Task.Delay(Timeout.InfiniteTimeSpan, ending.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested)
+        {
+            // The next watch follows.
+        }
+        catch (KvException cause)
+        {
+            served?.TrySetException(cause);
+            throw;
+        }
+        finally
+        {
+            lock (_lock)
             {
-                await foreach (KvChanges batch in client
-                    .WatchAsync(range, new KvWatchOptions { From = _next.Cursor }, ending.Token).ConfigureAwait(false))
-                {
-                    _next.Apply(batch);
-                    if (batch.IsCurrent)
-                    {
-                        Publish(began, ending);
-                        served?.TrySetResult();
-                    }
-                }
-            }
-            catch (OperationCanceledException) when (ending.IsCancellationRequested)
-            {
-                // The next watch follows.
-            }
-            finally
-            {
-                lock (_lock)
-                {
-                    _current = null;
-                }
+                _current = null;
             }
         }
     }
 
     private void Publish(long confirmedTicks, CancellationTokenSource ending)
     {
-        bool hasChanged = _rows != (_rows = _next.Snapshot());
+        ImmutableSortedDictionary<KvBytes, KeyValueEntry> rows = _next.Snapshot();
+        bool hasChanged = rows != _rows;
+        _rows = rows;
         Volatile.Write(ref _confirmedTicks, confirmedTicks);
         lock (_lock)
         {
             if (_current is null)
             {
+                _work.Report(cause: null);
                 _current = ending;
                 ending.CancelAfter(_wanted is null ? ConfirmInterval : TimeSpan.Zero);
             }

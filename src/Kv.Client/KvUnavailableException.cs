@@ -23,6 +23,12 @@ public sealed class KvUnavailableException : KvException
 
     internal static KvUnavailableException Closed() => new("the client was closed") { IsClosed = true };
 
+    internal static KvUnavailableException Replaced(string address, string reason) => new(
+        $"the cluster at {address} was replaced: {reason}; create a new client, or restart the program")
+    {
+        IsClusterReplaced = true,
+    };
+
     internal static KvUnavailableException NoStore(IReadOnlyList<string> seeds, Exception cause) => new(
         $"no store responded at {string.Join(", ", seeds)}; is the cluster running and bootstrapped? "
             + $"{cause.Message}", cause);

@@ -14,12 +14,7 @@ public static class KvWatchExtensions
         this IKvClient client, KvBytes prefix, long bytesMax = 256 << 20, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-
-        // A watch would wait for an unavailable cluster without a word.
-        await client.ExistsAsync(prefix.IsEmpty ? new byte[1] : prefix.Memory, options: null, cancellationToken)
-            .ConfigureAwait(false);
-        return await KvMirror.OpenAsync(client, KvRange.Prefix(prefix.ToArray()), bytesMax, cancellationToken)
-            .ConfigureAwait(false);
+        return await KvMirror.OpenAsync(client, prefix, bytesMax, "mirror", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -51,6 +46,6 @@ public static class KvWatchExtensions
             await client.DeleteAsync(key, cancellationToken).ConfigureAwait(false);
         }
 
-        return new KvRegistration(client, lease, options);
+        return new KvRegistration(client, lease, options, Core.ServiceNames.WhyNotDiscoverable(service, address!));
     }
 }

@@ -6,7 +6,10 @@ public sealed class KvWatchOptions
     /// <summary>Gets the cursor of the last batch that was applied; null = begin with all rows.</summary>
     public KvCursor? From { get; init; }
 
-    /// <summary>Gets whether a watch without a cursor leaves the existing rows out.</summary>
+    /// <summary>
+    /// Gets whether a watch without a cursor leaves the existing rows out. Its first batch is empty, and every write
+    /// that begins after that batch is delivered.
+    /// </summary>
     public bool FromNow { get; init; }
 
     /// <summary>Gets whether values are left out.</summary>
@@ -14,6 +17,12 @@ public sealed class KvWatchOptions
 
     /// <summary>While the reader has so much left to read, no further changes are fetched.</summary>
     internal int BufferBytes { get; init; } = 16 << 20;
+
+    /// <summary>
+    /// Gets the cause each second while the watch makes no progress, and null when it does again. Runs on the pump's
+    /// turn.
+    /// </summary>
+    internal Action<KvException?>? OnStall { get; init; }
 
     /// <summary>Counts each batch; its reader releases it. Null = nothing does.</summary>
     internal Core.IResponseBudget? Budget { get; init; }

@@ -43,6 +43,12 @@ internal static class ClientMetrics
     private static readonly Counter<long> Waits =
         Meter.CreateCounter<long>("kv.client.waits", "{wait}", "Back-off waits before retries.");
 
+    private static readonly UpDownCounter<long> Degraded = Meter.CreateUpDownCounter<long>(
+        "kv.client.degraded", "{task}", "Background tasks that are failing now, by kind.");
+
+    public static void AddDegraded(string kind, int count) =>
+        Degraded.Add(count, new KeyValuePair<string, object?>("kind", kind));
+
     public static void OnFinished(ClientOperation operation, double ms, Exception? error)
     {
         if (operation is WatchOperation)

@@ -139,9 +139,9 @@ public sealed partial class ClientPump
         {
             Response response = message.Responses[i];
             Session.OnRegionTime(response.RegionTime);
-            if (_inFlight.TryGetValue(response.Id, out Call? call) && call.Lane == lane)
+            if (_window.Find(response.Id, lane) is { } call)
             {
-                Land(call, response);
+                _window.Land(call, response);
                 if (response.ResultCase == Response.ResultOneofCase.Get)
                 {
                     lane.NoteAnswer(Now.Nanoseconds - call.SentAt.Nanoseconds - (response.WaitedMs * 1_000_000L));
@@ -167,11 +167,12 @@ public sealed partial class ClientPump
             lane,
             $"the store there belongs to cluster {new ClusterId(message.ClusterId)}, this client to "
             + $"{new ClusterId(_clusterId)}");
+        lane.IsForeign = true;
         foreach (Response response in message.Responses)
         {
-            if (_inFlight.TryGetValue(response.Id, out Call? call) && call.Lane == lane)
+            if (_window.Find(response.Id, lane) is { } call)
             {
-                Land(call);
+                _window.Land(call);
                 call.OnNotSent(lane);
             }
         }
@@ -201,9 +202,9 @@ public sealed partial class ClientPump
         FailLane(lane, reason);
         foreach (Request request in message.Requests)
         {
-            if (_inFlight.TryGetValue(request.Id, out Call? call) && call.Lane == lane)
+            if (_window.Find(request.Id, lane) is { } call)
             {
-                Land(call);
+                _window.Land(call);
                 call.OnNotSent(lane);
             }
         }
@@ -219,7 +220,7 @@ public sealed partial class ClientPump
         FailLane(lane, reason);
         while (lane.Flying.First is { } call)
         {
-            Land(call);
+            _window.Land(call);
             call.OnInDoubt(lane);
         }
     }
@@ -228,6 +229,7 @@ public sealed partial class ClientPump
     {
         if (lane.IsDown)
         {
+            _lastFailure = null;
             _log?.LogInformation("store at {Address} responds again", lane.Address);
         }
 
@@ -243,6 +245,7 @@ public sealed partial class ClientPump
             _log?.LogWarning("store at {Address} does not respond: {Reason}", lane.Address, reason);
         }
 
+        _lastFailure = $"{lane.Address}: {reason}";
         lane.OnFailed(Now, reason, _random);
         while (lane.Ready.First is { } call)
         {

@@ -24,19 +24,19 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     private readonly RegionCache _cache = new();
     private readonly Queue<Call> _toDispatch = new();
     private readonly PriorityQueue<(Call Call, int WaitNumber), (Instant Due, ulong Order)> _waits = new();
-    private readonly Dictionary<ulong, Call> _inFlight = [];
+    private readonly SendWindow _window;
     private readonly OperationList _operations = new();
     private readonly List<Call> _scratch = [];
     private readonly long _operationTimeoutMs;
     private readonly ILogger? _log;
     private IClientTransport? _transport;
-    private ulong _lastRequestId;
 
     // The cluster of the first store that answered; 0 = none has. No other one is ever believed or written to.
     private ulong _clusterId;
     private ulong _waitOrder;
     private bool _hasHeard;
     private Exception? _closed;
+    private volatile string? _lastFailure;
 
     // Set once by the driver after a turn has thrown; read by any thread.
     private volatile KvException? _aborted;
@@ -56,6 +56,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         _operationTimeoutMs = (long)options.OperationTimeout.TotalMilliseconds;
         _mailbox = new Mailbox<Mail>(this, options.OperationsMax);
         _stores = new StoreBook(options.Seeds);
+        _window = new SendWindow(options, _stores);
         Session = new WriteSession(session);
         Finder = new RouteFinder(this, _cache);
         Regions = new RegionCalls(this, _cache, _stores, Finder);
@@ -110,6 +111,9 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     internal List<StoreLane> Lanes => _stores.Lanes;
 
     internal ulong ClusterId => _clusterId;
+
+    /// <summary>Why a store did not respond, until one responds again. Safe from any thread.</summary>
+    internal string? LastFailure => _lastFailure;
 
     internal RegionCache Cache => _cache;
 
@@ -191,7 +195,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         any |= ExpireAttempts();
         any |= ExpireOperations();
         any |= DispatchAll();
-        any |= Flush(_transport);
+        any |= _window.Flush(_transport, Now, _clusterId);
         return any;
     }
 
@@ -232,6 +236,13 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     /// <summary>The way to a store; null = its address is not known.</summary>
     internal StoreLane? LaneOf(ulong storeId) => _stores.LaneOf(storeId);
+
+    /// <summary>Not null when, since this time, stores have responded only for another cluster.</summary>
+    internal KvException? FindReplacement(Instant since) =>
+        Lanes.Find(static lane => lane is { IsDown: true, IsForeign: true }) is { } foreign
+            && Lanes.TrueForAll(lane => lane.IsDown || lane.LastHeardAt < since)
+            ? KvUnavailableException.Replaced(foreign.Address, foreign.LastFailure)
+            : null;
 
     /// <summary>Names a view as nobody else does; never 0.</summary>
     internal ulong NextViewId() => Math.Max(1, _random.NextUInt64());
@@ -309,6 +320,11 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     {
         long budgetMs = BudgetMs(operation);
         Exception error = operation.DescribeEnd(cause is null ? $"{what} after {budgetMs} ms" : what, cause);
+        if (error is KvTimeoutException && FindReplacement(operation.SubmittedAt) is { } replaced)
+        {
+            error = new KvTimeoutException($"{error.Message}; {replaced.Message}") { IsClusterReplaced = true };
+        }
+
         Finish(operation, error is KvTimeoutException && !_hasHeard && operation is RegionOperation
             ? KvUnavailableException.NoStore(_options.Seeds, error)
             : error);

@@ -2,9 +2,12 @@ using Kv.Base;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>A token file, which is read again each second while it is used. Thread-safe.</summary>
+/// <summary>A token file, which is read again from time to time while it is used. Thread-safe.</summary>
 internal sealed class ClientToken(string path, TimeProvider clock)
 {
+    /// <summary>A request carries a token that was in the file at most so long ago.</summary>
+    public const int StaleMsMax = 100;
+
     private const int CharsMax = 256;
 
     private volatile string _token = Read(path);
@@ -46,7 +49,7 @@ internal sealed class ClientToken(string path, TimeProvider clock)
 
     private string Current()
     {
-        if (clock.GetElapsedTime(_readAt).TotalSeconds >= 1)
+        if (clock.GetElapsedTime(_readAt).TotalMilliseconds >= StaleMsMax)
         {
             _readAt = clock.GetTimestamp();
             try

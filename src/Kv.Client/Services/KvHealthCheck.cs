@@ -4,9 +4,12 @@ namespace Kv.Client.Services;
 
 /// <summary>
 /// Healthy when a read is answered by the leader of the key's region, which has to prove that it still leads.
+/// Degraded while background work of the client is failing.
 /// </summary>
 internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
 {
+    private const int CausesMax = 10;
+
     // A cluster that is well answers in milliseconds; an election after a lost store takes two seconds.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -21,7 +24,7 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         try
         {
             await client.ExistsAsync(Key, options: null, patience.Token).ConfigureAwait(false);
-            return HealthCheckResult.Healthy("a read succeeded");
+            return OfBackgroundWork();
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -34,5 +37,14 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
 
         HealthCheckResult Failed(string why, Exception? error) =>
             new(context.Registration.FailureStatus, why, error);
+    }
+
+    private HealthCheckResult OfBackgroundWork()
+    {
+        KeyValuePair<Core.BackgroundWork, Exception>[] failing = KvClient.Inside(client)?.Degraded.ToArray() ?? [];
+        IEnumerable<string> causes = failing.Take(CausesMax).Select(static one => $"{one.Key}: {one.Value.Message}");
+        return failing.Length == 0
+            ? HealthCheckResult.Healthy("a read succeeded")
+            : HealthCheckResult.Degraded(string.Join("; ", causes), failing[0].Value);
     }
 }

@@ -1,15 +1,10 @@
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Text;
 
 namespace Kv.Client.Core;
 
 /// <summary>One call that wants a lock.</summary>
 internal sealed class LockAttempt
 {
-    private const string MarkStart = " #";
-    private const int MarkDigits = 16;
-
     /// <summary>For taking back what may have been taken, when the caller has given up.</summary>
     private static readonly TimeSpan ForgetTime = TimeSpan.FromSeconds(1);
 
@@ -22,30 +17,19 @@ internal sealed class LockAttempt
     private readonly byte[] _value;
     private readonly TimeSpan _timeToLive;
 
-    public LockAttempt(IKvClient client, string name, KvLockOptions options)
+    public LockAttempt(IKvClient client, string name, KvLockOptions options, Action? onResponse = null)
     {
         ArgumentNullException.ThrowIfNull(client);
         _client = client;
         _clock = KvLocks.ClockOf(client, options);
-        _queue = new LockQueue(client, name, options);
+        _queue = new LockQueue(client, name, options, onResponse);
         _isFair = options.Fair;
         _name = name;
         _key = TextBytes.Of(name, nameof(name));
         _timeToLive = options.TimeToLive;
         string owner = options.Owner ?? string.Create(
             CultureInfo.InvariantCulture, $"{Environment.MachineName}/{Environment.ProcessId}");
-        string mark = RandomNumberGenerator.GetHexString(MarkDigits, lowercase: true);
-        _value = TextBytes.Of(owner + MarkStart + mark, nameof(options));
-    }
-
-    /// <summary>The holder's name in the value of a lock.</summary>
-    public static string OwnerOf(ReadOnlySpan<byte> value)
-    {
-        string text = Encoding.UTF8.GetString(value);
-        int mark = text.Length - MarkDigits - MarkStart.Length;
-        return mark >= 0 && string.CompareOrdinal(text, mark, MarkStart, 0, MarkStart.Length) == 0
-            ? text[..mark]
-            : text;
+        _value = TextBytes.Of(LockProtocol.ValueOf(owner, options.Random()), nameof(options));
     }
 
     /// <summary>Null = another has it, or this call is fair and another waits for it.</summary>
@@ -137,7 +121,7 @@ internal sealed class LockAttempt
     /// <summary>
     /// This call has it already, from a write whose answer was lost. How much of its time has passed nobody knows.
     /// </summary>
-    private async ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken)
+    public async ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken)
     {
         long sentAt = _clock.GetTimestamp();
         ConditionalReceipt renewed = await _client.TouchAsync(

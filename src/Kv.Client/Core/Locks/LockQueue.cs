@@ -1,21 +1,15 @@
 // Owns the waiting for one lock. A fair waiter holds a ticket, which is a lock of its own, and watches only the ticket
 // before it. Exclusion never depends on tickets: a caller that ignores them only overtakes.
-using System.Buffers.Text;
-using System.Security.Cryptography;
 using System.Text;
 
 namespace Kv.Client.Core;
 
-internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options)
+/// <param name="client">Any implementation.</param>
+/// <param name="name">The lock's key.</param>
+/// <param name="options">Also those of the tickets.</param>
+/// <param name="onResponse">Called while the caller waits and the cluster responds.</param>
+internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options, Action? onResponse)
 {
-    private const int LotDigits = 8;
-
-    /// <summary>
-    /// When the ticket before its own is gone, a waiter looks back so many numbers from there: the engine has to step
-    /// over each deleted ticket. Behind a wider gap it competes with the head of the queue.
-    /// </summary>
-    private const ulong LookBackMax = 64;
-
     /// <summary>Between two reads, where there is no watch.</summary>
     private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
 
@@ -25,7 +19,6 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     /// </summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
-    private readonly string _prefix = name + "#waiting/";
     private bool _polls;
     private bool _hasNoTickets;
 
@@ -38,14 +31,20 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     /// <summary>The last ticket before this one, or of all; null = there is none.</summary>
     public async ValueTask<byte[]?> FindBeforeAsync(KvLock? ticket, CancellationToken cancellationToken)
     {
-        string start = ticket is null || _found < LookBackMax ? _prefix : $"{_prefix}{_found - LookBackMax:x16}";
-        var last = new ScanOptions { Start = start, End = ticket?.Name ?? _prefix + "g", Reverse = true, Limit = 1 };
+        var last = new ScanOptions
+        {
+            Start = name + LockProtocol.SearchStart(ticket is null ? 0 : _found),
+            End = ticket?.Name ?? name + LockProtocol.QueueEnd,
+            Reverse = true,
+            Limit = 1,
+        };
         try
         {
-            byte[]? key = await client.ScanAsync(last, cancellationToken).Select(static row => row.Key.ToArray())
+            IAsyncEnumerable<KeyValueEntry> rows = client.ScanAsync(last, cancellationToken)
+                ?? throw new NotSupportedException();
+            byte[]? key = await rows.Select(static row => row.Key.ToArray())
                 .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
-            ReadOnlySpan<byte> digits = key.AsSpan(key is null ? 0 : Encoding.UTF8.GetByteCount(_prefix));
-            _found = Utf8Parser.TryParse(digits, out ulong number, out _, 'x') ? number : 0;
+            _found = LockProtocol.NumberOf(key, Encoding.UTF8.GetByteCount(name));
             return key;
         }
         catch (Exception e) when (
@@ -68,9 +67,8 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
             return null;
         }
 
-        // Any number would do for a new queue. This one lies above the deleted tickets of earlier queues.
-        (ulong number, _found) = (_found > 0 ? _found + 1 : (ulong)Clock.GetUtcNow().Ticks, 0);
-        string ticket = $"{_prefix}{number:x16}-{RandomNumberGenerator.GetHexString(LotDigits, lowercase: true)}";
+        string ticket = name + LockProtocol.TicketAfter(_found, Clock, options.Random());
+        _found = 0;
         try
         {
             return await new LockAttempt(client, ticket, options).TakeAsync(cancellationToken).ConfigureAwait(false);
@@ -87,9 +85,11 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         TimeSpan wait = PollMin;
         do
         {
+            onResponse?.Invoke();
             if (_polls)
             {
-                await Task.Delay(wait, Clock, cancellationToken).ConfigureAwait(false);
+                await Pause.ForAsync(wait, Clock, cancellationToken).ConfigureAwait(false);
+                cancellationToken.ThrowIfCancellationRequested();
                 wait = wait * 2 < PollMax ? wait * 2 : PollMax;
             }
             else if (await SeesDeleteAsync(key, cancellationToken).ConfigureAwait(false))
@@ -106,12 +106,16 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            return await client.WatchAsync(KvRange.Key(key), options: null, ending.Token)
-                .AnyAsync(static batch => batch is [.., { Kind: not KvChangeKind.Put }], ending.Token)
-                .ConfigureAwait(false);
+            // The watch of a test double may be null, or end.
+            bool isDeleted = client.WatchAsync(KvRange.Key(key), options: null, ending.Token) is { } batches
+                && await batches.AnyAsync(static batch => batch is [.., { Kind: not KvChangeKind.Put }], ending.Token)
+                    .ConfigureAwait(false);
+            _polls = !isDeleted;
+            return isDeleted;
         }
-        catch (Exception e) when (e is OperationCanceledException or KvException or NotSupportedException)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
+            // A strict mock throws an exception of its own. The read that follows reports a real failure.
             cancellationToken.ThrowIfCancellationRequested();
             _polls = e is not OperationCanceledException;
             return false;

@@ -45,6 +45,9 @@ internal abstract class Call(int costBytes)
 
     public string? LastError { get; set; }
 
+    /// <summary>Whether it was already retried after a denial.</summary>
+    public bool WasDenied { get; set; }
+
     /// <inheritdoc cref="ClientOperation.Span"/>
     public virtual Activity? Span => null;
 

@@ -78,6 +78,11 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         LastError = string.Create(
             CultureInfo.InvariantCulture,
             $"routes at {lane.Address}: {error?.KindCase}: {error?.Message ?? "a response of the wrong kind"}");
+        if (error is not null && DenialRetry.TryStart(pump, this, error))
+        {
+            return;
+        }
+
         if (error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
         {
             asker.OnRefused(pump, KvAccessDeniedException.Of(error)

@@ -118,7 +118,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     {
         call.LastError = string.Create(
             CultureInfo.InvariantCulture, $"{call.Region} at {lane.Address}: {error.KindCase}: {error.Message}");
-        if (call.Wanted && call.Operation.OnError(pump, call, error))
+        if (call.Wanted && (DenialRetry.TryStart(pump, call, error) || call.Operation.OnError(pump, call, error)))
         {
             return;
         }

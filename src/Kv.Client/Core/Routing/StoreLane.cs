@@ -34,6 +34,9 @@ internal sealed class StoreLane(string address)
 
     public bool IsDown { get; private set; }
 
+    /// <summary>Its last failure was a response from another cluster.</summary>
+    public bool IsForeign { get; set; }
+
     /// <summary>When it failed first since it was last heard.</summary>
     public Instant DownSince { get; private set; }
 
@@ -94,6 +97,7 @@ internal sealed class StoreLane(string address)
 
         DownSince = IsDown ? DownSince : now;
         LastFailure = reason;
+        IsForeign = false;
         IsDown = true;
         _probe = null;
     }

@@ -27,7 +27,17 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     private readonly WatchPolls _polls = new();
     private readonly Queue<RegionCall> _paused = new();
     private readonly List<WatchOperation> _sharers = [];
+    private readonly WatchStall _stall = new();
+
+    /// <summary>
+    /// A watch from now has no cursor until each of its regions has named its revision. Meanwhile it delivers nothing,
+    /// and the next polls of the regions that have responded wait here. Null = it has a cursor.
+    /// </summary>
+    private List<RegionCall>? _starting = options is { FromNow: true, From: null } ? [] : null;
+
     private bool _isResting;
+    private bool _isSharer;
+    private bool _isStalled;
     private ClientPump? _pump;
     private KvCursor _cursor = options.From ?? new KvCursor(0, RevisionMap.Zero);
 
@@ -66,6 +76,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     {
         (_pump, Deadline, _targets) = (pump, Instant.Never, _targets.With(range, Unknown));
         Poll(range);
+        pump.DispatchAfter(new WaitCall(this, CheckProgress), WatchStall.CheckMs);
     }
 
     internal override bool Wants(Call call) => !IsCompleted && _polls.Has((RegionCall)call);
@@ -95,6 +106,13 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         {
             Poll(left);
         }
+
+        if (_starting is not null)
+        {
+            // After a merge, the poll may have keys that have started already. They start again.
+            _cursor = new KvCursor(_cursor.ClusterId, _cursor.Revisions.With(_polls[call], 0));
+            _targets = _targets.With(_polls[call], Unknown);
+        }
     }
 
     internal override void Fill(RegionCall call, Request request) => request.Changes = new ChangesRequest
@@ -104,7 +122,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         WaitMs = (uint)call.ParkMs,
         BytesMax = (uint)Math.Max(1, options.BufferBytes / _polls.Count),
         Sync = _targets.Within(_polls[call]).Any(static span => span.Revision == Unknown),
-        FromNow = options is { FromNow: true, From: null },
+        FromNow = _starting is not null,
         KeysOnly = options.KeysOnly,
     };
 
@@ -116,6 +134,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
             return false;
         }
 
+        _stall.OnEnded(call);
         bool wasCurrent = _targets.IsZero;
         bool hasMoved = !_cursor.Revisions.ToSteps(keys).SequenceEqual(result.Steps);
         _cursor = new KvCursor(_cursor.ClusterId, _cursor.Revisions.With(result.Steps, keys.End));
@@ -125,6 +144,14 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
                 .With(span, target => reached >= target ? 0 : target);
         }
 
+        if (_starting is not null && !_targets.IsZero)
+        {
+            _starting.Add(NewPoll(keys));
+            return true;
+        }
+
+        _starting?.ForEach(_paused.Enqueue);
+        _starting = null;
         _sharers.RemoveAll(static sharer => sharer.IsCompleted);
         if (hasMoved || wasCurrent != _targets.IsZero)
         {
@@ -158,6 +185,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         StopSharing();
         if (IsFull)
         {
+            _stall.OnEnded(call);
             _paused.Enqueue(call);
             Resume();
             return true;
@@ -180,6 +208,36 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     {
         _polls.DetachAll();
         StopSharing();
+    }
+
+    private void CheckProgress()
+    {
+        string? why = _stall.Check();
+        Instant since = _pump!.Now.PlusMs(-WatchStall.Checks * WatchStall.CheckMs);
+        if (why is not null && _pump.FindReplacement(since) is { } replaced)
+        {
+            _pump.Finish(this, replaced);
+            return;
+        }
+
+        if (!_isSharer)
+        {
+            KvException? cause = why is null ? null : new KvUnavailableException($"the watch gets no changes: {why}");
+            Report(cause);
+            _sharers.ForEach(sharer => sharer.Report(cause));
+        }
+
+        _pump.DispatchAfter(new WaitCall(this, CheckProgress), WatchStall.CheckMs);
+    }
+
+    private void Report(KvException? stall)
+    {
+        if (!IsCompleted && (stall is not null || _isStalled))
+        {
+            options.OnStall?.Invoke(stall);
+        }
+
+        _isStalled = stall is not null;
     }
 
     private void StopSharing()
@@ -216,6 +274,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         {
             other._sharers.AddRange([this, .. _sharers]);
             _sharers.Clear();
+            _isSharer = true;
             return true;
         }
 
@@ -229,6 +288,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         bool isLeaving = leaves(sharer);
         if (isLeaving)
         {
+            sharer._isSharer = false;
             sharer.Poll(range);
         }
 
@@ -241,11 +301,16 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         Resume();
     }
 
-    private void Poll(KeyInterval keys)
+    private RegionCall NewPoll(KeyInterval keys)
     {
         var call = new RegionCall(_pump!, this, costBytes: 0);
         _polls.Assign(call, keys);
-        _paused.Enqueue(call);
+        return call;
+    }
+
+    private void Poll(KeyInterval keys)
+    {
+        _paused.Enqueue(NewPoll(keys));
         Resume();
     }
 
@@ -253,6 +318,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     {
         while (!_isResting && !IsFull && _paused.TryDequeue(out RegionCall? call))
         {
+            _stall.OnDispatched(call);
             _pump!.DispatchSoon(call);
         }
     }

@@ -74,7 +74,7 @@ internal static class LockRoutes
             return (held.Revision, null);
         }
 
-        return (null, held.Found ? JsonFields.Shorten(LockAttempt.OwnerOf(held.Value.Span)) : null);
+        return (null, held.Found ? JsonFields.Shorten(LockProtocol.OwnerOf(held.Value.Span)) : null);
     }
 
     private static ulong TtlOf(ApiRequest request) => (ulong)(request.Number("ttl_ms", 1, TtlMsMax) ?? TtlMsDefault);

@@ -1,0 +1,139 @@
+// Owns the attempts in flight. Whatever is ready for a store when the pump turns goes into one message; while it is
+// under way the next one gathers. Invariant: what is in flight to a store is within its window.
+using Kv.Base;
+using Kv.Protocol.V1;
+
+namespace Kv.Client.Core;
+
+internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
+{
+    // Large enough that a message's own cost does not count (beyond some 256 small requests nothing is won), small
+    // enough that the store answers the first before it has read the last.
+    private const int MessageCountMax = 256;
+    private const int MessageBytesMax = 960 * 1024;
+    private const int RequestOverheadBytes = 64;
+
+    // A store that is short of memory rejects a large message whole. Small requests must not share its fate.
+    private const int LargeRequestBytes = 16 * 1024;
+
+    // The time for an attempt of one call doubles so often at most.
+    private const int AttemptDoublingsMax = 4;
+
+    private readonly Dictionary<ulong, Call> _inFlight = [];
+    private ulong _lastRequestId;
+
+    private static KeyWait NoWait { get; } = new();
+
+    /// <summary>The call whose attempt on this lane has the id; null = that attempt is over.</summary>
+    public Call? Find(ulong requestId, StoreLane lane) =>
+        _inFlight.TryGetValue(requestId, out Call? call) && call.Lane == lane ? call : null;
+
+    /// <summary>The attempt is over, one way or another.</summary>
+    public void Land(Call call, Response? response = null)
+    {
+        ClientTraces.OnLanded(call, response);
+        Invariant.Require(call.Lane is not null && call.InFlight);
+        call.Lane.Flying.Remove(call);
+        call.Lane.ParkedCount -= Math.Sign(call.ParkMs);
+        call.Lane.FlyingBytes -= call.CostBytes + RequestOverheadBytes;
+        bool known = _inFlight.Remove(call.RequestId);
+        Invariant.Require(known);
+        call.RequestId = 0;
+    }
+
+    public bool Flush(IClientTransport transport, Instant now, ulong clusterId)
+    {
+        bool any = false;
+        foreach (StoreLane lane in stores.Lanes)
+        {
+            PipelineRequest? message = null;
+            int bytes = 0;
+            bool hasLarge = false;
+            while (lane.Ready.First is { } call)
+            {
+                int cost = call.CostBytes + RequestOverheadBytes;
+                if (!call.Wanted)
+                {
+                    lane.Ready.Remove(call);
+                    call.Dispatch();
+                    continue;
+                }
+
+                if (!HasRoom(lane, cost))
+                {
+                    break;
+                }
+
+                bool isLarge = cost >= LargeRequestBytes;
+                if (message is not null
+                    && (message.Requests.Count == MessageCountMax || bytes + cost > MessageBytesMax
+                        || isLarge != hasLarge))
+                {
+                    transport.Send(lane.Address, message);
+                    message = null;
+                    bytes = 0;
+                }
+
+                message ??= new PipelineRequest();
+                bytes += cost;
+                hasLarge = isLarge;
+                message.Requests.Add(TakeOff(call, lane, now, clusterId));
+                any = true;
+            }
+
+            if (message is not null)
+            {
+                transport.Send(lane.Address, message);
+            }
+        }
+
+        return any;
+    }
+
+    private bool HasRoom(StoreLane lane, int cost) =>
+        lane.WindowCount == 0
+        || (lane.WindowCount < options.InFlightPerStoreMax
+            && lane.FlyingBytes + cost <= options.InFlightBytesPerStoreMax);
+
+    private Request TakeOff(Call call, StoreLane lane, Instant now, ulong clusterId)
+    {
+        lane.Ready.Remove(call);
+        var request = new Request { Id = ++_lastRequestId, ClusterId = clusterId };
+
+        // A retry, or a probe of a store, must show soon whether it works.
+        call.ParkMs = call is RegionCall { AttemptCount: 0 } first && !lane.IsDown ? first.Operation.ParkMs : 0;
+        call.Fill(request);
+        ClientTraces.OnSending(call, request, lane.Address, options.TraceKeys);
+        if (2L * lane.WindowCount >= options.InFlightPerStoreMax
+            || 2L * lane.FlyingBytes >= options.InFlightBytesPerStoreMax)
+        {
+            // Requests that wait for a held key must leave room in the window for the step that ends the hold.
+            (request.Wait ??= NoWait).MaxMs = 0;
+        }
+
+        if (call.Deadline != Instant.Never)
+        {
+            request.TimeoutMs = (uint)Math.Clamp(call.Deadline.MsSince(now), 1, uint.MaxValue);
+        }
+
+        call.RequestId = _lastRequestId;
+        call.Lane = lane;
+        call.SentAt = now;
+        call.AttemptCount++;
+
+        // All others keep away from a store that is being tried: the trial is short, however often its call has waited.
+        int doublings = lane.IsProbedBy(call) ? 0 : Math.Min(call.AttemptTimeoutCount, AttemptDoublingsMax);
+        long attemptMs = ((long)call.AttemptTimeoutMs(options) << doublings) + call.ParkMs;
+        call.AttemptDeadline = now.PlusMs(Buggify.At("client.attempt.early") ? 1 : attemptMs);
+        if (call.AttemptDeadline < lane.AttemptsDue)
+        {
+            lane.AttemptsDue = call.AttemptDeadline;
+        }
+
+        lane.Flying.Add(call);
+        lane.ParkedCount += Math.Sign(call.ParkMs);
+        lane.FlyingBytes += call.CostBytes + RequestOverheadBytes;
+        _inFlight.Add(call.RequestId, call);
+        return request;
+    }
+}
