@@ -10,6 +10,7 @@ namespace Kv.Client.AspNetCore;
 
 /// <summary>
 /// Stores the output cache of ASP.NET Core in a cluster, shared by all hosts. Safe for use from several threads.
+/// While the cluster is unavailable, nothing is found or stored, and an eviction throws.
 /// </summary>
 public sealed class KvOutputCacheStore : IOutputCacheStore
 {
@@ -22,16 +23,44 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
     private static readonly TimeSpan ValidForMax = TimeSpan.FromDays(50 * 365);
 
     private readonly IKvClient _client;
+    private readonly CacheBreaker _breaker;
 
     /// <summary>Creates an output cache store. It does not dispose the client.</summary>
     /// <param name="client">The client.</param>
     /// <param name="prefix">The key prefix of the cached responses.</param>
-    public KvOutputCacheStore(IKvClient client, string prefix = DefaultPrefix) => _client = client.WithPrefix(prefix);
+    public KvOutputCacheStore(IKvClient client, string prefix = DefaultPrefix)
+    {
+        _client = client.WithPrefix(prefix);
+        _breaker = new CacheBreaker(_client, prefix);
+    }
 
     /// <inheritdoc/>
     public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken)
     {
-        byte[]? entry = await _client.GetAsync(EntryKey(key), cancellationToken).ConfigureAwait(false);
+        string stored = EntryKey(key);
+        byte[]? response = null;
+        await _breaker.RunAsync(
+            stored, async until => response = await ReadAsync(stored, until).ConfigureAwait(false), cancellationToken)
+            .ConfigureAwait(false);
+        return response;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask SetAsync(
+        string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        string stored = EntryKey(key);
+        return _breaker.RunAsync(stored, until => WriteAsync(stored, value, tags, validFor, until), cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
+        await _client.DeleteAsync(TagKey(HashOf(tag)), cancellationToken).ConfigureAwait(false);
+
+    private async ValueTask<byte[]?> ReadAsync(string key, CancellationToken cancellationToken)
+    {
+        byte[]? entry = await _client.GetAsync(key, cancellationToken).ConfigureAwait(false);
         if (entry is null || !BinaryPrimitives.TryReadUInt32LittleEndian(entry, out uint count)
             || count > (entry.Length - sizeof(uint)) / TagBytes)
         {
@@ -48,14 +77,12 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
         return isCurrent ? entry[start..] : null;
     }
 
-    /// <inheritdoc/>
-    public async ValueTask SetAsync(
+    private async ValueTask WriteAsync(
         string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(value);
         if (validFor <= TimeSpan.Zero)
         {
-            await _client.DeleteAsync(EntryKey(key), cancellationToken).ConfigureAwait(false);
+            await _client.DeleteAsync(key, cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -67,18 +94,14 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
         BinaryPrimitives.WriteInt32LittleEndian(entry, marks.Length);
         try
         {
-            await _client.PutAsync(EntryKey(key), entry, new PutOptions { TimeToLive = validFor }, cancellationToken)
+            await _client.PutAsync(key, entry, new PutOptions { TimeToLive = validFor }, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (KvInvalidRequestException tooLarge) when (tooLarge.Argument == "value")
         {
-            await _client.DeleteAsync(EntryKey(key), cancellationToken).ConfigureAwait(false);
+            await _client.DeleteAsync(key, cancellationToken).ConfigureAwait(false);
         }
     }
-
-    /// <inheritdoc/>
-    public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
-        await _client.DeleteAsync(TagKey(HashOf(tag)), cancellationToken).ConfigureAwait(false);
 
     /// <summary>Keys hold URLs and headers, which may be longer than a key can be.</summary>
     private static byte[] HashOf(string text)

@@ -9,16 +9,17 @@ public static class KvApplicationExtensions
 {
     /// <summary>
     /// Adds the keys with a prefix as settings that reload when they change; <c>/</c> separates sections. Loading
-    /// fails if the cluster is unavailable. Later, an outage keeps the last values.
+    /// fails if the cluster is unavailable. Later, an outage or a denial keeps the last values.
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="client">The client, which must outlive the configuration.</param>
-    /// <param name="prefix">The key prefix, such as <c>config/shop/</c>.</param>
+    /// <param name="prefix">The key prefix, such as <c>config/shop/</c>. A final letter or digit gets a slash.</param>
     /// <returns>The configuration.</returns>
     public static IConfigurationBuilder AddKv(this IConfigurationBuilder builder, IKvClient client, string prefix)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.Add(new MirroredConfiguration.Source(client, prefix));
+        bool endsInName = prefix is [.., var last] && char.IsLetterOrDigit(last);
+        return builder.Add(new MirroredConfiguration.Source(client, endsInName ? prefix + "/" : prefix));
     }
 
     /// <summary>
@@ -34,7 +35,7 @@ public static class KvApplicationExtensions
 
         // First, because the fallback to DNS applies only while no provider has found an instance.
         services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(
-            provider => new RegisteredEndpoints.Factory(provider.GetRequiredService<IKvClient>(), prefix)));
+            provider => new ServiceDirectory(provider.GetRequiredService<IKvClient>(), prefix)));
         return services.AddServiceDiscovery();
     }
 }

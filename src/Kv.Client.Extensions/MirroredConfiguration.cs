@@ -1,3 +1,4 @@
+using Kv.Client.Core;
 using Kv.Client.Extensions;
 using Microsoft.Extensions.Configuration;
 
@@ -9,6 +10,7 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _loading = new();
+    private readonly BackgroundWork _reloads = new(client, "configuration", prefix);
     private KvMirror? _mirror;
     private int _isScheduled;
 
@@ -18,21 +20,30 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
         {
             if (_mirror is null)
             {
-                _mirror = Blocking.Run(() => client.MirrorAsync(prefix));
+                _mirror = Blocking.Run(() => KvMirror.OpenAsync(
+                    client, prefix, KvMirror.BytesMaxDefault, "configuration", CancellationToken.None));
                 _mirror.Changed += (sender, change) => _ = ReloadSoonAsync();
             }
 
             var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
             foreach (KeyValueEntry row in _mirror.Rows.Values)
             {
-                data[row.KeyText[prefix.Length..].TrimStart('/').Replace('/', ':')] = row.ValueText;
+                // Data from Consul has an empty key for each folder.
+                if (!row.Value.IsEmpty || !row.KeyText.EndsWith('/'))
+                {
+                    data[row.KeyText[prefix.Length..].TrimStart('/').Replace('/', ':')] = row.ValueText;
+                }
             }
 
             Data = data;
         }
     }
 
-    public void Dispose() => Blocking.Run(() => _mirror?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+    public void Dispose()
+    {
+        _reloads.Dispose();
+        Blocking.Run(() => _mirror?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+    }
 
     /// <summary>Apart from the mirror's loop, so that a value which options reject does not stop it.</summary>
     private async Task ReloadSoonAsync()
@@ -41,8 +52,16 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
         {
             await Task.Delay(Debounce).ConfigureAwait(false);
             Interlocked.Exchange(ref _isScheduled, 0);
-            Load();
-            OnReload();
+            try
+            {
+                Load();
+                OnReload();
+                _reloads.Report(cause: null);
+            }
+            catch (AggregateException rejection)
+            {
+                _reloads.Report(rejection);
+            }
         }
     }
 

@@ -1,0 +1,89 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Kv.Client.Core;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Primitives;
+
+namespace Kv.Client;
+
+/// <summary>A mirror of registrations, by host name in any case. Thread-safe.</summary>
+internal sealed class ServiceMirror : IDisposable
+{
+    private const int ConfirmedNamesMax = 1_000;
+
+    /// <summary>From the start, for the first copy. Without it, no name is known to be a service or not.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan ConfirmPatience = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _prefix;
+    private readonly KvMirror _mirror;
+    private readonly Task _first;
+    private readonly Task _started;
+    private readonly ConcurrentDictionary<string, bool> _confirmedNames = [];
+    private ConfigurationReloadToken _changed = new();
+    private volatile Index? _index;
+
+    /// <param name="client">The host's.</param>
+    /// <param name="prefix">What precedes the names of services.</param>
+    /// <param name="mirrored">The prefix of all services, or of one.</param>
+    public ServiceMirror(IKvClient client, string prefix, string mirrored)
+    {
+        _prefix = prefix;
+        (_mirror, _first) = KvMirror.Start(client, mirrored, KvMirror.BytesMaxDefault, "discovery");
+        _mirror.Changed += (_, _) => OnChanged();
+        _started = Task.WhenAny(AnnounceDenialAsync(), Task.Delay(StartPatience));
+    }
+
+    public IChangeToken ChangeToken => Volatile.Read(ref _changed);
+
+    /// <summary>Whether its user lacked the right for the first copy, and it has had none since.</summary>
+    public bool IsDenied => _mirror.ConfirmedAt == default
+        && _first.Exception?.InnerException is KvAccessDeniedException { IsUnauthenticated: false };
+
+    /// <summary>Waits for the first copy, and once per unknown name for a registration that was just made.</summary>
+    public async ValueTask WaitForAsync(string name, CancellationToken cancellationToken)
+    {
+        await _started.WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (_first.IsCompletedSuccessfully && _mirror.Failure is null && !InstancesOf(name).Any()
+            && _confirmedNames.Count < ConfirmedNamesMax && _confirmedNames.TryAdd(name, true))
+        {
+            await _mirror.SyncAsync(cancellationToken).WaitAsync(ConfirmPatience, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public IEnumerable<DnsEndPoint> InstancesOf(string name)
+    {
+        IReadOnlyDictionary<KvBytes, KeyValueEntry> rows = _mirror.Rows;
+        Index? index = _index;
+        if (index?.Rows != rows)
+        {
+            index = new Index(rows, AddressesByName(rows.Values));
+            _index = index;
+        }
+
+        return index.Addresses[name].Select(ServiceNames.ParseAddress).OfType<DnsEndPoint>();
+    }
+
+    public void Dispose() => _ = _mirror.DisposeAsync().AsTask();
+
+    private ILookup<string, string> AddressesByName(IEnumerable<KeyValueEntry> rows) => rows
+        .Select(row => row.KeyText[_prefix.Length..].TrimStart('/').Split('/', 2))
+        .Where(static parts => parts.Length == 2)
+        .ToLookup(static parts => parts[0], static parts => parts[1], StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>After a denial, names that were resolved meanwhile need mirrors of their own.</summary>
+    private async Task AnnounceDenialAsync()
+    {
+        await _first.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (IsDenied)
+        {
+            OnChanged();
+        }
+    }
+
+    private void OnChanged() => Interlocked.Exchange(ref _changed, new ConfigurationReloadToken()).OnReload();
+
+    private sealed record Index(IReadOnlyDictionary<KvBytes, KeyValueEntry> Rows, ILookup<string, string> Addresses);
+}
