@@ -23,6 +23,9 @@ internal sealed record CtlEnvironment
 
     public bool IsErrorTerminal { get; init; }
 
+    /// <summary>Whether the reader of standard output has gone.</summary>
+    public Func<bool> IsOutputClosed { get; init; } = static () => false;
+
     /// <summary>Reads an environment variable; null when it is not set.</summary>
     public required Func<string, string?> Variable { get; init; }
 

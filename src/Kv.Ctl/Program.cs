@@ -30,6 +30,7 @@ internal static class Program
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
             IsErrorTerminal = !Console.IsErrorRedirected,
+            IsOutputClosed = StandardStream.IsOutputClosed,
             Variable = Environment.GetEnvironmentVariable,
             OpenData = ClientData.OpenAsync,
             OpenAdministration = settings => new KvAdmin(settings.ToOptions()),

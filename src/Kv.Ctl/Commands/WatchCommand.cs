@@ -41,32 +41,41 @@ internal static class WatchCommand
                 ? KvRange.Key(parsed.GetRequiredValue(key))
                 : new KvRange(bounds.Start, bounds.End);
             CursorFile? file = parsed.GetValue(cursorFile) is { } path ? new CursorFile(path) : null;
+            var monitor = new WatchMonitor(context.Environment);
             var options = new KvWatchOptions
             {
                 From = file?.Read(),
                 FromNow = parsed.GetValue(fromNow),
                 KeysOnly = parsed.GetValue(keysOnly),
+                OnStall = monitor.OnStall,
             };
             await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            await foreach (KvChanges batch in data.Client.WatchAsync(keys, options, cancellationToken))
+            IAsyncEnumerable<KvChanges> batches = data.Client.WatchAsync(keys, options, cancellationToken);
+            await monitor.RunAsync(async until =>
             {
-                foreach (KvChange change in batch)
+                await foreach (KvChanges batch in batches.WithCancellation(until))
                 {
-                    await context.Environment.Output.WriteLineAsync(
-                        ChangeLine.Of(change, context.Format, options.KeysOnly));
+                    // The output first: after a crash a batch is repeated, and never lost.
+                    await PrintAsync(context, batch, options.KeysOnly);
+                    file?.Write(batch.Cursor);
+                    if (batch.IsCurrent && parsed.GetValue(once))
+                    {
+                        break;
+                    }
                 }
-
-                // The output first: after a crash a batch is repeated, and never lost.
-                await context.Environment.Output.FlushAsync(CancellationToken.None);
-                file?.Write(batch.Cursor);
-                if (batch.IsCurrent && parsed.GetValue(once))
-                {
-                    break;
-                }
-            }
-
+            });
             return ExitCode.Success;
         });
         return command;
+    }
+
+    private static async Task PrintAsync(CommandContext context, KvChanges batch, bool keysOnly)
+    {
+        foreach (KvChange change in batch)
+        {
+            await context.Environment.Output.WriteLineAsync(ChangeLine.Of(change, context.Format, keysOnly));
+        }
+
+        await context.Environment.Output.FlushAsync(CancellationToken.None);
     }
 }

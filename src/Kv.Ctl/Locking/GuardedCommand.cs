@@ -73,7 +73,7 @@ internal sealed class GuardedCommand : IDisposable
 
         if (end.Value.Message == GuardMessage.Expired || held.Lost.IsCancellationRequested)
         {
-            throw CtlException.Failure($"lock {held.Name} was lost, and the command was ended");
+            throw CtlException.Failure($"lock {held.Name} was lost, and the command was ended: {held.WhyLost}");
         }
 
         int cause = (int)end.Value.Number & SignalMask;

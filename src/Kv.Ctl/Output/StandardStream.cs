@@ -18,6 +18,10 @@ internal sealed partial class StandardStream : Stream
     private const int WouldBlockOnMac = 35;
     private const int BrokenPipe = 32;
 
+    private const short PollWritable = 0x4;
+    private const short PollError = 0x8;
+    private const short PollHungUp = 0x10;
+
     /// <summary>Between two tries on a terminal that some other program has told not to block.</summary>
     private static readonly TimeSpan BlockedPause = TimeSpan.FromMilliseconds(5);
 
@@ -45,6 +49,14 @@ internal sealed partial class StandardStream : Stream
 
     public static Stream OpenError() =>
         OperatingSystem.IsWindows() ? Console.OpenStandardError() : new StandardStream(Error);
+
+    /// <summary>Whether standard output is a pipe or terminal that nobody reads any more.</summary>
+    public static bool IsOutputClosed()
+    {
+        var output = new PollRequest { Descriptor = Output, Events = PollWritable };
+        return !OperatingSystem.IsWindows() && Poll(ref output, 1, timeoutMs: 0) > 0
+            && (output.Found & (PollError | PollHungUp)) != 0;
+    }
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -88,4 +100,15 @@ internal sealed partial class StandardStream : Stream
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
     private static partial nint WriteFile(int file, ReadOnlySpan<byte> bytes, nuint count);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private struct PollRequest
+    {
+        public int Descriptor;
+        public short Events;
+        public short Found;
+    }
 }
