@@ -60,9 +60,11 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     [InlineData("PUT keys/bad", "", "Content-Length: 99999999999", 413, "1048576")]
     [InlineData("PUT keys/bad", "zz\r\n", "Transfer-Encoding: chunked", 400, "chunk")]
     [InlineData("PUT keys/bad", "v", "Content-Encoding: gzip", 400, "Content-Encoding")]
-    [InlineData("PUT keys/bad", "v", "If-Match: *", 400, "one ETag")]
-    [InlineData("PUT keys/bad", "v", "If-Match: ", 400, "one ETag")]
-    [InlineData("PUT keys/bad", "v", "Idempotency-Key: ", 400, "1 to 255")]
+    [InlineData("PUT keys/bad", "v", "If-Match: *", 412, "does not exist")]
+    [InlineData("PUT keys/bad", "v", "If-Match: ", 412, "does not exist")]
+    [InlineData("PUT keys/bad", "v", "Idempotency-Key: \"\"", 400, "1 to 255")]
+    [InlineData("PUT keys/bad", "1\r\nv\r\n0\r\n\r\n", "Transfer-Encoding: gzip, chunked", 501, "chunked")]
+    [InlineData("POST add/bad", "1\r\n5\r\n0\r\n\r\n", "Transfer-Encoding: chunked", 400, "no body")]
     [InlineData("PUT keys/bad", "v", "Kv-First-Sent: 5", 400, "needs an Idempotency-Key")]
     [InlineData("PUT keys/bad", "v", "Idempotency-Key: k\r\nKv-First-Sent: 5", 422, "too late")]
     [InlineData("PUT keys/bad", "v", "Idempotency-Key: k\r\nKv-First-Sent: 18446744073709551615", 422, "future")]
@@ -70,7 +72,7 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     [InlineData("PUT keys/bad?ttl_ms=9223372036854775807", "v", "", 400, "100 years")]
     [InlineData("PUT keys/100%", "v", "", 400, "%25")]
     [InlineData("PUT keys/", "v", "", 400, "0 bytes")]
-    [InlineData("POST keys/bad", "", "", 405, "GET, PUT, DELETE")]
+    [InlineData("POST keys/bad", "", "", 405, "GET, PUT, DELETE, HEAD")]
     [InlineData("POST add/bad", "5", "", 400, "no body")]
     [InlineData("POST add/bad", "", "If-Match: 1", 400, "/v1/transact")]
     [InlineData("POST add/text", "", "", 409, "decimal")]
@@ -131,6 +133,111 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
         Assert.Equal(204, (await SendAsync("DELETE keys/c", "", $"If-Match: {next}")).Status);
         Assert.Equal(404, (await SendAsync("GET keys/c")).Status);
         Assert.Contains("_count{protocol=\"http\",operation=\"put\"}", (await store.Server.HttpAsync("/metrics")).Body);
+    }
+
+    [Theory]
+    [InlineData("If-Match: *", 204)]
+    [InlineData("If-Match: \"99999999\", TAG", 204)]
+    [InlineData("If-Match: \"other\"", 412)]
+    [InlineData("If-Match: ", 412)]
+    [InlineData("If-None-Match: TAG", 412)]
+    [InlineData("If-None-Match: \"other\"", 204)]
+    [InlineData("If-None-Match: *", 412)]
+    [InlineData("If-Match: *\r\nIf-None-Match: TAG", 412)]
+    [InlineData("If-None-Match: \r\nKv-First-Sent: \r\nContent-Encoding: ", 204)]
+    public async Task Preconditions_DecideAWrite_AndItsRetry(string conditions, int status)
+    {
+        foreach (string line in (string[])["PUT keys/if", "DELETE keys/if"])
+        {
+            string tag = (await SendAsync("PUT keys/if", "old", "Idempotency-Key: "))["ETag"];
+            string headers = $"{conditions.Replace("TAG", tag)}\r\nIdempotency-Key: {tag}";
+
+            Assert.Equal(status, (await SendAsync(line, "", headers)).Status);
+            Assert.Equal(status == 412, await store.Kv.GetTextAsync("if") == "old");
+            await store.Kv.PutAsync("if", "later");
+            Assert.Equal(status, (await SendAsync(line, "", headers)).Status);
+            Assert.Equal("later", await store.Kv.GetTextAsync("if"));
+        }
+    }
+
+    [Fact]
+    public async Task EmptyChunkedBody_IsNoBody() =>
+        Assert.Equal(200, (await SendAsync("POST add/chunked", "0\r\n\r\n", "Transfer-Encoding: chunked")).Status);
+
+    [Fact]
+    public async Task HeadOfAWatch_HasTheStatusAndTypeOfItsGet()
+    {
+        Assert.Equal("text/event-stream; charset=utf-8", (await SendAsync("HEAD watch"))["Content-Type"]);
+        Assert.Equal(400, (await SendAsync("HEAD watch?cursor=x", "", "Last-Event-ID: ")).Status);
+    }
+
+    [Theory]
+    [InlineData("{'op':'add','key':'f'}", 409)]
+    [InlineData("{'op':'check','key':'f','value':'1'}", 412)]
+    public async Task FailedTransaction_FailsTheSameWayOnRetry(string operation, int status)
+    {
+        string body = $"{{'operations':[{{'op':'put','key':'zf','value':''}},{operation}]}}";
+        await store.Kv.PutAsync("f", "text");
+        Reply first = await SendAsync("POST transact", body, "Idempotency-Key: f");
+        await store.Kv.PutAsync("f", "1");
+
+        Reply second = await SendAsync("POST transact", body, "Idempotency-Key: f");
+
+        Assert.Equal((status, first.Body), (second.Status, second.Body));
+        Assert.Null(await store.Kv.GetTextAsync("zf"));
+    }
+
+    [Fact]
+    public async Task LockRequests_KeepTheirOutcomes_AfterTheRelease()
+    {
+        const string Acquire = "POST locks/once?ttl_ms=3600000";
+        Reply won = await SendAsync(Acquire, "", "Idempotency-Key: won");
+        Assert.Equal(409, (await SendAsync(Acquire, "", "Idempotency-Key: lost")).Status);
+        await SendAsync($"DELETE locks/once?token={won.Json["token"]}");
+
+        Assert.Equal(won.Body, (await SendAsync(Acquire, "", "Idempotency-Key: won")).Body);
+        Assert.Equal(409, (await SendAsync(Acquire, "", "Idempotency-Key: lost")).Status);
+        Assert.Null(await store.Kv.LockOwnerAsync("once", Token));
+    }
+
+    [Fact]
+    public async Task Renewal_WithoutATtl_KeepsThatOfTheLock()
+    {
+        Reply taken = await SendAsync("POST locks/hour?ttl_ms=3600000");
+
+        Assert.Equal(204, (await SendAsync($"PUT locks/hour?token={taken.Json["token"]}")).Status);
+        Assert.Equal("3600000", (await SendAsync("GET keys/hour"))["Kv-Ttl-Ms"]);
+    }
+
+    [Fact]
+    public async Task WatchFromNow_OverSeveralRegions_ResumesFromItsFirstBatch()
+    {
+        KvRange range = new("a"u8.ToArray(), "u"u8.ToArray());
+        KvChanges first = await store.Kv.WatchAsync(range, new() { FromNow = true }, Token).FirstAsync(Token);
+        await store.Kv.PutAsync("now", "");
+
+        KvChanges next = await store.Kv.WatchAsync(range, new() { From = first.Cursor }, Token)
+            .FirstAsync(batch => batch.Count > 0, Token);
+
+        Assert.Equal((true, 0), (first.IsCurrent, first.Count));
+        Assert.Equal("now", Assert.Single(next).KeyText);
+    }
+
+    [Fact]
+    public async Task Write_ThatASplitDivides_ArrivesInFlaggedBatches()
+    {
+        await using var admin = new KvAdmin([store.Server.Options.ClientAddress], TimeSpan.FromMinutes(2));
+        KvCursor start = (await store.Kv.WatchAsync(KvRange.Prefix("d/"), null, Token).FirstAsync(Token)).Cursor;
+        await store.Kv.BatchAsync(new WriteBatch().Put("d/a", "").Put("d/z", ""), Token);
+        await admin.SplitRegionAsync(new() { SplitKeys = { ByteString.CopyFromUtf8("d/m") } }, Token);
+
+        KvChanges[] parts = await Changes("d/").Take(2).ToArrayAsync(Token);
+
+        Assert.All(parts, part => Assert.Equal((1, true), (part.Count, part.IsFolded)));
+        Assert.False((await Changes("d/a").FirstAsync(Token)).IsFolded);
+
+        IAsyncEnumerable<KvChanges> Changes(string prefix) =>
+            store.Kv.WatchAsync(KvRange.Prefix(prefix), new() { From = start }, Token).Where(batch => batch.Count > 0);
     }
 
     [Fact]

@@ -28,7 +28,9 @@ internal static class Observers
     public static GrpcPort KvPort(DoorSwitch door, ServerOptions options, StoreClient client)
     {
         var shares = new Shares(options.Store, TimeProvider.System);
-        var router = new Router(client, new RequestMetrics().Gateway, TimeProvider.System, () => null, () => 7);
+        var readiness = new Hosting.Readiness();
+        readiness.Set(whyNotServing: null);
+        var router = new Router(client, new RequestMetrics().Gateway, TimeProvider.System, readiness, () => 7);
         return new GrpcPort
         {
             EndPoint = new IPEndPoint(IPAddress.Loopback, 0),

@@ -27,7 +27,7 @@ internal static class GuardedStream
 
     /// <summary>Yields the items while the caller has the right. A revocation also ends a quiet stream.</summary>
     public static async IAsyncEnumerable<T> WhileAllowedAsync<T>(
-        this IAsyncEnumerable<T> source, Caller caller, string call, Need need)
+        this IAsyncEnumerable<T> source, Caller caller, string call, Need need, Func<RegionError?>? whyEnd = null)
     {
         using var ending = new CancellationTokenSource();
         await using IAsyncEnumerator<T> items = source.GetAsyncEnumerator(ending.Token);
@@ -39,7 +39,7 @@ internal static class GuardedStream
                 await ((Task)next).WaitAsync(CheckInterval, CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 isDone = next.IsCompleted;
-                if (caller.Admit(call, need) is { } error)
+                if ((caller.Admit(call, need) ?? whyEnd?.Invoke()) is { } error)
                 {
                     await ending.CancelAsync();
                     await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -42,6 +42,9 @@ public sealed class EmbeddedStore : IAsyncDisposable
     /// <summary>Gives the network back.</summary>
     public void Reconnect() => _switch.Reconnect();
 
+    /// <summary>Makes a store on disk find its volume full, or as it is.</summary>
+    public void SetDiskFull(bool isFull) => _switch.IsDiskFull = isFull;
+
     /// <summary>Stops the store and waits until it has.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -23,6 +23,9 @@ internal sealed class HostSwitch : IDisposable
 
     public bool IsCutOff => _network.IsCancellationRequested;
 
+    /// <summary>Whether the store finds no free space on its volume.</summary>
+    public bool IsDiskFull { get; set; }
+
     public void OnListening() => _listening.TrySetResult();
 
     public void OnServing() => _serving.TrySetResult();

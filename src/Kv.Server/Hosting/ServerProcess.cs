@@ -210,7 +210,7 @@ internal sealed class ServerProcess : IDisposable
             _access.Token);
         var router = new Router(
             _client, diagnostics.Requests.Gateway, TimeProvider.System,
-            () => _readiness.WhyNotServing, () => _serving?.Store.Protocol.Current ?? 0);
+            _readiness, () => _serving?.Store.Protocol.Current ?? 0);
         var endpoints = new HttpEndpoints(
             _options, _readiness, diagnostics, dashboard, _admissions.Http(callers), new(_options, router));
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);

@@ -117,7 +117,7 @@ internal sealed class ServingStore : IAsyncDisposable
             OnReadiness = readiness.SetBehind,
             OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
                 trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
-            FreeBytes = folder.IsOnDisk ? folder.FreeBytes : null,
+            FreeBytes = folder.IsOnDisk ? () => options.Switch is { IsDiskFull: true } ? 0 : folder.FreeBytes() : null,
         });
         PlacementDriver driver = NewDriver(options, folder, binding, loggers);
         binding.Connect(store, driver);

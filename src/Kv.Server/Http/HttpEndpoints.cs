@@ -42,6 +42,7 @@ internal sealed class HttpEndpoints(
 
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))
         {
+            http.Response.Headers.Allow = "GET, HEAD";
             return WriteAsync(http, StatusCodes.Status405MethodNotAllowed, Plain, "only GET\n");
         }
 

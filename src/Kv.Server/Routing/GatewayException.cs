@@ -26,6 +26,7 @@ internal enum Failure
     Unavailable,
     InDoubt,
     DiskFull,
+    Unsupported,
 }
 
 /// <summary>
@@ -60,6 +61,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         Failure.FirstSent => (StatusCode.OutOfRange, 422),
         Failure.Limited => (StatusCode.ResourceExhausted, 429),
         Failure.Corrupt => (StatusCode.DataLoss, 500),
+        Failure.Unsupported => (StatusCode.Unimplemented, 501),
         Failure.Unavailable => (StatusCode.Unavailable, 503),
         Failure.InDoubt => (StatusCode.Unknown, 504),
         Failure.DiskFull => (StatusCode.ResourceExhausted, 507),

@@ -35,6 +35,7 @@ internal sealed class RoutedCall(
         ? StoreSpans.Start($"{protocol} {operation}", of, store: 0, region: 0)
         : null;
 
+    private long? _timedFrom;
     private string? _error;
 
     public PortCall Port { get; } = PortCall.Of(http);
@@ -43,21 +44,27 @@ internal sealed class RoutedCall(
 
     public int TimeoutMs { get; set; } = TimeoutMsDefault;
 
-    public int LeftMs => (int)Math.Max(1, TimeoutMs - router.Clock.GetElapsedTime(_began).TotalMilliseconds);
+    public int LeftMs =>
+        (int)Math.Max(1, TimeoutMs - router.Clock.GetElapsedTime(_timedFrom ?? _began).TotalMilliseconds);
+
+    public TimeProvider Clock => router.Clock;
 
     public uint Protocol => router.Protocol();
 
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
-    public string? IdempotencyKey => ((string?)http.Request.Headers["Idempotency-Key"])?.Trim('"') switch
+    public string? IdempotencyKey => (string?)http.Request.Headers["Idempotency-Key"] switch
     {
-        { Length: 0 or > KeyCharsMax } =>
-            throw GatewayException.Invalid($"an idempotency key has 1 to {KeyCharsMax} characters"),
-        var key => key,
+        null or "" => null,
+        var text when text.Trim('"') is { Length: > 0 and <= KeyCharsMax } key => key,
+        _ => throw GatewayException.Invalid($"an idempotency key has 1 to {KeyCharsMax} characters"),
     };
+
+    /// <summary>The time that a call has waited for a lock does not count.</summary>
+    public void RestartTimeout() => _timedFrom = router.Clock.GetTimestamp();
 
     public async ValueTask AdmitAsync(Request request)
     {
-        if (router.WhyNotServing() is { } why)
+        if (router.Readiness.WhyNotServing is { } why)
         {
             GatewayException.ThrowIf(new() { Message = $"this store does not serve: {why}", NotReady = new() });
         }
@@ -86,12 +93,20 @@ internal sealed class RoutedCall(
         return work;
     }
 
+    /// <summary>Removes what the call has written for itself, also when its caller has gone.</summary>
+    public async Task CleanUpAsync(Mutation delete)
+    {
+        var write = new RelayOperation(new Request { Write = new() { Mutations = { delete } } });
+        await router.Client.RunAsync(write, CancellationToken.None).AsTask()
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     public async Task WatchAsync(
         WatchRequest asked, Func<WatchResponse, CancellationToken, Task> send, CancellationToken until)
     {
         try
         {
-            await RoutedWatch.RunAsync(this, router.Client, asked, send, until);
+            await RoutedWatch.RunAsync(this, router, asked, send, until);
         }
         catch (KvException e) when (IsForMemory(e))
         {
@@ -111,7 +126,7 @@ internal sealed class RoutedCall(
     public TransactionId? OnceOf(Request write)
     {
         ulong sentMs = 0;
-        if ((string?)http.Request.Headers["Kv-First-Sent"] is { } text)
+        if ((string?)http.Request.Headers["Kv-First-Sent"] is { Length: > 0 } text)
         {
             if (IdempotencyKey is null
                 || !ulong.TryParse(text, CultureInfo.InvariantCulture, out sentMs) || sentMs == 0)

@@ -1,8 +1,8 @@
 using Kv.Client;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
 using Kv.Server.Access;
-using Kv.Server.Client;
 using Kv.Store.Access;
 
 namespace Kv.Server.Routing;
@@ -13,16 +13,27 @@ internal static class RoutedWatch
     private const int BufferBytes = 128 << 10;
     private const int LimitedMsMax = 500;
 
-    public static async Task RunAsync(
-        RoutedCall call, StoreClient client, WatchRequest watch, Func<WatchResponse, CancellationToken, Task> send,
-        CancellationToken cancellationToken)
+    /// <summary>Checks the caller's right, the range and the cursor. Returns the watch as a poll.</summary>
+    public static async Task<Request> AdmitAsync(RoutedCall call, WatchRequest watch)
     {
         var asked = new Request { Changes = new() { Steps = { new RevisionStep { StartKey = watch.StartKey } } } };
         asked.Changes.EndKey = watch.EndKey;
         await call.AdmitAsync(asked);
+        CursorOf(watch);
+        return new KeyInterval(watch.StartKey, watch.EndKey).IsEmpty
+            ? throw GatewayException.Invalid("the range of the watch holds no key")
+            : asked;
+    }
+
+    public static async Task RunAsync(
+        RoutedCall call, Router router, WatchRequest watch, Func<WatchResponse, CancellationToken, Task> send,
+        CancellationToken cancellationToken)
+    {
+        Request asked = await AdmitAsync(call, watch);
         Caller user = call.User;
         Action? ended = user.BeginWatch(call.Port.Admission.Shares.Watches, out RegionError? limited);
         GatewayException.ThrowIf(limited);
+        KvException? stall = null;
         try
         {
             var wanted = new KvWatchOptions
@@ -32,10 +43,11 @@ internal static class RoutedWatch
                 KeysOnly = watch.KeysOnly,
                 BufferBytes = BufferBytes,
                 Budget = call.Port,
+                OnStall = cause => Volatile.Write(ref stall, cause),
             };
             var range = new KvRange(watch.StartKey.Memory, watch.EndKey.Memory);
-            await foreach (KvChanges batch in client.WatchAsync(range, wanted, cancellationToken)
-                .WhileAllowedAsync(user, "watch", RequestNeeds.At(asked, 0)!.Value))
+            await foreach (KvChanges batch in router.Client.WatchAsync(range, wanted, cancellationToken)
+                .WhileAllowedAsync(user, "watch", RequestNeeds.At(asked, 0)!.Value, WhyCutOff))
             {
                 var response = new WatchResponse
                 {
@@ -59,6 +71,11 @@ internal static class RoutedWatch
         {
             ended!();
         }
+
+        // On a store that is ready, the region itself is unavailable, and no other store would do better.
+        RegionError? WhyCutOff() => Volatile.Read(ref stall) is not null && router.Readiness.WhyNot is { } why
+            ? new RegionError { Message = $"this store cannot follow the changes: {why}", NotReady = new() }
+            : null;
     }
 
     private static KvCursor? CursorOf(WatchRequest watch)

@@ -9,6 +9,9 @@ namespace Kv.Server.Routing;
 /// <summary>Writes over any regions. Each returns "applied" or "condition failed", or throws.</summary>
 internal static class RoutedWrites
 {
+    /// <summary>So many fit a recorded outcome.</summary>
+    private const int FailedKeysMax = 21;
+
     /// <summary>Applies the mutations once for the call's idempotency key, unless they are safe to repeat.</summary>
     public static async ValueTask<Response> WriteAsync(
         this RoutedCall call, IList<Mutation> mutations, bool mayRepeat = false)
@@ -27,16 +30,7 @@ internal static class RoutedWrites
 
         Response response = await RelayAsync(call, request, mayRepeat ? null : call.OnceOf(request));
         call.User.Charge(response);
-        string? wrong = response.Write.Outcome switch
-        {
-            WriteOutcome.Applied or WriteOutcome.ConditionFailed => null,
-            WriteOutcome.NotANumber => "the key's value is not a 64-bit decimal integer",
-            WriteOutcome.NumberOverflow => "the sum would overflow 64 bits",
-            WriteOutcome.SequenceExhausted => "the sequence has too few numbers left",
-            WriteOutcome.ValueTooLarge => $"the value would have more than {StoredValue.AppendedBytesMax} bytes",
-            var other => $"the write's outcome is {other}",
-        };
-        return wrong is null ? response : throw new GatewayException(Failure.WrongValue, wrong);
+        return WrongValue(response.Write.Outcome) is { } wrong ? throw wrong : response;
     }
 
     public static async ValueTask<TransactResponse> TransactAsync(this RoutedCall call, IList<Mutation> mutations)
@@ -72,27 +66,60 @@ internal static class RoutedWrites
             // The value may be the work of an earlier copy.
         }
 
-        if (commit.Committed || (once is not null && await HasCommittedAsync(call, commit)))
+        if (commit.Committed)
         {
             return (new TransactResponse(), null);
         }
 
-        var failed = new TransactResponse
+        var response = new TransactResponse
         {
             Outcome = commit.Error is null ? WriteOutcome.ConditionFailed : commit.Outcome,
             FailedKeys = { commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)) },
         };
-        return (failed, commit.Error);
+        if (once is not null)
+        {
+            response = await FirstOutcomeAsync(call, commit, mutations, response);
+        }
+
+        return (response, WrongValue(response.Outcome));
     }
 
-    /// <summary>Whether another copy has committed. If none has, none will (Once law).</summary>
-    private static async ValueTask<bool> HasCommittedAsync(RoutedCall call, CommitOperation commit)
+    /// <summary>Records this copy's failure, unless another copy has an outcome. None commits later.</summary>
+    private static async ValueTask<TransactResponse> FirstOutcomeAsync(
+        RoutedCall call, CommitOperation commit, IList<Mutation> mutations, TransactResponse own)
     {
-        var ask = new Request { Step = new TransactionStep { Kind = StepKind.Ask, Key = commit.LastKey } };
-        return (await RelayAsync(call, ask, commit.Once)).Write.Outcome == WriteOutcome.Applied;
+        var ask = new TransactionStep { Kind = StepKind.Ask, Key = commit.LastKey, Failure = own.Outcome };
+        List<ByteString> keys = [.. mutations.Select(static mutation => mutation.Key)];
+        ask.FailedIndexes.Add(own.FailedKeys.Take(FailedKeysMax).Select(key => (uint)keys.IndexOf(key)));
+        WriteResult first = (await call.RelayAsync(new Request { Step = ask }, commit.Once)).Write;
+        uint[] failed = [.. first.Results.Select(static result => result.Index)];
+
+        // Before protocol 8, a region records only that the transaction has failed.
+        bool isOwn = first.Outcome == own.Outcome && failed.SequenceEqual(ask.FailedIndexes);
+        return isOwn || first.Outcome == WriteOutcome.TransactionAborted ? own : new TransactResponse
+        {
+            Outcome = first.Outcome,
+            FailedKeys = { failed.Where(index => index < keys.Count).Select(index => keys[(int)index]) },
+        };
     }
 
-    private static async ValueTask<Response> RelayAsync(RoutedCall call, Request request, TransactionId? once)
+    /// <summary>Null = the outcome is "applied" or "condition failed".</summary>
+    private static GatewayException? WrongValue(WriteOutcome outcome)
+    {
+        string? wrong = outcome switch
+        {
+            WriteOutcome.Applied or WriteOutcome.ConditionFailed => null,
+            WriteOutcome.NotANumber => "the key's value is not a 64-bit decimal integer, which an add needs",
+            WriteOutcome.NumberOverflow => "the sum would overflow 64 bits",
+            WriteOutcome.SequenceExhausted => "the sequence has too few numbers left",
+            WriteOutcome.ValueTooLarge => $"the value would have more than {StoredValue.AppendedBytesMax} bytes",
+            _ => $"the write's outcome is {outcome}",
+        };
+        return wrong is null ? null : new GatewayException(Failure.WrongValue, wrong);
+    }
+
+    /// <summary>Sends a request that was admitted.</summary>
+    public static async ValueTask<Response> RelayAsync(this RoutedCall call, Request request, TransactionId? once)
     {
         const string Why = "the region remembers no write from the time in Kv-First-Sent: the retry is too late, or "
             + "the caller's clock is wrong";

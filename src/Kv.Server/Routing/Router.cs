@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
+using Kv.Server.Hosting;
 using Kv.Server.Metrics;
 using Kv.Server.Ports;
 
@@ -8,7 +9,7 @@ namespace Kv.Server.Routing;
 
 /// <summary>What all routed calls of a store share.</summary>
 internal sealed record Router(
-    StoreClient Client, GatewayMetrics Metrics, TimeProvider Clock, Func<string?> WhyNotServing, Func<uint> Protocol)
+    StoreClient Client, GatewayMetrics Metrics, TimeProvider Clock, Readiness Readiness, Func<uint> Protocol)
 {
     /// <summary>The store stops retrying so long before the deadline, so that the caller learns the reason.</summary>
     private const double MarginMsMax = 250;

@@ -91,6 +91,22 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limi
         return JsonFields.Parse(body, fields);
     }
 
+    /// <summary>A body that the route would ignore is an error. An empty chunked one is none.</summary>
+    public async ValueTask RequireNoBodyAsync()
+    {
+        bool hasBody = http.Request.ContentLength > 0;
+        if (http.Request.Headers.TransferEncoding.Count > 0)
+        {
+            using PortCall.ClientWait wait = call.Port.WaitForClient();
+            hasBody = await http.Request.Body.ReadAsync(new byte[1], CancellationToken.None) > 0;
+        }
+
+        if (hasBody)
+        {
+            throw GatewayException.Invalid("this route takes no body: put its parameters into the query");
+        }
+    }
+
     private static ByteString Decode(string text)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(text);
@@ -104,7 +120,9 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limi
 
     private async ValueTask<ReadOnlyMemory<byte>> BodyAsync(int bytesMax, string limitName, int copies)
     {
-        if (http.Request.Headers.ContentEncoding.Count + http.Request.Headers.ContentRange.Count > 0)
+        IHeaderDictionary headers = http.Request.Headers;
+        if ((string?)headers.ContentEncoding is not (null or "" or "identity")
+            || !string.IsNullOrEmpty(headers.ContentRange))
         {
             throw GatewayException.Invalid("Content-Encoding and Content-Range are not supported: send the plain body");
         }

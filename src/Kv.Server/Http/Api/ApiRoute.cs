@@ -25,16 +25,19 @@ internal sealed record ApiRoute(
             "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation"),
         new("POST", "/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
         new("POST", "/v1/transact", "transact", BatchRoutes.TransactAsync),
-        new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner"),
+        new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner", "fair"),
         new("PUT", "/v1/locks/", "renew", LockRoutes.RenewAsync, "token", "ttl_ms") { IsUrgent = true },
         new("DELETE", "/v1/locks/", "unlock", LockRoutes.ReleaseAsync, "token") { IsUrgent = true },
         new("GET", "/v1/watch", "watch", WatchRoute.RunAsync,
-            "prefix", "start", "end", "from_now", "keys_only", "cursor"),
+            "prefix", "start", "end", "from_now", "keys_only", "cursor") { IsStream = true },
         new("GET", "/v1/openapi.json", "openapi", HttpApi.DescribeAsync),
     ];
 
     /// <summary>Whether it passes when its tenant's other requests are rejected.</summary>
     public bool IsUrgent { get; init; }
+
+    /// <summary>Whether it responds with server-sent events.</summary>
+    public bool IsStream { get; init; }
 
     /// <summary>How often its response is in memory.</summary>
     public int ResponseCopies { get; init; } = JsonCopies;

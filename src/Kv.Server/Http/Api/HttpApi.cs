@@ -51,12 +51,19 @@ internal sealed class HttpApi(ServerOptions options, Router router)
             GatewayException.ThrowIf(call.Port.Begin(PortCall.CallBytes + (target.Length * UrlCopies), route.IsUrgent));
             var request = new ApiRequest(http, call, options.Store.Limits);
             request.Parse(route, parts[0], parts is [_, var query] ? query : "");
+            if (!route.HasBody)
+            {
+                await request.RequireNoBodyAsync();
+            }
+
             await route.Run(request);
         }
         catch (Exception cause) when (FailureOf(cause) is { } failure)
         {
             call.OnFailure(failure.Kind);
-            await (http.Response.HasStarted ? WatchRoute.FailAsync(http, failure) : http.FailAsync(failure));
+            bool isEvent = http.Response.HasStarted
+                || (route?.IsStream == true && WatchRoute.Reconnects(http, failure));
+            await (isEvent ? WatchRoute.FailAsync(http, failure) : http.FailAsync(failure));
         }
         catch (Exception cause) when (cause is OperationCanceledException or IOException)
         {
@@ -75,24 +82,26 @@ internal sealed class HttpApi(ServerOptions options, Router router)
     private static GatewayException NoRoute(HttpContext http, string path)
     {
         string methods = string.Join(", ", ApiRoute.All.Where(one => one.Matches(path)).Select(one => one.Method));
+        methods += methods.Contains("GET", StringComparison.Ordinal) ? ", HEAD" : "";
         http.Response.Headers.Allow = methods.Length > 0 ? methods : null;
         return methods.Length > 0
             ? new(Failure.WrongMethod, $"this route takes {methods}")
             : new(Failure.NoRoute, $"the routes are {string.Join(' ', ApiRoute.All.Select(r => r.Path).Distinct())}");
     }
 
-    /// <summary>A condition or a body that the route would ignore is an error.</summary>
+    /// <summary>A condition or a coding that the route would ignore is an error.</summary>
     private static void CheckShape(HttpContext http, ApiRoute route)
     {
         IHeaderDictionary headers = http.Request.Headers;
-        if (route.Path != "/v1/keys/" && route.Method != "GET" && headers.IfMatch.Count + headers.IfNoneMatch.Count > 0)
+        if (route.Path != "/v1/keys/" && route.Method != "GET" && new Preconditions(headers).Exist)
         {
             throw GatewayException.Invalid("If-Match and If-None-Match work on /v1/keys only; use /v1/transact");
         }
 
-        if (!route.HasBody && (headers.ContentLength > 0 || headers.TransferEncoding.Count > 0))
+        // Kestrel undoes the last coding only.
+        if (headers.GetCommaSeparatedValues("Transfer-Encoding").Length > 1)
         {
-            throw GatewayException.Invalid("this route takes no body: put its parameters into the query");
+            throw new GatewayException(Failure.Unsupported, "the only supported Transfer-Encoding is chunked");
         }
     }
 

@@ -1,8 +1,9 @@
 using System.Globalization;
+using Google.Protobuf;
+using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Server.Routing;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Http.Api;
 
@@ -21,11 +22,12 @@ internal static class KeyRoutes
 
         http.Response.Headers.ETag = $"\"{read.Revision}\"";
         http.Response.Headers["Kv-Ttl-Ms"] = read.TtlMs > 0 ? $"{read.TtlMs}" : null;
-        if (http.Request.Headers.IfMatch is { Count: > 0 } wanted && !Lists(wanted, read.Revision))
+        var conditions = new Preconditions(http.Request.Headers);
+        if (!conditions.IfMatchHolds(read.Revision))
         {
             await http.FailAsync(new GatewayException(Failure.ConditionFailed, "the key has another revision"));
         }
-        else if (http.Request.Headers.IfNoneMatch is { Count: > 0 } known && Lists(known, read.Revision))
+        else if (!conditions.IfNoneMatchHolds(read.Revision))
         {
             http.Response.StatusCode = StatusCodes.Status304NotModified;
         }
@@ -37,20 +39,13 @@ internal static class KeyRoutes
 
     public static async Task PutAsync(ApiRequest request)
     {
-        Expectation? expected = ConditionOf(request.Http.Request.Headers);
         var put = new Mutation { Key = request.Key, TtlMs = TtlOf(request), Value = await request.ValueAsync() };
         put.Kind = put.TtlMs > 0 ? MutationKind.PutExpiring : MutationKind.Put;
-        await WriteAsync(
-            request,
-            expected is null ? [put] : [new() { Kind = MutationKind.Check, Key = put.Key, Expected = expected }, put]);
+        await WriteAsync(request, put);
     }
 
-    public static Task DeleteAsync(ApiRequest request)
-    {
-        var delete = new Mutation { Key = request.Key, Expected = ConditionOf(request.Http.Request.Headers) };
-        delete.Kind = delete.Expected is null ? MutationKind.Delete : MutationKind.CompareAndDelete;
-        return WriteAsync(request, [delete]);
-    }
+    public static Task DeleteAsync(ApiRequest request) =>
+        WriteAsync(request, new Mutation { Kind = MutationKind.Delete, Key = request.Key });
 
     public static async Task AddAsync(ApiRequest request)
     {
@@ -71,9 +66,12 @@ internal static class KeyRoutes
         await request.Http.RespondAsync(json => json.WriteNumber("start", taken.Write.Results[0].Start));
     }
 
-    private static async Task WriteAsync(ApiRequest request, Mutation[] mutations)
+    private static async Task WriteAsync(ApiRequest request, Mutation write)
     {
-        WriteResult written = (await request.Call.WriteAsync(mutations)).Write;
+        var conditions = new Preconditions(request.Http.Request.Headers);
+        WriteResult written = conditions is { Exist: true, Expectation: null }
+            ? await ReadAndWriteAsync(request.Call, write, conditions)
+            : (await request.Call.WriteAsync(Guarded(write, conditions.Expectation))).Write;
         if (written.Outcome != WriteOutcome.Applied)
         {
             await request.Http.FailAsync(new GatewayException(Failure.ConditionFailed, written.Results switch
@@ -89,22 +87,49 @@ internal static class KeyRoutes
         request.Http.Response.Headers.ETag = request.Http.Request.Method == "PUT" ? $"\"{written.Revision}\"" : null;
     }
 
-    private static ulong TtlOf(ApiRequest request) => (ulong)(request.Number("ttl_ms", 1) ?? 0);
-
-    /// <summary>0 = not a revision. A proxy that compresses responses marks their tags as weak.</summary>
-    private static ulong RevisionOf(string tag) => ulong.TryParse(
-        tag.AsSpan(tag.StartsWith("W/", StringComparison.Ordinal) ? 2 : 0).Trim('"'), CultureInfo.InvariantCulture,
-        out ulong revision) ? revision : 0;
-
-    private static bool Lists(StringValues tags, ulong revision) =>
-        $"{tags}".Split(',', StringSplitOptions.TrimEntries).Any(tag => tag == "*" || RevisionOf(tag) == revision);
-
-    private static Expectation? ConditionOf(IHeaderDictionary headers) =>
-        ((string?)headers.IfMatch, (string?)headers.IfNoneMatch) switch
+    /// <summary>Evaluates the conditions here, and writes if the key still has the revision that met them.</summary>
+    private static async Task<WriteResult> ReadAndWriteAsync(RoutedCall call, Mutation write, Preconditions conditions)
+    {
+        if (call.IdempotencyKey is not null && call.Protocol < ProtocolVersion.KeyedOutcomes)
         {
-            (null, null) => null,
-            (null, "*") => new Expectation { Absent = true },
-            ({ } tag, null) when RevisionOf(tag) is > 0 and var revision => new Expectation { Revision = revision },
-            _ => throw GatewayException.Invalid("a write takes If-Match with one ETag, or If-None-Match: *"),
-        };
+            throw GatewayException.Invalid(
+                $"this condition with an idempotency key needs protocol {ProtocolVersion.KeyedOutcomes}: upgrade every "
+                + "store to 0.4.0 and finalize the upgrade");
+        }
+
+        var asText = new Expectation { Value = ByteString.CopyFromUtf8(conditions.ToString()) };
+        var attempts = new WriteAttempts(call, write.Key, Guarded(write, asText));
+        var read = new Request { Get = new GetCommand { Key = write.Key, ExistsOnly = true } };
+        while (call.LeftMs > Math.Max(1, call.TimeoutMs / 10))
+        {
+            GetResult held = (await call.GetAsync(read)).Get;
+            if (!conditions.IfMatchHolds(held.Revision) || !conditions.IfNoneMatchHolds(held.Revision))
+            {
+                var found = new MutationResult { Found = held.Found, Revision = held.Revision };
+                return await attempts.GiveUpAsync() is { } revision
+                    ? new WriteResult { Revision = revision }
+                    : new WriteResult { Outcome = WriteOutcome.ConditionFailed, Results = { found } };
+            }
+
+            WriteResult result = await attempts.TryAsync(Guarded(write, Preconditions.ExpectationOf(held.Revision)));
+            if (result.Outcome != WriteOutcome.ConditionFailed)
+            {
+                return result;
+            }
+
+            call.Port.ForgetAll();
+        }
+
+        throw new GatewayException(Failure.Unavailable, "other writes kept changing the key until the timeout");
+    }
+
+    private static Mutation[] Guarded(Mutation write, Expectation? expected) => expected switch
+    {
+        null => [write],
+        { Absent: false } when write.Kind == MutationKind.Delete =>
+            [new Mutation { Kind = MutationKind.CompareAndDelete, Key = write.Key, Expected = expected }],
+        _ => [new Mutation { Kind = MutationKind.Check, Key = write.Key, Expected = expected }, write],
+    };
+
+    private static ulong TtlOf(ApiRequest request) => (ulong)(request.Number("ttl_ms", 1) ?? 0);
 }

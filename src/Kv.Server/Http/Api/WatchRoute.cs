@@ -11,6 +11,8 @@ namespace Kv.Server.Http.Api;
 /// <summary>A watch as server-sent events: one event for each batch, whose id is the cursor.</summary>
 internal static class WatchRoute
 {
+    private const string MediaType = "text/event-stream";
+
     /// <summary>Proxies close quiet connections, usually after a minute.</summary>
     private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
 
@@ -19,11 +21,17 @@ internal static class WatchRoute
         HttpContext http = request.Http;
         var asked = new WatchRequest { FromNow = request.Flag("from_now"), KeysOnly = request.Flag("keys_only") };
         (asked.StartKey, asked.EndKey) = request.Range;
-        asked.Cursor = (string?)http.Request.Headers["Last-Event-ID"] ?? request.Text("cursor") ?? "";
-        http.Response.ContentType = "text/event-stream";
-        http.Response.Headers["X-Accel-Buffering"] = "no";
+        string? lastEvent = http.Request.Headers["Last-Event-ID"];
+        asked.Cursor = string.IsNullOrEmpty(lastEvent) ? request.Text("cursor") ?? "" : lastEvent;
+        SetHeaders(http.Response);
+        if (HttpMethods.IsHead(http.Request.Method))
+        {
+            await RoutedWatch.AdmitAsync(request.Call, asked);
+            return;
+        }
+
         using var writing = new SemaphoreSlim(1);
-        Task watching = HttpMethods.IsHead(http.Request.Method) ? Task.CompletedTask : request.Call.WatchAsync(
+        Task watching = request.Call.WatchAsync(
             asked,
             (batch, _) => InTurnAsync($"id: {batch.Cursor}\ndata: ", json => Write(json, batch, asked.KeysOnly)),
             http.RequestAborted);
@@ -50,8 +58,32 @@ internal static class WatchRoute
         }
     }
 
-    public static Task FailAsync(HttpContext http, GatewayException failure) =>
-        SendAsync(http, "event: problem\ndata: ", ApiJson.Problem(failure));
+    /// <summary>
+    /// Whether the caller is an EventSource that should try again. It does so after the end of a stream, but never
+    /// after an error status.
+    /// </summary>
+    public static bool Reconnects(HttpContext http, GatewayException failure) =>
+        failure.Kind is Failure.Unavailable or Failure.Limited
+        && $"{http.Request.Headers.Accept}".Contains(MediaType, StringComparison.OrdinalIgnoreCase);
+
+    public static Task FailAsync(HttpContext http, GatewayException failure)
+    {
+        if (!http.Response.HasStarted)
+        {
+            SetHeaders(http.Response);
+        }
+
+        return SendAsync(http, "event: problem\ndata: ", ApiJson.Problem(failure));
+    }
+
+    private static void SetHeaders(HttpResponse response)
+    {
+        response.ContentType = MediaType + "; charset=utf-8";
+        response.Headers["X-Accel-Buffering"] = "no";
+
+        // A load balancer can give the next connection to another store.
+        response.Headers.Connection = "close";
+    }
 
     private static async Task SendAsync(HttpContext http, string head, Action<Utf8JsonWriter>? data)
     {

@@ -1,0 +1,110 @@
+// Owns one request for a lock, by the protocol of the client library (docs/protocol.md).
+using Google.Protobuf;
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+
+namespace Kv.Server.Routing;
+
+/// <param name="call">Of the request.</param>
+/// <param name="put">Acquires the lock. Copies of the request put the same value.</param>
+/// <param name="queue">Null = the request is not fair.</param>
+internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue? queue)
+{
+    private readonly WriteAttempts _attempts = new(call, put.Key, [put]);
+
+    /// <summary>The other holder that was seen last; null = none.</summary>
+    public string? Owner { get; private set; }
+
+    /// <summary>Always executes: a remembered outcome would promise time that the lease does not have.</summary>
+    public static async Task<bool> RenewAsync(RoutedCall call, ByteString key, ulong token, ulong ttlMs)
+    {
+        var touch = new Mutation { Kind = MutationKind.Touch, Key = key, TtlMs = ttlMs };
+        touch.Expected = new Expectation { Revision = token };
+        return (await call.WriteAsync([touch], mayRepeat: true)).Write.Outcome == WriteOutcome.Applied;
+    }
+
+    /// <summary>Returns the fencing token; null = the lock was not acquired before the patience ended.</summary>
+    public async Task<ulong?> AcquireAsync(CancellationToken patience)
+    {
+        if (call.IdempotencyKey is not null && await FindOwnAsync() is { } earlier)
+        {
+            return earlier;
+        }
+
+        do
+        {
+            ByteString? before = queue is null ? null : await queue.FindBeforeAsync();
+            if (before is null && await TryAsync() is { Outcome: not WriteOutcome.ConditionFailed } decided)
+            {
+                return decided.Outcome == WriteOutcome.Applied ? decided.Revision : null;
+            }
+
+            if (await FindOwnAsync() is { } token)
+            {
+                return token;
+            }
+
+            // Callers that have joined together do not know their order yet.
+            if (!patience.IsCancellationRequested && (queue is null || !await queue.TryJoinAsync()))
+            {
+                await WaitUntilAbsentAsync(before ?? put.Key, patience);
+            }
+        }
+        while (!patience.IsCancellationRequested);
+
+        return await _attempts.GiveUpAsync();
+    }
+
+    private async Task<WriteResult> TryAsync()
+    {
+        WriteResult result = await _attempts.TryAsync(put);
+        result.Results.Clear();
+        call.Port.ForgetAll();
+        return result;
+    }
+
+    /// <summary>If a copy of the request holds the lock, renews it and returns its token.</summary>
+    private async Task<ulong?> FindOwnAsync()
+    {
+        GetResult held = (await call.GetAsync(new Request { Get = new GetCommand { Key = put.Key } })).Get;
+        bool isOwn = held.Value == put.Value;
+        if (held.Found && !isOwn)
+        {
+            Owner = Http.Api.JsonFields.Shorten(LockProtocol.OwnerOf(held.Value.Span));
+        }
+
+        call.Port.ForgetAll();
+        return isOwn && await RenewAsync(call, put.Key, held.Revision, put.TtlMs) ? held.Revision : null;
+    }
+
+    /// <summary>Also ends with the patience, and at a new holder, which may be a copy of the request.</summary>
+    private async Task WaitUntilAbsentAsync(ByteString key, CancellationToken patience)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(patience);
+        ByteString end = ByteString.CopyFrom([.. key.Span, 0]);
+        var watch = new WatchRequest { StartKey = key, EndKey = end, KeysOnly = true };
+        bool isFirst = true;
+        Task watching = call.WatchAsync(watch, OnBatchAsync, ending.Token);
+        try
+        {
+            await (queue?.RenewDuringAsync(watching) ?? Task.CompletedTask);
+            await watching;
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested)
+        {
+            call.RestartTimeout();
+        }
+        finally
+        {
+            await ending.CancelAsync();
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Task OnBatchAsync(WatchResponse batch, CancellationToken cancellationToken)
+        {
+            bool hasChanged = batch.Changes is [.., var last] && (last.Kind != ChangeKind.Put || !isFirst);
+            isFirst = false;
+            return hasChanged ? ending.CancelAsync() : Task.CompletedTask;
+        }
+    }
+}
