@@ -10,6 +10,28 @@ public sealed partial class SimCluster
 
     private readonly EffectBook _effects = new();
     private readonly List<SimWatcher> _watchers = [];
+    private SimFairLock? _fairLock;
+
+    /// <summary>The last client loses its rights now and then, and would wait without a ticket.</summary>
+    private void BeginFairLock()
+    {
+        int clients = _clients.Count - (_options.ChangesPolicy ? 1 : 0);
+        for (int i = 0; i < _options.FairLockCallers && clients > 0; i++)
+        {
+            _fairLock ??= new SimFairLock(_clock, _events, _random.Fork(), AddProblem);
+            _fairLock.AddCaller(_clients[i % clients].Pump);
+        }
+    }
+
+    private void CheckFairLock()
+    {
+        for (int i = 0; i < ConvergeSeconds && _fairLock is { HasEnded: false }; i++)
+        {
+            RunFor(1_000);
+        }
+
+        _fairLock?.Check();
+    }
 
     private void BeginWatchers()
     {

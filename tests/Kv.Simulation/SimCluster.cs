@@ -93,6 +93,7 @@ public sealed partial class SimCluster
         }
 
         BeginWatchers();
+        BeginFairLock();
         _clients.LastOrDefault()?.Token = "guest";
         ChangePolicy();
         _driver!.Begin();
@@ -116,8 +117,10 @@ public sealed partial class SimCluster
             client.Stop();
         }
 
+        _fairLock?.Stop();
         RunFor(OperationMs);
         CheckLiveness(electedBy);
+        CheckFairLock();
         ReadAll();
         CheckWatchers();
         _book.CheckFailed();
@@ -447,6 +450,11 @@ public sealed partial class SimCluster
         foreach ((string kind, int count) in _watchers.SelectMany(one => one.Seen).CountBy(kind => kind))
         {
             counts[$"watch {kind}"] = count;
+        }
+
+        if (_fairLock is not null)
+        {
+            counts["fair lock queued"] = _fairLock.QueuedCount;
         }
 
         if (Access is not null)

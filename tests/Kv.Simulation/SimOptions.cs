@@ -102,6 +102,9 @@ public sealed record SimOptions
     /// <summary>Readers that keep a copy of a key range.</summary>
     public int Watchers { get; init; }
 
+    /// <summary>Range deletes would remove their lock, so the load must have none.</summary>
+    public int FairLockCallers { get; init; }
+
     /// <inheritdoc cref="SimWatcher.ExpectsEveryChange"/>
     public bool ExpectsEveryChange { get; init; }
 
@@ -172,6 +175,10 @@ public sealed record SimOptions
 
         world = DrawWatchers(DrawLast(world, random));
         world = world with { ChangesPolicy = world.Seed % 3 == 0 };
+        if (world is { Load.RangeShare: 0, UpdatedWithinMs: 0 } && world.Seed % 5 < 2)
+        {
+            world = world with { FairLockCallers = 4 };
+        }
 
         // Few regions count as many, all the time or as they wake and sleep.
         return random.Chance(0.6) ? world
