@@ -25,6 +25,7 @@ fuzz        | KV_TEST_FUZZ_SECONDS | 600     | *.ParserFuzz*                    
 history     | KV_TEST_HISTORY      | 50000   | *.HistoryTests.*                        | operations under faults
 idle        |                      |         | *_AndWakeWithinThreeSeconds             | 200 and 1000 idle regions
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
+keyed       | KV_TEST_KEYED_WRITES | 2000000 | *.MillionsOfKeys_*                      | writes with idempotency keys
 kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                           | kills under load
 locks       | KV_TEST_HANDOVERS    | 10000   | *.GuardedOperationTests.*               | lock handovers under kills
 memory      |                      |         | *.MemoryBudgetTests.*                   | 200 callers in 512 MiB
@@ -33,6 +34,7 @@ partitions  | KV_TEST_PARTITIONS   | 5       | *.PartitionTests.*               
 pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                          | failovers of each kind
 placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedLoad_*  | MiB in 200 moving regions
 power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                       | power cuts on ext4; needs root
+recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
@@ -56,7 +58,7 @@ export KV_TEST_LIMIT_SECONDS=${KV_TEST_LIMIT_SECONDS:-43200}
 what="${variable:+${2:-$default} }$what"
 
 projects=(Kv.Cluster.Tests)
-[ "$name" != allocations ] || projects=(Kv.Client.Extensions.Tests)
+[[ "$name" != allocations && "$name" != recovery ]] || projects=(Kv.Client.Extensions.Tests)
 [ "$name" != fuzz ] || projects=(Kv.Ctl.Tests Kv.Server.Tests Kv.Store.Tests)
 log=artifacts/soak.log
 arguments=()
