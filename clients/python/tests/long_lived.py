@@ -1,6 +1,7 @@
 """The long-lived objects of the Python clients, for ProcessSubjects.cs. Arguments: a function's name, and its key."""
 
 import asyncio
+import faulthandler
 import os
 import sys
 import time
@@ -64,6 +65,8 @@ async def run_async(function, key):
 
 
 def main(name, key):
+    # A program that hangs shows where.
+    faulthandler.dump_traceback_later(150, exit=True)
     if name.startswith("asyncio"):
         asyncio.run(run_async(globals()[name], key))
     else:

@@ -81,3 +81,32 @@ class AioTests(unittest.IsolatedAsyncioTestCase):
                 task.cancel()
             cancelled.set()
             await anext(change async for batch in batches for change in batch.changes if change.kind == "delete")
+
+    async def test_watch_goes_on_after_a_wait_for_it_has_timed_out(self):
+        batches = self.kv.watch("aio/slow", from_now=True)
+        await anext(batches)
+        with self.assertRaises(TimeoutError):
+            async with asyncio.timeout(0.01):
+                await anext(change async for batch in batches for change in batch.changes)
+        await self.kv.put("aio/slow", "1")
+        self.assertEqual(await anext(change.value async for batch in batches for change in batch.changes), b"1")
+
+    async def test_work_that_is_not_awaited_commits_nothing(self):
+        async with self.kv.lock("aio/forgot/lock", ttl=600) as lock:
+            pass
+
+        async def forgets_to_await(tx):
+            tx.require(lock).close()
+            tx.put("aio/forgot", "1")
+
+        with self.assertRaises(kvstore.LockLostError):
+            await self.kv.transact(forgets_to_await)
+        with self.assertRaises(TypeError):
+            await self.kv.transact(lambda tx: [forgets_to_await(tx)])
+        self.assertIsNone(await self.kv.get("aio/forgot"))
+
+    async def test_lock_is_released_after_its_client_was_closed(self):
+        other = kvstore.aio.Client(SEEDS, timeout=PATIENCE)
+        async with other.lock("aio/closed", ttl=600):
+            await other.close()
+        self.assertIsNone(await self.kv.get("aio/closed"))

@@ -48,6 +48,8 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     public string TokenFile => Path.Combine(_folder.FullName, "app.token");
 
+    public bool WasReplaced { get; private set; }
+
     public KvClient Root { get; private set; } = null!;
 
     public IReadOnlyList<EmbeddedStore> Stores => _stores;
@@ -121,6 +123,7 @@ internal sealed class FaultCluster : IAsyncDisposable
                 await DuringAsync(1.., store => store.CutOff(), store => store.Reconnect());
                 break;
             default:
+                WasReplaced = true;
                 await StopAsync();
                 Array.ForEach(_folder.GetDirectories(), data => data.Delete(recursive: true));
                 await StartAsync();

@@ -46,7 +46,7 @@ internal static class ProcessSubjects
             },
         });
         Task<string> errors = process.StandardError.ReadToEndAsync();
-        _ = CloseAfterFaultAsync(subject, process.StandardInput);
+        _ = CloseAfterFaultAsync(subject, process.StandardInput, isKvctl: program.EndsWith("kvctl"));
         while (await process.StandardOutput.ReadLineAsync(subject.Stop) is { } line && !line.Contains(Subject.Probe))
         {
             subject.Started.TrySetResult();
@@ -56,12 +56,16 @@ internal static class ProcessSubjects
         // This is how "| grep -m1" ends kvctl watch.
         process.StandardOutput.Close();
         await process.WaitForExitAsync(subject.Stop);
-        Assert.True(process.ExitCode == 0, (await errors).Trim().Split('\n')[^1]);
+        Assert.True(process.ExitCode == 0, LastError(await errors));
     }
 
-    private static async Task CloseAfterFaultAsync(Subject subject, StreamWriter input)
+    private static string LastError(string errors) =>
+        errors.IndexOf("Timeout (") is >= 0 and var stacks ? errors[stacks..] : errors.Trim().Split('\n')[^1];
+
+    private static async Task CloseAfterFaultAsync(Subject subject, StreamWriter input, bool isKvctl)
     {
-        while (!subject.SinceFault.IsRunning)
+        // A command that ended within the TTL would hide that kvctl can no longer renew its lock.
+        while (!subject.SinceFault.IsRunning || (isKvctl && subject.Cluster.WasReplaced))
         {
             await Task.Delay(50, subject.Stop);
         }

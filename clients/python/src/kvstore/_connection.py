@@ -1,5 +1,6 @@
 """Calls to kv.v1.Gateway: failover between the seeds, and retries that take effect once."""
 
+import copy
 import os
 import random
 import re
@@ -28,11 +29,11 @@ class Connection:
     def __init__(self, seeds: Sequence[str], timeout: float, tls: Tls | None, token: TokenSource) -> None:
         if not seeds or not all(re.fullmatch(r"[^/\s]+:\d{1,5}", seed) for seed in seeds):
             raise InvalidRequestError(f"seeds are addresses such as 10.0.0.1:7400, not {seeds}")
-        pem_files = None if tls is None else read_pem_files(tls)
+        self._pem_files = None if tls is None else read_pem_files(tls)
         self.timeout = timeout
         self.token = token
         self.closed = Signal()
-        self.seeds = [Seed(address, pem_files) for address in seeds]
+        self.seeds = [Seed(address, self._pem_files) for address in seeds]
         self.current = self.seeds[random.randrange(len(seeds))]
         self._clock_offset_ms = 0
 
@@ -40,6 +41,14 @@ class Connection:
         self.closed.set()
         for seed in self.seeds:
             seed.close()
+
+    def reopened(self) -> "Connection":
+        """Returns another connection to the same stores."""
+        other = copy.copy(self)
+        other.closed = Signal()
+        other.seeds = [Seed(seed.address, self._pem_files) for seed in self.seeds]
+        other.current = other.seeds[self.seeds.index(self.current)]
+        return other
 
     async def read(self, key: bytes) -> pb.GetResponse:
         return await self.call("Get", pb.GetRequest(key=key), pb.GetResponse)

@@ -9,6 +9,7 @@ import math
 import os
 import secrets
 import time
+from contextlib import closing
 
 from ._connection import Connection
 from ._errors import InDoubtError, KvError
@@ -162,7 +163,13 @@ class Lease:
             if self._pid == os.getpid():
                 self._was_deleted = await self._write_own(pb.MUTATION_KIND_COMPARE_AND_DELETE, self._timeout)
         except KvError as error:
-            _log.warning("the lock %r could not be released, and expires within its TTL: %s", self.key, error)
+            if self._connection.closed.is_set:
+                # Cancelled tasks release their locks while their client is being closed.
+                with closing(self._connection.reopened()) as self._connection:
+                    await self._delete()
+                self._was_deleted = None  # The first attempt may have deleted it.
+            else:
+                _log.warning("the lock %r could not be released, and expires within its TTL: %s", self.key, error)
 
     async def _write_own(self, kind: pb.MutationKind, timeout: float, ttl_ms: int = 0) -> bool:
         # Unlike the revision, the value is known after a put in doubt, and does not recur in a replaced cluster.

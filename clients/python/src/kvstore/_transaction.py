@@ -3,6 +3,7 @@
 import inspect
 import os
 import time
+from collections.abc import Iterable
 
 from ._connection import Connection
 from ._errors import ConflictError, InvalidRequestError, KvError, LockLostError
@@ -20,6 +21,7 @@ class BaseTransaction:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._writes: dict[bytes, pb.Mutation] = {}
+        self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._pid = os.getpid()
         self._has_ended = False
 
@@ -63,12 +65,14 @@ class BaseTransaction:
     async def _commit(self, result: object) -> bool:
         """False = a conflict."""
         self._check_open()
+        for lock in self._required:
+            await self._require(lock)
         self._end()
-        if self._is_deferred_work(result):
-            if inspect.iscoroutine(result):
-                result.close()
+        for deferred in filter(self._is_deferred_work, _parts_of(result)):
+            if inspect.iscoroutine(deferred):
+                deferred.close()
             raise TypeError(
-                f"the transaction's function returned a {type(result).__name__}, which would not run before the "
+                f"the transaction's function returned a {type(deferred).__name__}, which would not run before the "
                 "commit: use a plain function, or await all work in a transaction of kvstore.aio"
             )
         return await self._send()
@@ -93,6 +97,12 @@ class BaseTransaction:
         request = pb.TransactRequest(mutations=[*checks, *self._writes.values()])
         response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
+
+
+def _parts_of(result: object) -> Iterable[object]:
+    if isinstance(result, dict):
+        return result.values()
+    return result if isinstance(result, list | tuple | set) else [result]
 
 
 class Transaction(BaseTransaction):

@@ -13,6 +13,8 @@ from ._proto import kv_pb2 as pb
 from ._seed import NO_RESPONSE, Stream
 from ._values import Batch, to_batch
 
+_RESUME_SECONDS = 8
+
 _log = logging.getLogger("kvstore")
 
 
@@ -26,6 +28,7 @@ class Watch:
         self._pid = os.getpid()
         self._retries = Retries(connection, connection.timeout)
         self._has_response = False
+        self._is_following = False  # The current stream has responded.
         self._seed = connection.current
         self._credentials: Headers = []
         self._stream: Stream | None = None
@@ -36,6 +39,7 @@ class Watch:
         return self._retries.reasons()
 
     def close(self) -> None:
+        self._is_following = False
         if self._stream is not None:
             self._stream.close()
             self._stream = None
@@ -44,12 +48,12 @@ class Watch:
         """None = the duration has passed, or the client is closed."""
         while time.monotonic() < self._deadline() and not self._connection.closed.is_set:
             check_not_forked(self._pid, "watch")
-            was_following = self._stream is not None
+            was_following = self._is_following
             outcome = await self._read()
             if isinstance(outcome, bytes):
                 return self._accept(pb.WatchResponse.FromString(outcome))
             self.close()
-            if outcome is NO_RESPONSE and self._has_response:
+            if outcome is NO_RESPONSE and self._has_response and time.monotonic() >= self._ends:
                 break
             if was_following:
                 self._retries = Retries(self._connection, self._connection.timeout)
@@ -76,7 +80,10 @@ class Watch:
         if not self._has_response and self._retries.count == 0:
             # A duration that is shorter than a round trip must not look like an outage.
             left = max(left, self._retries.attempt_seconds())
-        return left if self._request.cursor else min(left, self._retries.attempt_seconds())
+        if self._is_following:
+            return left
+        # Every stream begins with a batch. Without one, another store may do better.
+        return min(left, _RESUME_SECONDS if self._request.cursor else self._retries.attempt_seconds())
 
     def _accept(self, response: pb.WatchResponse) -> Batch:
         if self._retries.count > len(self._connection.seeds):
@@ -84,6 +91,7 @@ class Watch:
         self._retries = Retries(self._connection, self._connection.timeout)
         self._request.cursor = response.cursor
         self._has_response = True
+        self._is_following = True
         return to_batch(response)
 
     async def _recover(self, failure: Failure) -> None:

@@ -2,8 +2,8 @@
 
 import inspect
 import math
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager, closing
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager
 from typing import Self, TypeVar
 
 from ._connection import Connection
@@ -15,7 +15,7 @@ from ._transaction import BaseTransaction, Conflicts
 from ._values import Batch, Data, Duration, Entry, check_of, put_of, to_bytes, to_entry, to_range, to_seconds, to_ttl_ms
 from ._watch import Watch
 
-__all__ = ["Client", "Transaction"]
+__all__ = ["Batches", "Client", "Transaction"]
 
 T = TypeVar("T")
 
@@ -27,9 +27,38 @@ class Transaction(BaseTransaction):
         """Returns the value, with this transaction's own writes; None = the key is absent."""
         return await self._get(key)
 
-    async def require(self, lock: Lock) -> None:
+    def require(self, lock: Lock) -> Awaitable[None]:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
-        await self._require(lock)
+        self._required.append(lock)
+        return self._require(lock)
+
+
+class Batches(AsyncIterator[Batch]):
+    """A watch. Unlike an asynchronous generator, it goes on after a wait for it was cancelled or has timed out."""
+
+    def __init__(self, start: Callable[[], Watch]) -> None:
+        self._start = start
+        self._watch: Watch | None = None
+        self._is_closed = False
+
+    def __del__(self) -> None:
+        self._close()
+
+    async def __anext__(self) -> Batch:
+        self._watch = self._watch or self._start()
+        if self._is_closed or (batch := await self._watch.next()) is None:
+            self._close()
+            raise StopAsyncIteration
+        return batch
+
+    async def aclose(self) -> None:
+        """Ends the watch."""
+        self._close()
+
+    def _close(self) -> None:
+        self._is_closed = True
+        if self._watch is not None:
+            self._watch.close()
 
 
 class Client:
@@ -164,7 +193,7 @@ class Client:
         if not was_held:
             raise lost_in_block(lease)
 
-    async def watch(
+    def watch(
         self,
         prefix: Data = b"",
         *,
@@ -174,7 +203,7 @@ class Client:
         from_now: bool = False,
         keys_only: bool = False,
         duration: Duration = math.inf,
-    ) -> AsyncGenerator[Batch, None]:
+    ) -> Batches:
         """Yields the rows of a range and then its changes, through outages. It starts with the first iteration.
 
         With `from_now`, every write that begins after the first batch with `is_current` is delivered.
@@ -182,6 +211,4 @@ class Client:
         """
         request = pb.WatchRequest(cursor=cursor, from_now=from_now, keys_only=keys_only)
         request.start_key, request.end_key = to_range(prefix, start, end)
-        with closing(Watch(self._connection, request, to_seconds(duration))) as watch:
-            while batch := await watch.next():
-                yield batch
+        return Batches(lambda: Watch(self._connection, request, to_seconds(duration)))
