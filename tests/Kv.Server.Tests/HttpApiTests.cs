@@ -207,6 +207,8 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
 
         Assert.Equal(204, (await SendAsync($"PUT locks/hour?token={taken.Json["token"]}")).Status);
         Assert.Equal("3600000", (await SendAsync("GET keys/hour"))["Kv-Ttl-Ms"]);
+        ulong plain = (await store.Kv.PutAsync("hour", "forever")).Revision;
+        Assert.Equal(412, (await SendAsync($"PUT locks/hour?token={plain}")).Status);
     }
 
     [Fact]

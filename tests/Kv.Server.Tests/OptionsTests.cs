@@ -149,6 +149,7 @@ public class OptionsTests
     public void SettingsThatJustFitTogether_AreTaken(string arguments) => Read([], arguments.Split(' '));
 
     [Theory]
+    [InlineData("""{ "data": "\ud800" }""", "is not valid JSON")]
     [InlineData("{", "is not valid JSON, line 1")]
     [InlineData("[]", "a configuration is one object")]
     [InlineData("""{ "data": "a", "data": "b" }""", "is not valid JSON")]

@@ -105,6 +105,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         KvDiskFullException full => From(ErrorOf(full)),
         KvDataDamagedException damaged => From(ErrorOf(damaged, cause.Message)),
         { InnerException: KvDataDamagedException damaged } => From(ErrorOf(damaged, cause.Message)),
+        KvUnavailableException { IsClosed: true } => new(Failure.Unavailable, "this store is stopping"),
         KvException => new(Failure.Unavailable, cause.Message),
         _ => null,
     };

@@ -42,7 +42,7 @@ internal static class LockRoutes
     public static async Task RenewAsync(ApiRequest request)
     {
         ulong token = TokenOf(request);
-        ulong ttlMs = TtlOf(request) ?? await StoredTtlAsync(request) ?? TtlMsDefault;
+        ulong ttlMs = TtlOf(request) ?? await StoredTtlAsync(request, token) ?? TtlMsDefault;
         await RespondAsync(request, await RoutedLock.RenewAsync(request.Call, request.Key, token, ttlMs));
     }
 
@@ -54,12 +54,23 @@ internal static class LockRoutes
         await RespondAsync(request, released.Write.Outcome == WriteOutcome.Applied);
     }
 
-    /// <summary>A read of a lease returns its full TTL. Null = the key is absent, or has none.</summary>
-    private static async Task<ulong?> StoredTtlAsync(ApiRequest request)
+    /// <summary>A read of a lease returns its full TTL. Null = the key is absent, or has another token.</summary>
+    private static async Task<ulong?> StoredTtlAsync(ApiRequest request, ulong token)
     {
         var read = new Request { Get = new GetCommand { Key = request.Key, ExistsOnly = true } };
         GetResult held = (await request.Call.GetAsync(read)).Get;
-        return held.TtlMs > 0 ? held.TtlMs : null;
+        if (held.Revision != token)
+        {
+            return null;
+        }
+
+        // A caller without the right to renew gets that error first.
+        var touch = new Mutation { Kind = MutationKind.Touch, Key = request.Key };
+        await request.Call.AdmitAsync(new Request { Write = new() { Mutations = { touch } } });
+
+        return held.TtlMs > 0
+            ? held.TtlMs
+            : throw new GatewayException(Failure.ConditionFailed, "the key has no TTL, so it is no lock");
     }
 
     private static ulong? TtlOf(ApiRequest request) => (ulong?)request.Number("ttl_ms", 1, TtlMsMax);
