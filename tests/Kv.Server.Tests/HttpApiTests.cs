@@ -201,6 +201,26 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     }
 
     [Fact]
+    public async Task FairRetry_BehindAnotherCaller_GetsTheTokenOfItsFirstCopy()
+    {
+        await store.Kv.PutAsync("queue", "held");
+        List<Task<Reply>> waits = [];
+        foreach (string key in (string[])["first", "other", "first"])
+        {
+            waits.Add(SendAsync("POST locks/queue?fair&wait_ms=60000&ttl_ms=900000", "", $"Idempotency-Key: {key}"));
+            await Wait.UntilAsync(
+                async () => await store.Kv.ScanPrefixAsync("queue#").CountAsync() == waits.Count ? null : "a ticket");
+        }
+
+        await store.Kv.DeleteAsync("queue");
+
+        Assert.Equal((await waits[0]).Body, (await waits[2]).Body);
+        await store.Kv.DeleteAsync("queue");
+        Assert.Equal(200, (await waits[1]).Status);
+        await Wait.UntilAsync(async () => await store.Kv.ScanPrefixAsync("queue#").AnyAsync() ? "a ticket" : null);
+    }
+
+    [Fact]
     public async Task Renewal_WithoutATtl_KeepsThatOfTheLock()
     {
         Reply taken = await SendAsync("POST locks/hour?ttl_ms=3600000");

@@ -10,6 +10,9 @@ namespace Kv.Server.Routing;
 /// <param name="queue">Null = the request is not fair.</param>
 internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue? queue)
 {
+    /// <summary>A copy of the request may be ahead in the queue, and acquire the lock for both.</summary>
+    private const int CopyCheckMs = 500;
+
     private readonly WriteAttempts _attempts = new(call, put.Key, [put]);
 
     /// <summary>The other holder that was seen last; null = none.</summary>
@@ -81,6 +84,11 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
     private async Task WaitUntilAbsentAsync(ByteString key, CancellationToken patience)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(patience);
+        if (key != put.Key && call.IdempotencyKey is not null)
+        {
+            ending.CancelAfter(CopyCheckMs);
+        }
+
         ByteString end = ByteString.CopyFrom([.. key.Span, 0]);
         var watch = new WatchRequest { StartKey = key, EndKey = end, KeysOnly = true };
         bool isFirst = true;

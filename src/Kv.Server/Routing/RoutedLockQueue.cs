@@ -53,7 +53,7 @@ internal sealed class RoutedLockQueue(RoutedCall call, ByteString name, ByteStri
         _ticket = ticket;
         _found = 0;
         _renewedAt = call.Clock.GetTimestamp();
-        _ticketRevision = (await call.WriteAsync([put], mayRepeat: true)).Write.Revision;
+        _ticketRevision = (await OfTicketAsync(call.WriteAsync([put], mayRepeat: true).AsTask())).Write.Revision;
         return true;
     }
 
@@ -70,7 +70,7 @@ internal sealed class RoutedLockQueue(RoutedCall call, ByteString name, ByteStri
 
             _renewedAt = call.Clock.GetTimestamp();
             call.RestartTimeout();
-            await RoutedLock.RenewAsync(call, _ticket!, _ticketRevision, TicketTtlMs);
+            await OfTicketAsync(RoutedLock.RenewAsync(call, _ticket!, _ticketRevision, TicketTtlMs));
         }
     }
 
@@ -81,6 +81,19 @@ internal sealed class RoutedLockQueue(RoutedCall call, ByteString name, ByteStri
         {
             var own = new Expectation { Value = value };
             _ = call.CleanUpAsync(new Mutation { Kind = MutationKind.CompareAndDelete, Key = _ticket, Expected = own });
+        }
+    }
+
+    /// <summary>A ticket that is in doubt leaves no doubt about the lock.</summary>
+    private static async Task<T> OfTicketAsync<T>(Task<T> write)
+    {
+        try
+        {
+            return await write;
+        }
+        catch (Kv.Client.KvUndeterminedException cause)
+        {
+            throw new GatewayException(Failure.Unavailable, $"the request cannot wait in the queue: {cause.Message}");
         }
     }
 
