@@ -37,7 +37,7 @@ public sealed class KvLock : IAsyncDisposable
     private volatile bool _isGone;
 
     internal KvLock(
-        IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt)
+        IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt, bool isTicket)
     {
         _client = client;
         _clock = clock;
@@ -47,7 +47,7 @@ public sealed class KvLock : IAsyncDisposable
         Token = token;
         Lost = _lost.Token;
         Extend(sentAt);
-        _renewing = RenewAsync();
+        _renewing = RenewAsync(until: isTicket ? CancellationToken.None : Lost);
     }
 
     /// <summary>Gets the lock's name, which is its key.</summary>
@@ -171,9 +171,9 @@ public sealed class KvLock : IAsyncDisposable
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task RenewAsync()
+    private async Task RenewAsync(CancellationToken until)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(Lost, _released.Token);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(until, _released.Token);
         using var work = new BackgroundWork(_client, "lock", Name);
         TimeSpan wait = _timeToLive / RenewalsPerTime;
         while (!_isGone)
@@ -191,7 +191,7 @@ public sealed class KvLock : IAsyncDisposable
             }
         }
 
-        if (LostReason is { } reason)
+        if (until.CanBeCanceled && LostReason is { } reason)
         {
             work.Log?.LogWarning("the lock {Name} was lost: {Reason}", Name, reason);
         }

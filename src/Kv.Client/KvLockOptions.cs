@@ -32,6 +32,9 @@ public sealed record KvLockOptions
     /// <summary>Null = the client's.</summary>
     internal TimeProvider? Clock { get; init; }
 
+    /// <summary>A ticket excludes nobody, so it is renewed for as long as its key exists.</summary>
+    internal bool IsTicket { get; init; }
+
     /// <summary>The source of marks and lots.</summary>
     internal Func<ulong> Random { get; init; } = Core.LockProtocol.DrawMark;
 }

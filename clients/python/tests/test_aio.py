@@ -110,3 +110,12 @@ class AioTests(unittest.IsolatedAsyncioTestCase):
         async with other.lock("aio/closed", ttl=600):
             await other.close()
         self.assertIsNone(await self.kv.get("aio/closed"))
+
+    async def test_waiter_whose_ticket_has_expired_gets_its_place_back(self):
+        await self.kv.put("aio/back", "another client")
+        waiter = asyncio.create_task(self.kv.lock("aio/back", ttl=2, fair=True).__aenter__())
+        tickets = await self.wait_for_keys("aio/back#", 1)
+        await self.kv.delete(tickets[0])
+        self.assertEqual(await self.wait_for_keys("aio/back#", 1), tickets)
+        waiter.cancel()
+        await asyncio.wait([waiter])

@@ -176,3 +176,18 @@ class Lease:
         mutation = pb.Mutation(kind=kind, key=self.key, expected=pb.Expectation(value=self.value), ttl_ms=ttl_ms)
         response = await self._connection.write(mutation, timeout=timeout)
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
+
+
+class Ticket(Lease):
+    """A place in a queue. It excludes nobody, so it is renewed after any outage, and put again if it has expired."""
+
+    async def _keep(self) -> None:
+        pause = self._ttl / 3
+        while not await self._released.wait(pause) and self._pid == os.getpid():
+            pause = self._ttl / 3
+            try:
+                if not await self._write_own(pb.MUTATION_KIND_TOUCH, self._timeout, self._ttl_ms):
+                    await self._put()
+            except Exception as error:
+                _log.debug("the renewal of the ticket %r failed, retrying: %s", self.key, error)
+                pause = min(self._ttl / 10, _RETRY_SECONDS_MAX)

@@ -6,7 +6,7 @@ import time
 
 from ._connection import Connection
 from ._errors import AccessDeniedError, InvalidRequestError
-from ._lease import Lease
+from ._lease import Ticket
 from ._scan import Scan
 
 # A scan has to step over each deleted ticket, so a waiter looks back only so many numbers from its last predecessor.
@@ -20,7 +20,7 @@ class LockQueue:
     """If the lock's name is too long for tickets, or the user has no right to them, the queue appears empty."""
 
     def __init__(self, connection: Connection, name: bytes) -> None:
-        self.ticket: Lease | None = None
+        self.ticket: Ticket | None = None
         self._connection = connection
         self._prefix = name + b"#waiting/"
         self._allows_tickets = True
@@ -49,7 +49,7 @@ class LockQueue:
         # The time is above the deleted tickets of earlier queues.
         number = self._number_found + 1 if self._number_found else _UNIX_EPOCH_TICKS + time.time_ns() // 100
         self._number_found = 0
-        ticket = Lease(self._connection, self._prefix + f"{number:016x}-{secrets.token_hex(4)}".encode(), ttl, owner)
+        ticket = Ticket(self._connection, self._prefix + f"{number:016x}-{secrets.token_hex(4)}".encode(), ttl, owner)
         try:
             if await ticket.take():
                 self.ticket = ticket

@@ -12,6 +12,7 @@ internal sealed class LockAttempt
     private readonly TimeProvider _clock;
     private readonly LockQueue _queue;
     private readonly bool _isFair;
+    private readonly bool _isTicket;
     private readonly string _name;
     private readonly byte[] _key;
     private readonly byte[] _value;
@@ -24,6 +25,7 @@ internal sealed class LockAttempt
         _clock = KvLocks.ClockOf(client, options);
         _queue = new LockQueue(client, name, options, onResponse);
         _isFair = options.Fair;
+        _isTicket = options.IsTicket;
         _name = name;
         _key = TextBytes.Of(name, nameof(name));
         _timeToLive = options.TimeToLive;
@@ -83,7 +85,7 @@ internal sealed class LockAttempt
                 // After a slow write little of the time may be left: a renewal counts it from now.
                 return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
                     ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
-                    : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt);
+                    : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt, _isTicket);
             }
 
             ValueWithRevision? held = receipt is { CurrentDropped: false }
@@ -126,6 +128,6 @@ internal sealed class LockAttempt
         long sentAt = _clock.GetTimestamp();
         ConditionalReceipt renewed = await _client.TouchAsync(
             _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
-        return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt) : null;
+        return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt, _isTicket) : null;
     }
 }

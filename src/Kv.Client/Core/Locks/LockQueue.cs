@@ -71,7 +71,8 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         _found = 0;
         try
         {
-            return await new LockAttempt(client, ticket, options).TakeAsync(cancellationToken).ConfigureAwait(false);
+            var attempt = new LockAttempt(client, ticket, options with { IsTicket = true });
+            return await attempt.TakeAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e) when (e is KvInvalidRequestException or KvAccessDeniedException)
         {
