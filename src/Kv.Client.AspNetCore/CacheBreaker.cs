@@ -1,4 +1,4 @@
-// Owns whether the output cache uses the cluster. One operation that gets no response turns the cache off, and pages
+// Owns whether the output cache uses the cluster. A denial or a missing response turns the cache off, and pages
 // are served uncached. A read in the background turns it on again. Thread-safe.
 using Kv.Client.Core;
 
@@ -32,7 +32,7 @@ internal sealed class CacheBreaker(IKvClient client, string name)
         }
         catch (KvException cause) when (
             !cancellationToken.IsCancellationRequested && cause is not KvDiskFullException
-            && BackgroundWork.IsOutage(cause))
+            && (BackgroundWork.IsOutage(cause) || cause is KvAccessDeniedException))
         {
             TurnOff(key, cause);
         }

@@ -8,8 +8,9 @@ internal sealed class RegisteredEndpoints(ServiceDirectory directory, string nam
 {
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
-        ServiceMirror services = await directory.FindAsync(name, cancellationToken).ConfigureAwait(false);
-        endpoints.AddChangeToken(services.ChangeToken);
+        ServiceMirror[] mirrors = await directory.FindAsync(name, cancellationToken).ConfigureAwait(false);
+        Array.ForEach(mirrors, mirror => endpoints.AddChangeToken(mirror.ChangeToken));
+        ServiceMirror services = mirrors.MaxBy(static mirror => mirror.ConfirmedAt)!;
         foreach (DnsEndPoint instance in services.InstancesOf(name))
         {
             endpoints.Endpoints.Add(ServiceEndpoint.Create(instance));

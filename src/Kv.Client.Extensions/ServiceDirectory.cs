@@ -39,21 +39,21 @@ internal sealed class ServiceDirectory : IServiceEndpointProviderFactory, IDispo
         }
     }
 
-    /// <summary>The mirror that has the instances of a service.</summary>
-    public async ValueTask<ServiceMirror> FindAsync(string name, CancellationToken cancellationToken)
+    /// <summary>The mirrors that may have the instances of a service.</summary>
+    public async ValueTask<ServiceMirror[]> FindAsync(string name, CancellationToken cancellationToken)
     {
         if (_all is not null)
         {
             await _all.WaitForAsync(name, cancellationToken).ConfigureAwait(false);
             if (!_all.IsDenied)
             {
-                return _all;
+                return [_all];
             }
         }
 
         ServiceMirror own = MirrorOf(name);
         await own.WaitForAsync(name, cancellationToken).ConfigureAwait(false);
-        return own;
+        return _all is null ? [own] : [_all, own];
     }
 
     public void Dispose()
@@ -74,7 +74,6 @@ internal sealed class ServiceDirectory : IServiceEndpointProviderFactory, IDispo
         {
             if (!_byName.TryGetValue(name, out ServiceMirror? mirror))
             {
-                _all?.Dispose();
                 mirror = new ServiceMirror(_client, _prefix, $"{_prefix}{name}/");
                 _byName.Add(name, mirror);
             }

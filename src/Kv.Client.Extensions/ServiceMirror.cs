@@ -30,16 +30,18 @@ internal sealed class ServiceMirror : IDisposable
     public ServiceMirror(IKvClient client, string prefix, string mirrored)
     {
         _prefix = prefix;
-        (_mirror, _first) = KvMirror.Start(client, mirrored, KvMirror.BytesMaxDefault, "discovery");
+        (_mirror, _first) = KvMirror.Start(client, mirrored, KvMirror.BytesMaxDefault, "discovery", isOptional: true);
         _mirror.Changed += (_, _) => OnChanged();
-        _started = Task.WhenAny(AnnounceDenialAsync(), Task.Delay(StartPatience));
+        _mirror.RightChanged += (_, _) => OnChanged();
+        _started = Task.WhenAny(_first, Task.Delay(StartPatience));
     }
 
     public IChangeToken ChangeToken => Volatile.Read(ref _changed);
 
-    /// <summary>Whether its user lacked the right for the first copy, and it has had none since.</summary>
-    public bool IsDenied => _mirror.ConfirmedAt == default
-        && _first.Exception?.InnerException is KvAccessDeniedException { IsUnauthenticated: false };
+    public bool IsDenied => _mirror.LacksRight;
+
+    /// <inheritdoc cref="KvMirror.ConfirmedAt"/>
+    public DateTimeOffset ConfirmedAt => _mirror.ConfirmedAt;
 
     /// <summary>Waits for the first copy, and once per unknown name for a registration that was just made.</summary>
     public async ValueTask WaitForAsync(string name, CancellationToken cancellationToken)
@@ -72,16 +74,6 @@ internal sealed class ServiceMirror : IDisposable
         .Select(row => row.KeyText[_prefix.Length..].TrimStart('/').Split('/', 2))
         .Where(static parts => parts.Length == 2)
         .ToLookup(static parts => parts[0], static parts => parts[1], StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>After a denial, names that were resolved meanwhile need mirrors of their own.</summary>
-    private async Task AnnounceDenialAsync()
-    {
-        await _first.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (IsDenied)
-        {
-            OnChanged();
-        }
-    }
 
     private void OnChanged() => Interlocked.Exchange(ref _changed, new ConfigurationReloadToken()).OnReload();
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Kv.Client.Core;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Client;
 
@@ -38,6 +39,9 @@ public sealed class KvMirror : IAsyncDisposable
     /// <summary>Occurs after <see cref="Rows"/> has changed. An exception of a handler ends the mirror.</summary>
     public event EventHandler? Changed;
 
+    /// <summary>Occurs after <see cref="LacksRight"/> has changed.</summary>
+    internal event EventHandler? RightChanged;
+
     /// <summary>Gets an immutable copy of the rows, in key order, with their whole keys.</summary>
     public IReadOnlyDictionary<KvBytes, KeyValueEntry> Rows => _rows;
 
@@ -49,6 +53,12 @@ public sealed class KvMirror : IAsyncDisposable
 
     /// <summary>Gets a task that ends when the mirror stops following, with the reason if it has failed.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Whether its user was last found to lack the right for its keys.</summary>
+    internal bool LacksRight { get; private set; }
+
+    /// <summary>A right that its user has never had is no failure.</summary>
+    private bool IsOptional { get; init; }
 
     /// <summary>Waits until the rows hold everything that was acknowledged before this call.</summary>
     /// <param name="cancellationToken">Cancels the wait, which otherwise lasts through an outage.</param>
@@ -65,9 +75,10 @@ public sealed class KvMirror : IAsyncDisposable
     }
 
     /// <summary>Returns at once. The task ends with the first copy of the rows, or with the first failure.</summary>
-    internal static (KvMirror Mirror, Task First) Start(IKvClient client, KvBytes prefix, long bytesMax, string kind)
+    internal static (KvMirror Mirror, Task First) Start(
+        IKvClient client, KvBytes prefix, long bytesMax, string kind, bool isOptional = false)
     {
-        var mirror = new KvMirror(client, prefix, bytesMax, kind);
+        var mirror = new KvMirror(client, prefix, bytesMax, kind) { IsOptional = isOptional };
         Task first = mirror.Request().Task;
         mirror.Completion = mirror.RunAsync();
         return (mirror, first);
@@ -156,8 +167,16 @@ public sealed class KvMirror : IAsyncDisposable
         }
         catch (KvException cause)
         {
+            bool lacksRight = cause is KvAccessDeniedException { IsUnauthenticated: false };
+            SetLacksRight(LacksRight || lacksRight);
             served?.TrySetException(cause);
-            throw;
+            if (!lacksRight || !IsOptional || ConfirmedAt != default)
+            {
+                throw;
+            }
+
+            _work.Report(cause: null);
+            await Pause.ForAsync(ConfirmInterval, TimeProvider.System, _stop.Token).ConfigureAwait(false);
         }
         finally
         {
@@ -165,6 +184,21 @@ public sealed class KvMirror : IAsyncDisposable
             {
                 _current = null;
             }
+        }
+    }
+
+    private void SetLacksRight(bool lacksRight)
+    {
+        if (lacksRight == LacksRight)
+        {
+            return;
+        }
+
+        LacksRight = lacksRight;
+        RightChanged?.Invoke(this, EventArgs.Empty);
+        if (lacksRight && IsOptional)
+        {
+            _work.Log?.LogWarning("the user lacks the right read for the {Mirror}", _work);
         }
     }
 
@@ -184,6 +218,7 @@ public sealed class KvMirror : IAsyncDisposable
             }
         }
 
+        SetLacksRight(false);
         if (hasChanged)
         {
             Changed?.Invoke(this, EventArgs.Empty);

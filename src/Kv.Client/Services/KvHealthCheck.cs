@@ -24,11 +24,16 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         try
         {
             await client.ExistsAsync(Key, options: null, patience.Token).ConfigureAwait(false);
-            return OfBackgroundWork();
+            return OfBackgroundWork("a read succeeded");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Failed($"no read succeeded within {Patience.TotalSeconds} s", error: null);
+            string cause = KvClient.Inside(client)?.LastFailure is { } failure ? $" ({failure})" : "";
+            return Failed($"no read succeeded within {Patience.TotalSeconds} s{cause}", error: null);
+        }
+        catch (KvAccessDeniedException denial) when (!denial.IsUnauthenticated)
+        {
+            return OfBackgroundWork("a store accepted the credentials, whose user may not read the key 'health'");
         }
         catch (KvException e)
         {
@@ -39,12 +44,12 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
             new(context.Registration.FailureStatus, why, error);
     }
 
-    private HealthCheckResult OfBackgroundWork()
+    private HealthCheckResult OfBackgroundWork(string whyHealthy)
     {
         KeyValuePair<Core.BackgroundWork, Exception>[] failing = KvClient.Inside(client)?.Degraded.ToArray() ?? [];
         IEnumerable<string> causes = failing.Take(CausesMax).Select(static one => $"{one.Key}: {one.Value.Message}");
         return failing.Length == 0
-            ? HealthCheckResult.Healthy("a read succeeded")
+            ? HealthCheckResult.Healthy(whyHealthy)
             : HealthCheckResult.Degraded(string.Join("; ", causes), failing[0].Value);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Kv.Client.Extensions.Tests.LongLived;
 
@@ -56,15 +57,30 @@ public sealed class LongLivedTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Discovery_OfAUserWhoMayReadOneService_FindsThatOne()
+    public async Task UserWhoMayReadOneService_FindsIt_AndIsDegradedOnlyByItsDeniedCache()
     {
         await _cluster.Root.PutAsync("svc/cart/a:1", "");
+        await using KvClient earlier = NewClient();
+        await using var narrowed = new ServiceCaller(earlier);
+        await narrowed.WaitForTargetAsync("http://cart", "a:1");
         await _cluster.SetRightsAsync("svc/cart/", _cluster.Token);
+        await _cluster.Root.BatchAsync(new WriteBatch().Delete("svc/cart/a:1").Put("svc/cart/b:2", ""));
         await using KvClient client = NewClient();
         await using var caller = new ServiceCaller(client);
 
-        await caller.WaitForTargetAsync("http://cart", "a:1");
-        await Wait.UntilAsync(() => client.Degraded.IsEmpty);
+        await narrowed.WaitForTargetAsync("http://cart", "b:2");
+        await caller.WaitForTargetAsync("http://cart", "b:2");
+        Assert.Equal("bank", await caller.TargetOfAsync("http://bank"));
+        await HealthAsync(HealthStatus.Healthy);
+        Assert.Null(await new AspNetCore.KvOutputCacheStore(client).GetAsync("page", default));
+        await HealthAsync(HealthStatus.Degraded);
+
+        Task HealthAsync(HealthStatus expected) => Wait.UntilAsync(async () =>
+        {
+            var check = new Services.KvHealthCheck(client);
+            var health = await check.CheckHealthAsync(new() { Registration = new("kv", check, null, []) });
+            return health.Status == expected ? null : health.Description;
+        });
     }
 
     /// <summary>What an error has to say; null = the object has to survive.</summary>
