@@ -25,6 +25,13 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // A get walks from the last whole key of a block to its own, a cache miss for each row. RocksDB's default is 16.
     private const int RowsPerWholeKey = 4;
 
+    // With whole keys only, long keys that differ at their end would make an index as large as its table.
+    private const int IndexEntriesPerWholeKey = 16;
+
+    // The outcomes of idempotency keys repeat the written key. A block holds many of them also for the longest key.
+    private const int AuxBlockBytes = 16 * 1024;
+    private const int AuxRowsPerWholeKey = 32;
+
     // Indexes and filters take up to a twentieth of the tables. While the tables are at most so many times as large as
     // the cache, each stays there as one block, and a get costs a third less than with parts that are looked up.
     private const int WholeIndexTimes = 8;
@@ -48,7 +55,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         _families =
         [
             Family(options, options.DataWriteBufferBytes, filter: true, TableFormatVersion, isLarge),
-            Family(options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, isLarge),
+            Family(options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, isLarge, isAux: true),
             Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, isLarge),
             Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, isLarge),
         ];
@@ -207,7 +214,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     }
 
     private NativeObject Family(
-        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge)
+        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge, bool isAux = false)
     {
         NativeObject family = NewOptions();
         nint pointer = family.Pointer;
@@ -232,8 +239,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
         using var table = new NativeObject(Native.TableOptionsCreate(), &Native.TableOptionsDestroy);
         Native.TableOptionsSetFormatVersion(table.Pointer, tableFormat);
-        Native.TableOptionsSetBlockSize(table.Pointer, BlockBytes);
-        Native.TableOptionsSetRestartInterval(table.Pointer, RowsPerWholeKey);
+        Native.TableOptionsSetBlockSize(table.Pointer, isAux ? AuxBlockBytes : (nuint)BlockBytes);
+        Native.TableOptionsSetRestartInterval(table.Pointer, isAux ? AuxRowsPerWholeKey : RowsPerWholeKey);
+        Native.TableOptionsSetIndexRestartInterval(table.Pointer, IndexEntriesPerWholeKey);
         Native.TableOptionsSetBlockCache(table.Pointer, _cache.Pointer);
         Native.TableOptionsSetCacheIndexAndFilterBlocks(table.Pointer, 1);
         Native.TableOptionsSetPinLevel0InCache(table.Pointer, 1);

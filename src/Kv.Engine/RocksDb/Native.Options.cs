@@ -145,6 +145,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_block_size")]
     internal static partial void TableOptionsSetBlockSize(nint tableOptions, nuint bytes);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_index_block_restart_interval")]
+    internal static partial void TableOptionsSetIndexRestartInterval(nint tableOptions, int entries);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_format_version")]
     internal static partial void TableOptionsSetFormatVersion(nint tableOptions, int version);
 
