@@ -139,6 +139,23 @@ public sealed class ApplicationTests : IAsyncDisposable
         Assert.Equal(1, client.WatchCount);
     }
 
+    [Fact]
+    public async Task FairWaiter_WhosePredecessorGivesUp_FindsAnotherCallerWhoBeganTheQueue()
+    {
+        string first = "job" + Core.LockProtocol.TicketAfter(last: 0, _clock, lot: 1);
+        _clock.Advance(TimeSpan.FromMilliseconds(1_234));
+        string second = "job" + Core.LockProtocol.TicketAfter(last: 0, _clock, lot: 2);
+        await Kv.BatchAsync(new WriteBatch().Put(first, "").Put(second, ""));
+        var queue = new Core.LockQueue(Kv, "job", KvLockOptions.Default, onResponse: null);
+        await queue.FindBeforeAsync(ticket: null, Ct);
+        await using KvLock? own = await queue.JoinAsync(Ct);
+        await queue.FindBeforeAsync(own, Ct);
+
+        await Kv.DeleteAsync(second);
+
+        Assert.Equal(System.Text.Encoding.UTF8.GetBytes(first), await queue.FindBeforeAsync(own, Ct));
+    }
+
     private sealed class WithoutWatch(IKvClient inner, string watch) : DelegatingKvClient(inner)
     {
         public int WatchCount { get; private set; }

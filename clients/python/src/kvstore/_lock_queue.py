@@ -12,6 +12,12 @@ from ._scan import Scan
 # A scan has to step over each deleted ticket, so a waiter looks back only so many numbers from its last predecessor.
 _LOOK_BACK_MAX = 64
 
+# A new queue begins at a multiple of this. Callers that all found it empty have begun at different ones.
+_FIRST_NUMBER_STEP = 0x10000
+
+# A ticket can expire before its response arrives.
+_JOIN_ATTEMPTS_MAX = 10
+
 # Ticks are units of 100 ns since the year 1.
 _UNIX_EPOCH_TICKS = 621_355_968_000_000_000
 
@@ -29,7 +35,7 @@ class LockQueue:
     async def find_predecessor(self) -> bytes | None:
         """Returns the last ticket before the caller's own, or the last of all before the caller has joined."""
         start = self._prefix
-        if self.ticket is not None and self._number_found >= _LOOK_BACK_MAX:
+        if self.ticket is not None and self._number_found % _FIRST_NUMBER_STEP >= _LOOK_BACK_MAX:
             start += b"%016x" % (self._number_found - _LOOK_BACK_MAX)
         end = self._prefix + b"g" if self.ticket is None else self.ticket.key
         try:
@@ -47,11 +53,15 @@ class LockQueue:
         if not self._allows_tickets:
             return
         # The time is above the deleted tickets of earlier queues.
-        number = self._number_found + 1 if self._number_found else _UNIX_EPOCH_TICKS + time.time_ns() // 100
+        ticks = _UNIX_EPOCH_TICKS + time.time_ns() // 100
+        number = self._number_found + 1 if self._number_found else ticks - ticks % _FIRST_NUMBER_STEP
         self._number_found = 0
-        ticket = Ticket(self._connection, self._prefix + f"{number:016x}-{secrets.token_hex(4)}".encode(), ttl, owner)
+        key = self._prefix + f"{number:016x}-{secrets.token_hex(4)}".encode()
         try:
-            if await ticket.take():
-                self.ticket = ticket
+            for _ in range(_JOIN_ATTEMPTS_MAX):
+                ticket = Ticket(self._connection, key, ttl, owner)
+                if await ticket.take():
+                    self.ticket = ticket
+                    return
         except (AccessDeniedError, InvalidRequestError):
             self._allows_tickets = False

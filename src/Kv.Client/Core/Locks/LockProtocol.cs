@@ -22,6 +22,12 @@ internal static class LockProtocol
     /// </summary>
     private const ulong LookBackMax = 64;
 
+    /// <summary>
+    /// A new queue begins at a multiple of this. Callers that all found it empty have begun at different ones, so a
+    /// search that reaches such a number has to go on to the first key.
+    /// </summary>
+    private const ulong FirstNumberStep = 0x1_0000;
+
     public static ulong DrawMark() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>By the mark, a call recognizes its own write when the response was lost.</summary>
@@ -45,13 +51,13 @@ internal static class LockProtocol
     /// <param name="lot">Random.</param>
     public static string TicketAfter(ulong last, TimeProvider clock, ulong lot)
     {
-        ulong number = last > 0 ? last + 1 : (ulong)clock.GetUtcNow().Ticks;
+        ulong number = last > 0 ? last + 1 : (ulong)clock.GetUtcNow().Ticks / FirstNumberStep * FirstNumberStep;
         return $"{QueueStart}{number:x16}-{(uint)lot:x8}";
     }
 
     /// <summary>What follows the lock's name in the first key of a search for the ticket before this number.</summary>
     public static string SearchStart(ulong found) =>
-        found < LookBackMax ? QueueStart : $"{QueueStart}{found - LookBackMax:x16}";
+        found % FirstNumberStep < LookBackMax ? QueueStart : $"{QueueStart}{found - LookBackMax:x16}";
 
     /// <summary>The number in a ticket's key; 0 = it has none.</summary>
     public static ulong NumberOf(ReadOnlySpan<byte> ticket, int nameBytes) =>

@@ -10,6 +10,9 @@ namespace Kv.Client.Core;
 /// <param name="onResponse">Called while the caller waits and the cluster responds.</param>
 internal sealed class LockQueue(IKvClient client, string name, KvLockOptions options, Action? onResponse)
 {
+    /// <summary>A test double may reject every put. The caller then waits without a ticket.</summary>
+    private const int JoinAttemptsMax = 10;
+
     /// <summary>Between two reads, where there is no watch.</summary>
     private static readonly TimeSpan PollMin = TimeSpan.FromMilliseconds(5);
 
@@ -62,11 +65,22 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
     /// </summary>
     public async ValueTask<KvLock?> JoinAsync(CancellationToken cancellationToken)
     {
-        if (_hasNoTickets)
+        // A ticket can get lost on its way, or expire before its response arrives.
+        for (int attempt = 0; attempt < JoinAttemptsMax && !_hasNoTickets; attempt++)
         {
-            return null;
+            if (await TryJoinAsync(cancellationToken).ConfigureAwait(false) is { } ticket)
+            {
+                return ticket;
+            }
+
+            await FindBeforeAsync(ticket: null, cancellationToken).ConfigureAwait(false);
         }
 
+        return null;
+    }
+
+    private async ValueTask<KvLock?> TryJoinAsync(CancellationToken cancellationToken)
+    {
         string ticket = name + LockProtocol.TicketAfter(_found, Clock, options.Random());
         _found = 0;
         try
@@ -77,6 +91,7 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         catch (KvException e) when (e is KvInvalidRequestException or KvAccessDeniedException)
         {
             // The name or the grant leaves no room for tickets.
+            _hasNoTickets = true;
             return null;
         }
     }
