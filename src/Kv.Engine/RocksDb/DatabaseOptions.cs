@@ -25,12 +25,11 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // A get walks from the last whole key of a block to its own, a cache miss for each row. RocksDB's default is 16.
     private const int RowsPerWholeKey = 4;
 
-    // With whole keys only, long keys that differ at their end would make an index as large as its table.
-    private const int IndexEntriesPerWholeKey = 16;
-
-    // The outcomes of idempotency keys repeat the written key. A block holds many of them also for the longest key.
+    // The outcomes of idempotency keys repeat the written key. With the layout of data, long ones would make an
+    // index as large as its table. Data does not take this layout, whose index costs a get about 3 %.
     private const int AuxBlockBytes = 16 * 1024;
     private const int AuxRowsPerWholeKey = 32;
+    private const int AuxIndexEntriesPerWholeKey = 16;
 
     // Indexes and filters take up to a twentieth of the tables. While the tables are at most so many times as large as
     // the cache, each stays there as one block, and a get costs a third less than with parts that are looked up.
@@ -241,7 +240,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.TableOptionsSetFormatVersion(table.Pointer, tableFormat);
         Native.TableOptionsSetBlockSize(table.Pointer, isAux ? AuxBlockBytes : (nuint)BlockBytes);
         Native.TableOptionsSetRestartInterval(table.Pointer, isAux ? AuxRowsPerWholeKey : RowsPerWholeKey);
-        Native.TableOptionsSetIndexRestartInterval(table.Pointer, IndexEntriesPerWholeKey);
+        Native.TableOptionsSetIndexRestartInterval(table.Pointer, isAux ? AuxIndexEntriesPerWholeKey : 1);
         Native.TableOptionsSetBlockCache(table.Pointer, _cache.Pointer);
         Native.TableOptionsSetCacheIndexAndFilterBlocks(table.Pointer, 1);
         Native.TableOptionsSetPinLevel0InCache(table.Pointer, 1);
