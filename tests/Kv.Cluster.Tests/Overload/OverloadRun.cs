@@ -148,7 +148,19 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
                 leader, new() { Get = new() { Key = Dataset.LargeKey(0), ExistsOnly = true } })).Error?.Message;
         });
         var routes = new RoutesRequest { StartKey = Dataset.LargeKey(0), FromStore = true, Limit = 1 };
-        data.Region = (await AskAsync(leader, new() { Routes = routes })).Routes.Routes[0].Region;
+
+        // Lookups of the previous flood may still fill the queue.
+        await Wait.UntilAsync(async () =>
+        {
+            Response found = await AskAsync(leader, new() { Routes = routes });
+            if (found.Routes?.Routes is not [var route, ..])
+            {
+                return $"{found}";
+            }
+
+            data.Region = route.Region;
+            return null;
+        });
         if (load.Command == Request.CommandOneofCase.ViewPage)
         {
             var open = new ViewStep { Kind = ViewStepKind.Open, ViewId = (ulong)Stopwatch.GetTimestamp() };
