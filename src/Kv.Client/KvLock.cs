@@ -212,7 +212,7 @@ public sealed class KvLock : IAsyncDisposable
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
-            // The end of the TTL is not the cause.
+            // A renewal is canceled when the TTL ends. The failure before it says why the lock was lost.
             _renewalFailure = cancellationToken.IsCancellationRequested ? _renewalFailure : cause;
             return _timeToLive / RetriesPerTime;
         }

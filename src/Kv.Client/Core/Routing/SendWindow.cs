@@ -1,5 +1,5 @@
 // Owns the attempts in flight. Whatever is ready for a store when the pump turns goes into one message; while it is
-// under way the next one gathers. Invariant: what is in flight to a store is within its window.
+// in flight, the next one fills. Invariant: what is in flight to a store is within its window.
 using Kv.Base;
 using Kv.Protocol.V1;
 
