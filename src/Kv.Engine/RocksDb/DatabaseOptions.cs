@@ -20,16 +20,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     // Tables that travel between stores are readable from RocksDB 6.6 on.
     private const int SentTableFormatVersion = 5;
-    private const int BlockBytes = 8 << 10;
-
-    // A get walks from the last whole key of a block to its own, a cache miss for each row. RocksDB's default is 16.
-    private const int RowsPerWholeKey = 4;
-
-    // The outcomes of idempotency keys repeat the written key. With the layout of data, long ones would make an
-    // index as large as its table. Data does not take this layout, whose index costs a get about 3 %.
-    private const int AuxBlockBytes = 16 * 1024;
-    private const int AuxRowsPerWholeKey = 32;
-    private const int AuxIndexEntriesPerWholeKey = 16;
 
     // Indexes and filters take up to a twentieth of the tables. While the tables are at most so many times as large as
     // the cache, each stays there as one block, and a get costs a third less than with parts that are looked up.
@@ -38,6 +28,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     private readonly NativeObject _cache;
     private readonly NativeObject[] _families;
     private readonly NativeObject _sentTables;
+    private readonly NativeObject _sentLongKeyTables;
 
     internal DatabaseOptions(RocksDbEngineOptions options)
     {
@@ -50,11 +41,17 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         ApplyDatabase(Database.Pointer, options);
         ErrorListener.Add(Database.Pointer, Damage);
 
-        // Every RocksDB has a column family named "default"; ours stays empty.
+        LongKeys = new LongKeys(options.Folder);
+        TableLayout data = LongKeys.AreMany ? TableLayout.ForLongKeys : TableLayout.Default;
+
+        // Every RocksDB has a column family named "default"; ours stays empty. In aux, the outcomes of idempotency
+        // keys repeat the written key.
         _families =
         [
-            Family(options, options.DataWriteBufferBytes, filter: true, TableFormatVersion, isLarge),
-            Family(options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, isLarge, isAux: true),
+            Family(options, options.DataWriteBufferBytes, filter: true, TableFormatVersion, isLarge, data),
+            Family(
+                options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, isLarge,
+                TableLayout.ForLongKeys),
             Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, isLarge),
             Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, isLarge),
         ];
@@ -73,6 +70,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         // One of them holds a whole region.
         _sentTables = Family(
             options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, isLarge: true);
+        _sentLongKeyTables = Family(
+            options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, isLarge: true,
+            TableLayout.ForLongKeys);
 
         Read = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
         ReadCached = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
@@ -97,6 +97,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     /// <summary>The shape that the data family opens with. A smaller one would compact level 0 at each start.</summary>
     internal LevelShape DataShape { get; }
 
+    internal LongKeys LongKeys { get; }
+
     internal EngineLoad Load { get; } = new();
 
     internal NativeObject Database { get; }
@@ -117,7 +119,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal NativeObject Ingest { get; }
 
     /// <summary>Options of the tables that are written outside the database.</summary>
-    internal nint SentTablePointer => _sentTables.Pointer;
+    internal nint SentTablePointer => (LongKeys.AreMany ? _sentLongKeyTables : _sentTables).Pointer;
 
     internal ulong CacheUsage => Native.CacheUsage(_cache.Pointer);
 
@@ -132,6 +134,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         }
 
         _sentTables.Dispose();
+        _sentLongKeyTables.Dispose();
         Database.Dispose();
         _cache.Dispose();
         Read.Dispose();
@@ -213,8 +216,10 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     }
 
     private NativeObject Family(
-        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge, bool isAux = false)
+        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge,
+        TableLayout? layout = null)
     {
+        layout ??= TableLayout.Default;
         NativeObject family = NewOptions();
         nint pointer = family.Pointer;
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
@@ -238,9 +243,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
         using var table = new NativeObject(Native.TableOptionsCreate(), &Native.TableOptionsDestroy);
         Native.TableOptionsSetFormatVersion(table.Pointer, tableFormat);
-        Native.TableOptionsSetBlockSize(table.Pointer, isAux ? AuxBlockBytes : (nuint)BlockBytes);
-        Native.TableOptionsSetRestartInterval(table.Pointer, isAux ? AuxRowsPerWholeKey : RowsPerWholeKey);
-        Native.TableOptionsSetIndexRestartInterval(table.Pointer, isAux ? AuxIndexEntriesPerWholeKey : 1);
+        Native.TableOptionsSetBlockSize(table.Pointer, (nuint)layout.BlockBytes);
+        Native.TableOptionsSetRestartInterval(table.Pointer, layout.RowsPerWholeKey);
+        Native.TableOptionsSetIndexRestartInterval(table.Pointer, layout.IndexEntriesPerWholeKey);
         Native.TableOptionsSetBlockCache(table.Pointer, _cache.Pointer);
         Native.TableOptionsSetCacheIndexAndFilterBlocks(table.Pointer, 1);
         Native.TableOptionsSetPinLevel0InCache(table.Pointer, 1);

@@ -28,6 +28,9 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     /// <summary>Single keys of data that the batch deletes.</summary>
     internal int TombstoneCount { get; private set; }
 
+    /// <summary>Of data.</summary>
+    internal long LongKeyBytes { get; private set; }
+
     internal DatabaseHandle Database => _handle.Database;
 
     private nint Pointer
@@ -56,6 +59,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
                 (nuint)value.Length);
         }
 
+        CountKey(family, key.Length);
         Added(key.Length + value.Length);
     }
 
@@ -67,6 +71,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         }
 
         TombstoneCount += family == ColumnFamily.Data ? 1 : 0;
+        CountKey(family, key.Length);
         Added(key.Length);
     }
 
@@ -93,11 +98,15 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         _handle.MoveToNewest();
         Deleted = null;
         TombstoneCount = 0;
+        LongKeyBytes = 0;
         Count = 0;
         ByteCount = HeaderBytes;
     }
 
     public void Dispose() => _handle.Dispose();
+
+    private void CountKey(ColumnFamily family, int bytes) =>
+        LongKeyBytes += bytes >= LongKeys.KeyBytesMin && family == ColumnFamily.Data ? bytes : 0;
 
     private void Added(int bytes)
     {

@@ -165,6 +165,7 @@ public sealed unsafe class RocksDbEngine : IEngine
 
         _reclaimer.AddTombstones(own.TombstoneCount);
         Options.Load.AddWrites(own.Count);
+        Options.LongKeys.Add(turn.Use, own.LongKeyBytes);
 
         GC.KeepAlive(own);
     }
@@ -263,7 +264,17 @@ public sealed unsafe class RocksDbEngine : IEngine
             TableCopy.Remove(copy);
         }
 
-        return error is null ? null : RocksDbError.Take(error);
+        if (error is not null)
+        {
+            return RocksDbError.Take(error);
+        }
+
+        if (family == ColumnFamily.Data && new FileInfo(path) is { Exists: true } table)
+        {
+            Options.LongKeys.OnIngested(turn.Use, table.Length);
+        }
+
+        return null;
     }
 
     public IReadOnlyList<TableDamage> DamagedTables => Options.Damage.Tables(Database);
@@ -474,6 +485,8 @@ public sealed unsafe class RocksDbEngine : IEngine
                 throw;
             }
         }
+
+        internal DatabaseHandle.Use Use => _use;
 
         internal DatabaseHandle Database => _use.Database;
 

@@ -159,6 +159,12 @@ internal static class CallLoads
             Rounds = 56,
             HasIdempotencyKeys = true,
         };
+        yield return new Load("kv.v1.Gateway/Write", "longest keys with one prefix", (_, i) => CommonPrefixPuts(i))
+        {
+            Callers = 4,
+            Variants = 400,
+            Rounds = 100,
+        };
         yield return Load.Pipeline(Command.Step, "abandoned intents", 1, (_, i) => new() { Step = LargeHold(i) }) with
         {
             Callers = 2,
@@ -212,6 +218,14 @@ internal static class CallLoads
         }
 
         return all;
+    }
+
+    /// <summary>The engine cannot shorten these keys in the indexes of its tables.</summary>
+    private static byte[] CommonPrefixPuts(int number)
+    {
+        IEnumerable<Mutation> puts = Enumerable.Range(0, 100)
+            .Select(i => new Mutation { Key = Text($"{i:00}/{number:000}".PadLeft(Most.KeyBytesMax, 'z')) });
+        return new WriteRequest { Mutations = { puts } }.ToByteArray();
     }
 
     private static MultiGetRequest ManyKeys(int count) =>
