@@ -77,7 +77,7 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     /// <summary>Whether the last attempt to reserve a response has failed.</summary>
     public bool IsShortOfMemory { get; private set; }
 
-    public bool MayWait => _keptBytes < FairShare.LargeBytesMin || _awaitedBytes > 0;
+    public bool MayWait => _requestBytes + _keptBytes < FairShare.LargeBytesMin || _awaitedBytes > 0;
 
     private long Bytes => _callBytes + _requestBytes + ((_awaitedBytes + _keptBytes) * ResponseCopies);
 

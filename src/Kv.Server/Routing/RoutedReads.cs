@@ -32,7 +32,7 @@ internal static class RoutedReads
                 BytesMax = count == 1 ? long.MaxValue : ValueBytesMax,
                 TimeoutMs = call.LeftMs,
             };
-            if (await TryRunAsync(call, read) && read.ReadBytes <= read.BytesMax)
+            if (await TryRunAsync(call, read, mayReadLess: count > 1) && read.ReadBytes <= read.BytesMax)
             {
                 return call.Charge(new MultiGetResponse { Results = { read.Values.Select(ToResult) } });
             }
@@ -63,7 +63,7 @@ internal static class RoutedReads
                 BytesMax = (uint)bytes,
                 TimeoutMs = call.LeftMs,
             };
-            if (!await TryRunAsync(call, page))
+            if (!await TryRunAsync(call, page, mayReadLess: response.Rows.Count > 0))
             {
                 break;
             }
@@ -78,15 +78,15 @@ internal static class RoutedReads
         return call.Charge(response);
     }
 
-    /// <summary>False = memory is short, and the call holds too many values already to wait for more.</summary>
-    private static async ValueTask<bool> TryRunAsync(RoutedCall call, RegionOperation read)
+    /// <summary>False = memory is short, and the call holds too much already to wait for more.</summary>
+    private static async ValueTask<bool> TryRunAsync(RoutedCall call, RegionOperation read, bool mayReadLess)
     {
         try
         {
             await call.RunAsync(read);
             return true;
         }
-        catch (GatewayException e) when (e.Kind == Failure.Limited && !call.Port.MayWait)
+        catch (GatewayException e) when (mayReadLess && e.Kind == Failure.Limited && !call.Port.MayWait)
         {
             return false;
         }

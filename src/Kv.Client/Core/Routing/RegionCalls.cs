@@ -204,9 +204,17 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         }
     }
 
-    private static bool MayWaitForMemory(RegionCall call) => call.Deadline == Instant.Never
-        ? call.AttemptCount < LargeResponseAttemptsMax
-        : call.Operation.IsWrite || call.Operation.Budget?.MayWait != false;
+    private static bool MayWaitForMemory(RegionCall call)
+    {
+        if (call.Deadline == Instant.Never)
+        {
+            return call.AttemptCount < LargeResponseAttemptsMax;
+        }
+
+        // Only a write of one call that is not in doubt is known to have no effect.
+        bool mayHaveEffect = call.Operation.IsWrite && (call.MaybeExecuted || call.Operation is not RelayOperation);
+        return mayHaveEffect || call.Operation.Budget?.MayWait != false;
+    }
 
     private void OnNotLeader(RegionCall call, StoreLane lane, NotLeader notLeader)
     {
