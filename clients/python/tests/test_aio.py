@@ -111,6 +111,16 @@ class AioTests(unittest.IsolatedAsyncioTestCase):
             await other.close()
         self.assertIsNone(await self.kv.get("aio/closed"))
 
+    async def test_wait_for_a_lock_ends_when_its_client_is_closed(self):
+        await self.kv.put("aio/ended", "another client")
+        other = kvstore.aio.Client(SEEDS, timeout=PATIENCE)
+        waiter = asyncio.create_task(other.lock("aio/ended", fair=True).__aenter__())
+        await self.wait_for_keys("aio/ended#", 1)
+        await other.close()
+        with self.assertRaisesRegex(kvstore.KvError, "closed") as caught:
+            await waiter
+        self.assertNotIsInstance(caught.exception, kvstore.LockTimeoutError)
+
     async def test_waiter_whose_ticket_has_expired_gets_its_place_back(self):
         await self.kv.put("aio/back", "another client")
         waiter = asyncio.create_task(self.kv.lock("aio/back", ttl=2, fair=True).__aenter__())

@@ -44,8 +44,22 @@ internal sealed class RoutedCall(
 
     public int TimeoutMs { get; set; } = TimeoutMsDefault;
 
-    public int LeftMs =>
-        (int)Math.Max(1, TimeoutMs - router.Clock.GetElapsedTime(_timedFrom ?? _began).TotalMilliseconds);
+    /// <summary>The call retries for so much longer, unless another store may serve it better.</summary>
+    public int WaitMs { get; set; }
+
+    public int LeftMs
+    {
+        get
+        {
+            double leftMs = TimeoutMs - router.Clock.GetElapsedTime(_timedFrom ?? _began).TotalMilliseconds;
+            if (WaitMs > 0 && router.Readiness.WhyNot is null)
+            {
+                leftMs = Math.Max(leftMs, TimeoutMs + WaitMs - router.Clock.GetElapsedTime(_began).TotalMilliseconds);
+            }
+
+            return (int)Math.Max(1, leftMs);
+        }
+    }
 
     public TimeProvider Clock => router.Clock;
 

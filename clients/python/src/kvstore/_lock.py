@@ -84,6 +84,8 @@ class LockAttempt:
             except UnavailableError:
                 if time.monotonic() < self._deadline:
                     raise
+        if self._connection.closed.is_set:
+            raise UnavailableError(f"the wait for the lock {self._name!r} has ended: the client is closed")
         if watch.outage:
             raise LockTimeoutError(f"the lock {self._name!r} was held when a store last responded: {watch.outage}")
         raise LockTimeoutError(f"the lock {self._name!r} is held by another caller")

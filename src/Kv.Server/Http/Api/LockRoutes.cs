@@ -28,6 +28,9 @@ internal static class LockRoutes
         ulong mark = IdempotencyKeys.SequenceOf(user, call.IdempotencyKey ?? $"{Guid.NewGuid()}", put);
         put.Value = ByteString.CopyFromUtf8(LockProtocol.ValueOf(request.Text("owner") ?? user, mark));
         using RoutedLockQueue? queue = request.Flag("fair") ? new RoutedLockQueue(call, put.Key, put.Value) : null;
+
+        // The ticket of a fair request would expire during a long retry.
+        call.WaitMs = queue is null ? waitMs : 0;
         var wanted = new RoutedLock(call, put, queue);
         if (await wanted.AcquireAsync(waitMs == 0 ? new CancellationToken(true) : patience.Token) is { } token)
         {
