@@ -13,12 +13,8 @@ public ref struct CommandReader
     {
         _reader = new SpanReader(command);
         byte kind = _reader.ReadByte();
-        if ((kind & (byte)OutcomeOptions.Stored) != 0)
-        {
-            Options = (OutcomeOptions)kind & (OutcomeOptions.Stored | OutcomeOptions.Tentative);
-            kind -= (byte)Options;
-        }
-
+        Options = (OutcomeOptions)kind & OutcomeOptions.All;
+        kind -= (byte)Options;
         Version = _reader.ReadByte();
         IsStep = kind == (byte)CommandKind.Step && Version is EntryCodec.StepVersion or EntryCodec.KeepingStepVersion;
         if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))

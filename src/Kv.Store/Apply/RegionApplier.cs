@@ -92,6 +92,8 @@ internal sealed partial class RegionApplier
 
     public OnceTable? Once => _once;
 
+    private RegionOutcomes Outcomes => new(ref _state, _once!, _batch!);
+
     /// <summary>
     /// Lets this store's other threads see what is in the engine by now; the applied index last, since reads wait for
     /// it (Read law).
@@ -312,20 +314,7 @@ internal sealed partial class RegionApplier
         in CommandIdentity identity, LogIndex index, scoped CommandSpan span, WriteResult? told,
         GuardedWrite? guarded = null)
     {
-        byte[]? result = told is null ? null : RememberedResult.Of(told);
-        if (_options.HasFlag(OutcomeOptions.Stored) && identity.Session == IdempotencyKeys.SessionId)
-        {
-            ulong stamp = Math.Max(identity.Stamp, _state.RegionTime);
-            _state = _state with
-            {
-                Keyed = _state.Keyed.Record(_batch!, span.First, identity.Sequence, stamp, _state.Revision, result),
-            };
-        }
-        else
-        {
-            _once!.Record(identity, index, span.First, span.Last, _state.Revision, span.EndsBeforeLast, result);
-        }
-
+        Outcomes.Record(identity, index, span, told, _options);
         guarded?.OmitShortenedValues();
         _observer?.Invoke(new AppliedCommand(
             Handle.Id, index, identity, _state.Revision, told, span.First.ToArray(), span.Last.ToArray(),
@@ -347,41 +336,12 @@ internal sealed partial class RegionApplier
                 staysAhead ? CommandStatus.StampAhead : CommandStatus.BelowFloor, 0, _state.Floor, _state.StampTime);
         }
 
-        if (identity.Session == IdempotencyKeys.SessionId && FindKeyed(firstKey, identity.Sequence) is { } keyed)
-        {
-            return keyed;
-        }
-
-        switch (_once!.Check(identity, firstKey, _state.Floor, out ulong revision, out byte[]? remembered))
-        {
-            case OnceVerdict.Duplicate:
-                return new CommandResult(CommandStatus.Applied, revision, 0, _state.RegionTime,
-                    remembered is null ? null : RememberedResult.Restore(remembered, revision));
-            case OnceVerdict.BelowFloor:
-                return new CommandResult(CommandStatus.BelowFloor, 0, _state.Floor, _state.StampTime);
-            case OnceVerdict.BelowMark:
-                return new CommandResult(CommandStatus.BelowMark, 0, 0, _state.RegionTime);
-            case OnceVerdict.New:
-            default:
-                return null;
-        }
+        return Outcomes.Find(identity, firstKey, Handle.Descriptor);
     }
 
     /// <summary>A value was given this end; 0 = none was.</summary>
     public void NoteExpiry(ulong expiry) =>
         _expiry = expiry == 0 ? _expiry : _expiry == 0 ? expiry : Math.Min(_expiry, expiry);
-
-    private CommandResult? FindKeyed(ReadOnlySpan<byte> key, ulong sequence)
-    {
-        try
-        {
-            return _state.Keyed.Find(_batch!, key, sequence, _state.RegionTime);
-        }
-        catch (EngineDamagedException) when (DataDamage.IsOnlyCopy(Handle.Descriptor))
-        {
-            return new CommandResult(CommandStatus.Damaged, _state.Revision, 0, _state.RegionTime);
-        }
-    }
 
     private static void Mutate(ApplyBatch batch, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
         ulong revision)

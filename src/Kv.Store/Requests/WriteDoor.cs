@@ -11,6 +11,9 @@ internal sealed class WriteDoor(
     StoreContext context, RegionTable table, RaftLoop raft, Proposer proposer, KnownStores stores,
     ProposalCredits credits, RegionClock regionClock, RegionMemory regionMemory)
 {
+    /// <summary>An outcome keeps shorter keys, so that a split leaves it to one side only.</summary>
+    private const int OutcomeKeyBytesMax = 64;
+
     private readonly RegionLocator _locator = new(table);
     private readonly SessionId _ownSession = DrawSession(context);
     private long _ownSequence;
@@ -78,6 +81,7 @@ internal sealed class WriteDoor(
         }
 
         byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
+        options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
@@ -131,6 +135,11 @@ internal sealed class WriteDoor(
             Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
         };
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
+        if (step is { Kind: StepKind.Hold or StepKind.Decide, Identity: not null })
+        {
+            options |= ShortenedOutcome(step.Identity, step.Mutations);
+        }
+
         EntryCodec.AddOptions(encoded, options);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         return proposer.Submit(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
@@ -260,6 +269,37 @@ internal sealed class WriteDoor(
         session == IdempotencyKeys.SessionId && context.Protocol.Current >= ProtocolVersion.KeyedOutcomes
             ? OutcomeOptions.Stored
             : OutcomeOptions.None;
+
+    /// <summary>Large or needless outcomes would push those of other users out of the region (Share law).</summary>
+    private OutcomeOptions ShortenedOutcome(WriteIdentity? given, IReadOnlyList<Mutation> mutations)
+    {
+        if (context.Protocol.Current < ProtocolVersion.KeyedOutcomes)
+        {
+            return OutcomeOptions.None;
+        }
+
+        if (given is null)
+        {
+            return OutcomeOptions.Omitted;
+        }
+
+        return given.IsUndivided && (HasLongKey(mutations) || Buggify.At("store.outcome.keyless"))
+            ? OutcomeOptions.Keyless
+            : OutcomeOptions.None;
+    }
+
+    private static bool HasLongKey(IReadOnlyList<Mutation> mutations)
+    {
+        for (int i = 0; i < mutations.Count; i++)
+        {
+            if (mutations[i].Key.Length + mutations[i].EndKey.Length > OutcomeKeyBytesMax)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>The outcome that an Ask records; null = the transaction is aborted.</summary>
     private static byte[]? FailureOf(TransactionStep ask)

@@ -138,6 +138,20 @@ public sealed class KeyedOutcomeTests : IDisposable
         Assert.Equal(AppliedState.Read(Convert.FromHexString(State)), _rig.Applier.State);
     }
 
+    /// <summary>The fixture of the other options of protocol 8.</summary>
+    [Theory]
+    [InlineData("09", "xx 2", 0)]
+    [InlineData("11", "x 1", 1)]
+    public void CommandWithAShortenedOutcome_KeepsItsMeaning(string kind, string afterTwoCopies, int outcomeCount)
+    {
+        byte[] command = Convert.FromHexString($"{kind}03{new string('1', 32)}07E8070000010B0202630178");
+
+        _rig.Apply(command);
+        _rig.Apply(command);
+
+        Assert.Equal((afterTwoCopies, outcomeCount), (_rig.Read("c"), _rig.Applier.Once!.OutcomeCount));
+    }
+
     private static byte[] Keyed(ulong sequence, ulong stamp, Mutation mutation, OutcomeOptions options)
     {
         var identity = new CommandIdentity(IdempotencyKeys.SessionId, sequence, stamp, 0);

@@ -33,6 +33,26 @@ public sealed class RegionMemoryTests
         Assert.True(rig.Status().OutcomeUnloadCount > 0);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void FloodOfLongKeys_DoesNotEvictTheOutcomeOfAnotherCaller(bool hasIdentities)
+    {
+        using var rig = new StoreRig(options: StoreOptions.Default with { OutcomeBytesMax = Bound });
+        Request other = Add(2);
+        other.Write.Identity.Session = Text("fedcba9876543210");
+        other.Write.Identity.IsUndivided = true;
+        WriteResult first = rig.Ask(other).Write;
+
+        foreach (Request add in Enumerable.Range(1, 100).Select(Add))
+        {
+            add.Write.Identity = hasIdentities ? new(add.Write.Identity) { IsUndivided = true } : null;
+            Assert.Null(rig.Ask(add).Error);
+        }
+
+        Assert.Equal(first, rig.Ask(other).Write);
+    }
+
     [Fact]
     public void Intents_NearTheBound_HoldBackLargeTransactionsInEveryRegion_UntilTheyAreResolved()
     {

@@ -52,6 +52,7 @@ internal sealed class WriteSession
     {
         Invariant.Require(ticket.HolderCount > 0);
         ticket.HolderCount++;
+        ticket.IsShared = true;
     }
 
     public static void Release(WriteTicket ticket)
@@ -60,12 +61,13 @@ internal sealed class WriteSession
         ticket.HolderCount--;
     }
 
-    /// <summary>The identity to send; only the acknowledged mark differs between retries, and it only rises.</summary>
+    /// <summary>The identity to send; its session, sequence and stamp are the same in every retry.</summary>
     public Protocol.V1.WriteIdentity Identify(WriteTicket ticket, ulong stamp) => new()
     {
         Session = _session,
         Sequence = ticket.Sequence,
         Stamp = stamp,
         LowestUnacknowledged = LowestUnacknowledged,
+        IsUndivided = !ticket.IsShared,
     };
 }

@@ -9,4 +9,6 @@ internal sealed class WriteTicket(ulong sequence)
 
     /// <summary>Calls that may still send it.</summary>
     public int HolderCount { get; set; } = 1;
+
+    public bool IsShared { get; set; }
 }

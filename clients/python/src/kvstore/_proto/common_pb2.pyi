@@ -276,16 +276,18 @@ class ViewLost(_message.Message):
     def __init__(self) -> None: ...
 
 class WriteIdentity(_message.Message):
-    __slots__ = ["lowest_unacknowledged", "sequence", "session", "stamp"]
+    __slots__ = ["is_undivided", "lowest_unacknowledged", "sequence", "session", "stamp"]
+    IS_UNDIVIDED_FIELD_NUMBER: _ClassVar[int]
     LOWEST_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     STAMP_FIELD_NUMBER: _ClassVar[int]
+    is_undivided: bool
     lowest_unacknowledged: int
     sequence: int
     session: bytes
     stamp: int
-    def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ...) -> None: ...
+    def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ..., is_undivided: bool = ...) -> None: ...
 
 class PeerRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
