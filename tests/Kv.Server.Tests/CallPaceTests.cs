@@ -26,7 +26,8 @@ public sealed class CallPaceTests
         byte[] call = [.. Data, .. Headers];
         byte[] sent = [.. Preface, .. Enumerable.Repeat(call, 3 * CallPace.RoundCalls).SelectMany(bytes => bytes)];
         var pipe = new Pipe();
-        var input = new PacedInput(new Transport(pipe.Reader, pipe.Writer), new CallPace(_pool.Enqueue));
+        var clock = new ClientClock(TimeProvider.System);
+        var input = new PacedInput(new Transport(pipe.Reader, pipe.Writer), new CallPace(_pool.Enqueue), clock);
         var read = new List<byte>();
         var callsAtWaits = new List<int>();
         int written = 0;
@@ -66,6 +67,34 @@ public sealed class CallPaceTests
         _pool.Dequeue().Execute();
         Assert.True(waits[4].IsCompleted);
         Assert.Empty(_pool);
+    }
+
+    [Fact]
+    public async Task WaitForARound_DoesNotCountAgainstTheClient()
+    {
+        var time = new ManualClock();
+        var clock = new ClientClock(time);
+        var pace = new CallPace(_pool.Enqueue);
+        var pipe = new Pipe();
+        TimeSpan start = clock.Now;
+        await pace.WaitAsync(CallPace.RoundCalls);
+        await pipe.Writer.WriteAsync((byte[])[.. Preface, .. Headers]);
+        Task read = new PacedInput(new Transport(pipe.Reader, pipe.Writer), pace, clock).ReadAsync().AsTask();
+
+        time.Seconds += 5;
+        Assert.Equal(start, clock.Now);
+        _pool.Dequeue().Execute();
+        await read;
+        time.Seconds++;
+
+        Assert.Equal(1, (clock.Now - start).TotalSeconds, tolerance: 0.001);
+    }
+
+    private sealed class ManualClock : TimeProvider
+    {
+        public long Seconds { get; set; }
+
+        public override long GetTimestamp() => Seconds * TimestampFrequency;
     }
 
     private sealed record Transport(PipeReader Input, PipeWriter Output) : IDuplexPipe;

@@ -6,7 +6,7 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Server.Admission;
 
-internal sealed class PacedInput(IDuplexPipe transport, CallPace pace) : PipeReader, IDuplexPipe
+internal sealed class PacedInput(IDuplexPipe transport, CallPace pace, ClientClock clock) : PipeReader, IDuplexPipe
 {
     /// <summary>In one read, so that several connections share a round.</summary>
     public const int CallsMax = 16;
@@ -38,9 +38,11 @@ internal sealed class PacedInput(IDuplexPipe transport, CallPace pace) : PipeRea
         ReadResult result = await _input.ReadAsync(cancellationToken);
         _buffer = result.Buffer;
         int calls = Scan();
-        if (calls > 0)
+        if (calls > 0 && pace.WaitAsync(calls) is { IsCompleted: false } round)
         {
-            await pace.WaitAsync(calls);
+            clock.Pause();
+            await round;
+            clock.Resume();
         }
 
         return _scannedBytes == _buffer.Length

@@ -18,8 +18,8 @@ internal sealed class SlowClients(FairPool memory, TimeProvider clock)
 
     private readonly Lock _lock = new();
 
-    /// <summary>Each call with the timestamp from which it waits.</summary>
-    private readonly Dictionary<PortCall, (long Since, int Count)> _waiting = [];
+    /// <summary>Each call with the time from which it waits, by the clock of its client.</summary>
+    private readonly Dictionary<PortCall, (TimeSpan Since, int Count)> _waiting = [];
 
     private long _lookedAt;
     private long _abortedCount;
@@ -30,9 +30,9 @@ internal sealed class SlowClients(FairPool memory, TimeProvider clock)
     {
         lock (_lock)
         {
-            _waiting[call] = _waiting.TryGetValue(call, out (long Since, int Count) wait)
+            _waiting[call] = _waiting.TryGetValue(call, out (TimeSpan Since, int Count) wait)
                 ? (wait.Since, wait.Count + 1)
-                : (clock.GetTimestamp(), 1);
+                : (call.Connection.ClientClock.Now, 1);
         }
     }
 
@@ -41,7 +41,7 @@ internal sealed class SlowClients(FairPool memory, TimeProvider clock)
     {
         lock (_lock)
         {
-            if (_waiting.Remove(call, out (long Since, int Count) wait) && wait.Count > 1)
+            if (_waiting.Remove(call, out (TimeSpan Since, int Count) wait) && wait.Count > 1)
             {
                 _waiting.Add(call, (wait.Since, wait.Count - 1));
             }
@@ -67,7 +67,8 @@ internal sealed class SlowClients(FairPool memory, TimeProvider clock)
             (PortCall Call, long Bytes)[] stalled =
             [
                 .. _waiting
-                    .Where(one => one.Key.Tenant != needy && clock.GetElapsedTime(one.Value.Since) >= Patience)
+                    .Where(one => one.Key.Tenant != needy)
+                    .Where(static one => one.Key.Connection.ClientClock.Now - one.Value.Since >= Patience)
                     .Select(static one => (Call: one.Key, Bytes: one.Key.HeldBytes))
                     .OrderByDescending(static one => one.Call.Tenant.Used(Resource.Memory))
                     .ThenByDescending(static one => one.Bytes),

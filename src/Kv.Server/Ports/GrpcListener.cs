@@ -180,7 +180,8 @@ internal sealed class GrpcListener : IAsyncDisposable
             var pace = CallPace.OnThreadPool();
             listen.Use(next => connection =>
             {
-                connection.Transport = new PacedInput(connection.Transport, pace);
+                ClientClock clock = connection.Features.Get<PortConnection>()!.ClientClock;
+                connection.Transport = new PacedInput(connection.Transport, pace, clock);
                 return next(connection);
             });
         }

@@ -1,6 +1,7 @@
 // Owns whether one connection has a request in progress. Only then does it count against a share, and only otherwise
 // may it be closed for a new connection (Share law). Thread-safe.
 using Kv.Protocol.V1;
+using Kv.Server.Admission;
 using Kv.Store.Sharing;
 using Microsoft.AspNetCore.Connections;
 
@@ -16,6 +17,8 @@ internal sealed class PortConnection(ConnectionContext socket, TimeProvider cloc
 
     /// <summary>The timestamp from which it has had no request.</summary>
     public long IdleSince { get; private set; } = clock.GetTimestamp();
+
+    public ClientClock ClientClock { get; } = new(clock);
 
     public bool IsIdle => Volatile.Read(ref _requestCount) == 0;
 
