@@ -22,6 +22,12 @@ internal sealed class MessageGate(string name, MessageShape shape, int messageBy
     /// <summary>A smaller message is decoded unseen: its call has reserved as much as it can become.</summary>
     private const int CountedBytesMin = 2 * 1024;
 
+    /// <summary>While memory is ample, reserving the worst case of such a message is cheaper than counting.</summary>
+    private const int UncountedBytesMax = 16 * 1024;
+
+    /// <summary>Memory for each byte of a message, if every two bytes are an item.</summary>
+    private const int WorstGrowth = MessageCost.RequestCopies + (MessageCost.RequestItemBytes / 2);
+
     private const int SmallItemsMax = 2_048;
 
     /// <summary>A pipeline has its token in its messages, and responds to each request of a rejected one.</summary>
@@ -190,6 +196,11 @@ internal sealed class MessageGate(string name, MessageShape shape, int messageBy
 
     private RegionError? AdmitWhole(PortCall call, in ReadOnlySequence<byte> message)
     {
+        if (IsPipeline && message.Length < UncountedBytesMax && call.TryReserveSpare(message.Length * WorstGrowth))
+        {
+            return null;
+        }
+
         MessageCount count = shape.Count(message);
         if (count.Token is not null)
         {

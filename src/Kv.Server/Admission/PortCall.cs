@@ -127,13 +127,16 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     /// <param name="copies">How often it is in memory until it is executed.</param>
     public RegionError? ReserveBody(long arrivedBytes, long wholeBytes, int copies)
     {
-        if (arrivedBytes < wholeBytes && TryReserveRequest(arrivedBytes * copies, Priority.Partial))
+        if (arrivedBytes < wholeBytes && TryReserveSpare(arrivedBytes * copies))
         {
             return null;
         }
 
         return ReserveRequest(wholeBytes * copies, isSmall: wholeBytes < FairShare.LargeBytesMin);
     }
+
+    /// <summary>Grows the request's reservation only if most of the memory stays free.</summary>
+    public bool TryReserveSpare(long bytes) => TryReserveRequest(bytes, Priority.Partial);
 
     /// <summary>Grows the request's reservation to this size. Null = it fits.</summary>
     public RegionError? ReserveRequest(long bytes, bool isSmall)

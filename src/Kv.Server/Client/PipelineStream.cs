@@ -69,8 +69,15 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     }
 
     /// <summary>One more than are allowed: the reader counts as well.</summary>
-    private bool HasRoom => Volatile.Read(ref _inFlight) <= _inFlightMax + 1
-        && Interlocked.Read(ref _waitingBytes) <= (IsShortOfMemory ? ShortWaitingBytesMax : _waitingBytesMax / 8);
+    private bool HasRoom
+    {
+        get
+        {
+            long waitingBytes = Volatile.Read(ref _waitingBytes);
+            return Volatile.Read(ref _inFlight) <= _inFlightMax + 1 && waitingBytes <= _waitingBytesMax / 8
+                && (waitingBytes <= ShortWaitingBytesMax || !IsShortOfMemory);
+        }
+    }
 
     /// <summary>Whether even the stream's urgent requests would not fit.</summary>
     private bool IsShortOfMemory => !_memory.Allows(_call.Tenant, Priority.Urgent);
@@ -318,9 +325,16 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     private void ReleaseSent()
     {
-        foreach (Unsent sent in _sending)
+        // All threads write the pool's counters, so each run of one tenant is returned at once.
+        long bytes = 0;
+        for (int i = 0; i < _sending.Count; i++)
         {
-            _memory.Return(sent.Tenant, sent.ReservedBytes);
+            bytes += _sending[i].ReservedBytes;
+            if (i + 1 == _sending.Count || _sending[i + 1].Tenant != _sending[i].Tenant)
+            {
+                _memory.Return(_sending[i].Tenant, bytes);
+                bytes = 0;
+            }
         }
 
         _sending.Clear();
