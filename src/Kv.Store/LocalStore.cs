@@ -279,7 +279,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     /// <summary>Counts lagging and missing replicas, inside the raft loop.</summary>
     public void DescribeReplication(Action<ReplicationNumbers> done) => _raft.PostControl(
-        _ => done(ReplicationNumbers.Count(Parts.Peers, Parts.Contacts, Parts.Leaderships.WonCount)));
+        _ => done(ReplicationNumbers.Count(
+            Parts.Peers, Parts.Contacts, Parts.Leaderships.WonCount, Parts.Orders.VotersMin)));
 
     /// <summary>Keys of a region that were asked for most lately; null = it has no peer here.</summary>
     public HotKeysResponse? HotKeys(RegionId id)

@@ -44,6 +44,9 @@ public sealed record StoreContext
     /// </summary>
     public Action<string?>? OnReadiness { get; init; }
 
+    /// <summary>It has joined its cluster, so it is not ready before placement has said what it replaces.</summary>
+    public bool MayBeReplacement { get; init; }
+
     /// <summary>Receives, from the raft loop, a traced entry that is now durable here, and when it arrived.</summary>
     public Action<Protocol.Raft.V1.EntryTrace, Instant>? OnTracedAppend { get; init; }
 

@@ -92,8 +92,10 @@ internal sealed class ClusterHealth
                 Severity.Critical, "no-leader", $"{Have(leaderless)} no leader", "an election takes a few seconds");
         }
 
+        int votersMin = _survey.Answers.Select(static answer => (int)answer.VotersMin).DefaultIfEmpty().Max();
         foreach (IGrouping<(int Up, int All), SurveyedRegion> group in alive
-            .GroupBy(region => (Up: region.Voters.Count(peer => Counts(region, peer)), All: region.Voters.Count()))
+            .GroupBy(region => (
+                Up: region.Voters.Count(peer => Counts(region, peer)), All: Math.Max(region.Voters.Count(), votersMin)))
             .Where(static group => group.Key.Up < group.Key.All))
         {
             yield return new Finding(

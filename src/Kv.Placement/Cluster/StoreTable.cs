@@ -17,6 +17,9 @@ internal sealed class StoreTable(Leadership lead)
     private readonly SortedDictionary<StoreId, StoreEntry> _stores = [];
     private readonly SortedDictionary<StoreId, StoreInfo> _removed = [];
 
+    /// <summary>Of the removed stores, those that an unsafe recovery went on without.</summary>
+    private int _lostCount;
+
     /// <summary>In order of id.</summary>
     public IReadOnlyCollection<StoreEntry> All => _stores.Values;
 
@@ -24,6 +27,11 @@ internal sealed class StoreTable(Leadership lead)
     public IReadOnlyCollection<StoreInfo> Removed => _removed.Values;
 
     public ulong ListNumber { get; private set; } = 1;
+
+    /// <summary>The voters that each region would have without unsafe recoveries; 0 = there was none.</summary>
+    public int VotersMin => _lostCount > 0 || All.Any(static store => store.Record.Lost)
+        ? Math.Min(lead.Options.VotersPerRegion, _stores.Count + _lostCount)
+        : 0;
 
     /// <summary>The same store with another incarnation.</summary>
     public static StoreInfo At(StoreInfo store, ulong incarnation)
@@ -50,6 +58,7 @@ internal sealed class StoreTable(Leadership lead)
         if (record.Removed)
         {
             _removed[store.Id] = Farewell(store.Info);
+            _lostCount += record.Lost ? 1 : 0;
         }
         else
         {
@@ -70,6 +79,7 @@ internal sealed class StoreTable(Leadership lead)
     {
         _stores.Remove(store.Id);
         _removed[store.Id] = Farewell(store.Record.Store);
+        _lostCount += store.Record.Lost ? 1 : 0;
         ListNumber++;
     }
 

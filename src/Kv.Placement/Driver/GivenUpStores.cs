@@ -52,6 +52,12 @@ internal sealed class GivenUpStores(Leadership lead)
         && PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is { } address
         && !lead.Stores.At(address).Any(lead.Liveness.IsUp);
 
+    /// <summary>The peers of the store's predecessors. While not all regions are known, each counts one more.</summary>
+    public int UnreplacedBy(StoreEntry store) => lead.Stores.All
+        .Where(old => old.IsGivenUp && old != store
+            && PeerAddress.Normalise(old.Info.PeerAddress) == PeerAddress.Normalise(store.Info.PeerAddress))
+        .Sum(old => lead.Regions.HoldingOf(old.Id).Held.Count + (lead.Liveness.CheckComplete() ? 0 : 1));
+
     /// <summary>Records stores that unsafe recovery went on without: it works without placement.</summary>
     public void NoteLost()
     {

@@ -224,6 +224,8 @@ internal sealed class ReportIntake(Leadership lead)
             PlacementTerm = lead.Term,
             ReportAll = !store.ReportedInFull,
             ReportAcknowledged = report.Sequence,
+            UnreplacedPeers = (uint)lead.GivenUp.UnreplacedBy(store),
+            VotersMin = (uint)lead.Stores.VotersMin,
         };
         orders.LeftRegions.AddRange(FindLeft(store.Id, report));
         if (store.StoreListSent != lead.Stores.ListNumber || report.Full)

@@ -18,6 +18,9 @@ internal sealed class Orders(LoopParts loop)
 
     public bool HasRefusals => _refusals.Count > 0;
 
+    /// <summary>A region with fewer voters has lost some in an unsafe recovery.</summary>
+    public int VotersMin { get; private set; }
+
     public OrderRefusal[] TakeRefusals()
     {
         OrderRefusal[] refusals = [.. _refusals];
@@ -37,6 +40,12 @@ internal sealed class Orders(LoopParts loop)
         foreach (StoreInfo store in orders.Stores)
         {
             loop.Stores.Learn(store);
+        }
+
+        if (orders.ReportAcknowledged != 0)
+        {
+            VotersMin = (int)orders.VotersMin;
+            loop.Readiness.OnUnreplaced(orders.UnreplacedPeers);
         }
 
         loop.Forgotten.OnFirstNew(orders.FirstNewPeer);

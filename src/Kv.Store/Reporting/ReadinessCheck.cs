@@ -24,6 +24,11 @@ internal sealed class ReadinessCheck(
     private Instant _due;
     private string? _whyNot = "starting";
 
+    /// <summary>Replicas of the store's predecessors; null = not known. Once it is 0, it stays so.</summary>
+    private uint? _unreplaced = context.MayBeReplacement ? null : 0;
+
+    public void OnUnreplaced(uint count) => _unreplaced = _unreplaced == 0 ? 0 : count;
+
     /// <summary>Checks when due, and reports a changed verdict to <see cref="StoreContext.OnReadiness"/>.</summary>
     /// <param name="now">The time of this turn.</param>
     /// <param name="isStalled">The log or the apply loop does not move (Progress law).</param>
@@ -75,6 +80,8 @@ internal sealed class ReadinessCheck(
             : behind > 0 ? $"{behind} of {peers.Count} replicas have not caught up with a leader"
             : now.MsSince(_startedAt) < context.Options.LeaseMs + context.Options.LeaseDriftMs
                 ? "it does not vote yet"
+            : _unreplaced is null ? "it has not heard from placement yet"
+            : _unreplaced > 0 ? $"{_unreplaced} replicas of the store that it replaces are not re-created yet"
             : null;
     }
 

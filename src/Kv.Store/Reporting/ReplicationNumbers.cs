@@ -6,7 +6,7 @@ using Kv.Raft;
 namespace Kv.Store.Reporting;
 
 /// <summary>How well the regions of this store are replicated.</summary>
-/// <param name="UnderReplicatedCount">Regions led here with a voter that is unreachable or needs a snapshot.</param>
+/// <param name="UnderReplicatedCount">Regions led here whose voter is lost, unreachable or needs a snapshot.</param>
 /// <param name="WithoutQuorumCount">Peers here that hear no quorum of their region.</param>
 /// <param name="LeaderChangeCount">How often a peer here has become leader since the start.</param>
 /// <param name="LagEntries">For each other store, the committed entries of regions led here that it lacks.</param>
@@ -15,7 +15,8 @@ public sealed record ReplicationNumbers(
     IReadOnlyDictionary<StoreId, long> LagEntries)
 {
     /// <summary>Inside the raft loop.</summary>
-    internal static ReplicationNumbers Count(PeerSet peers, StoreContacts contacts, long leaderChangeCount)
+    internal static ReplicationNumbers Count(
+        PeerSet peers, StoreContacts contacts, long leaderChangeCount, int votersMin)
     {
         int underReplicated = 0;
         int withoutQuorum = 0;
@@ -25,7 +26,8 @@ public sealed record ReplicationNumbers(
         {
             RegionDescriptor region = peer.Handle.Descriptor;
             withoutQuorum += region.HasQuorum(isHeard) ? 0 : 1;
-            bool lacksVoter = false;
+            bool lacksVoter = peer.Core.IsLeader
+                && region.Peers.Count(static one => one.Role != PeerRole.Learner) < votersMin;
             foreach (PeerProgress progress in peer.Core.IsLeader ? peer.Core.Status().Progress : [])
             {
                 if (progress.Peer != peer.Core.Id && region.PeerOf(progress.Peer) is { } voter

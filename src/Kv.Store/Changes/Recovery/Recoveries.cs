@@ -39,6 +39,7 @@ internal sealed class Recoveries(LoopParts loop)
             UnstableStores = { loop.Contacts.Unstable() },
             DiskFull = loop.Context.Room.Picture.State == Protocol.Raft.V1.DiskState.Full,
             DiskCrowded = loop.Context.Room.Picture.State != Protocol.Raft.V1.DiskState.Roomy,
+            VotersMin = (uint)loop.Orders.VotersMin,
         };
         foreach (StoreInfo other in loop.Stores.Others())
         {
