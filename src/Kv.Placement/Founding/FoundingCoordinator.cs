@@ -15,6 +15,7 @@ namespace Kv.Placement.Founding;
 internal sealed class FoundingCoordinator(
     FoundingOptions options,
     FoundingJournal journal,
+    JoinState join,
     IFoundingPeer peers,
     DeterministicRandom random,
     Action<Action> post,
@@ -119,7 +120,7 @@ internal sealed class FoundingCoordinator(
     /// <summary>Gives up what this store wished for when it has just promised to take part elsewhere.</summary>
     public void GiveWay()
     {
-        if (_calls is not null && journal.Step == FoundingStep.Prepared)
+        if (_calls is not null && (journal.Step == FoundingStep.Prepared || join.IsJoining))
         {
             End(FoundingReply<InitResponse>.Failed($"{Me} takes part in another bootstrap"));
         }
@@ -153,12 +154,12 @@ internal sealed class FoundingCoordinator(
 
     private string? CheckInit(FoundingWish wish)
     {
-        if (options.JoinedClusterId != 0)
+        if (join.ClusterId != 0)
         {
-            return $"{Me} belongs to cluster {new ClusterId(options.JoinedClusterId)} already";
+            return $"{Me} belongs to cluster {new ClusterId(join.ClusterId)} already";
         }
 
-        if (options.Joining)
+        if (join.IsJoining)
         {
             return $"{Me} was started with --join and cannot bootstrap a cluster";
         }
@@ -168,6 +169,12 @@ internal sealed class FoundingCoordinator(
             return $"{Me} belongs to cluster {new ClusterId(journal.ClusterId)} already, which was bootstrapped with "
                 + "other initial stores or split keys "
                 + $"({string.Join(", ", journal.Record.Plan.Founders.Select(static f => f.PeerAddress))})";
+        }
+
+        if (journal.Step == FoundingStep.None && options.SelfBootstrap is { } own
+            && FoundingWish.Read(own, out _)!.Hash != wish.Hash)
+        {
+            return $"{Me} bootstraps the cluster of its setting cluster.founders, and needs no init";
         }
 
         if (_wish is not null && _wish.Hash != wish.Hash)
@@ -383,6 +390,12 @@ internal sealed class FoundingCoordinator(
             if (founder.Joining)
             {
                 return $"initial store {address} was started with --join and cannot bootstrap a cluster";
+            }
+
+            if (founder.PlanHash != 0 && founder.PlanHash != _wish.Hash)
+            {
+                return $"initial store {address} has other values for cluster.founders, cluster.initialSplitKeys or "
+                    + "cluster.adminTokenFile";
             }
 
             if (founder.Store is null || PeerAddress.Normalise(founder.Store.PeerAddress) is null)

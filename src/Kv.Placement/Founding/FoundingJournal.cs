@@ -1,6 +1,7 @@
 // Owns the record of a store's founding in memory: always equal to what is durable, because it changes only after a
 // save.
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
 
 namespace Kv.Placement.Founding;
 
@@ -30,8 +31,22 @@ internal sealed class FoundingJournal(IFoundingStorage storage, Action<FoundingR
         Take(record);
     }
 
-    public void SaveWithoutBirths(FoundingRecord record)
+    /// <summary>The store was prepared, and has learned that all founders were.</summary>
+    public void Commit(IEnumerable<StoreInfo> founders)
     {
+        FoundingRecord record = Draft();
+        record.Step = FoundingStep.Committed;
+        record.Founders.Clear();
+        record.Founders.AddRange(founders);
+        Save(record);
+    }
+
+    /// <summary>The store was prepared, and is empty again.</summary>
+    public void ForgetPlan()
+    {
+        FoundingRecord record = Draft();
+        record.Step = FoundingStep.None;
+        record.Plan = null;
         storage.SaveWithoutBirths(record);
         Take(record);
     }

@@ -26,6 +26,12 @@ public sealed record FoundingOptions
 
     public ulong JoinedStoreId { get; init; }
 
+    /// <summary>The bootstrap that cluster.founders describes, with this store among them; null = none.</summary>
+    public InitRequest? SelfBootstrap { get; init; }
+
+    /// <summary>Before a self-bootstrap, stores of an existing cluster have so long to call.</summary>
+    public int ListenFirstMs { get; init; } = 1_500;
+
     /// <summary>Pause before a call that failed is sent again.</summary>
     public int RetryMs { get; init; } = 300;
 

@@ -11,8 +11,10 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Placement.Founding;
 
 internal sealed class FoundingParticipant(
-    FoundingOptions options, FoundingJournal journal, IFoundingPeer peers, Action<Action> post, ILogger log)
+    FoundingOptions options, FoundingJournal journal, JoinState join, IFoundingPeer peers, Action<Action> post,
+    ILogger log)
 {
+    private readonly ulong _planHash = options.SelfBootstrap is { } own ? FoundingWish.Read(own, out _)!.Hash : 0;
     private Instant _askDue = Instant.Zero;
     private int _asked;
 
@@ -25,11 +27,13 @@ internal sealed class FoundingParticipant(
         return new InspectResponse
         {
             Instance = options.Instance,
-            ClusterId = hasPlace ? journal.ClusterId : options.JoinedClusterId,
-            StoreId = hasPlace ? journal.Record.Plan.Recipient + 1 : options.JoinedStoreId,
+            ClusterId = hasPlace ? journal.ClusterId : join.ClusterId,
+            StoreId = hasPlace ? journal.Record.Plan.Recipient + 1 : join.StoreId,
             Store = options.Self,
-            Joining = options.Joining,
+            Joining = join.IsJoining,
             NewestProtocol = ProtocolVersion.Newest,
+            Undecided = hasPlace && journal.Step != FoundingStep.Committed,
+            PlanHash = _planHash,
         };
     }
 
@@ -40,11 +44,11 @@ internal sealed class FoundingParticipant(
             return FoundingReply<PrepareResponse>.Refused($"{Me}: the bootstrap plan is invalid: {wrong}");
         }
 
-        if (options.Joining || options.JoinedClusterId != 0)
+        if (join.IsJoining || join.ClusterId != 0)
         {
             return FoundingReply<PrepareResponse>.Refused(
-                options.JoinedClusterId != 0
-                    ? $"{Me} belongs to cluster {new ClusterId(options.JoinedClusterId)}"
+                join.ClusterId != 0
+                    ? $"{Me} belongs to cluster {new ClusterId(join.ClusterId)}"
                     : $"{Me} was started with --join and cannot bootstrap a cluster");
         }
 
@@ -143,14 +147,11 @@ internal sealed class FoundingParticipant(
         }
         else if (reply.Value is { Aborted: true })
         {
-            FoundingRecord record = journal.Draft();
-            record.Step = FoundingStep.None;
-            record.Plan = null;
-            journal.SaveWithoutBirths(record);
+            journal.ForgetPlan();
             log.LogWarning("{Coordinator} aborted the bootstrap of cluster {Cluster}", address,
                 new ClusterId(clusterId));
         }
-        else if (reply.Refusal is not null && coordinator)
+        else if (reply.Refusal is not null && coordinator && options.SelfBootstrap is null)
         {
             log.LogWarning(
                 "prepared for cluster {Cluster}, but {Why}; if it was wiped, empty this store's directory and init "
@@ -169,12 +170,8 @@ internal sealed class FoundingParticipant(
             return;
         }
 
-        FoundingRecord record = journal.Draft();
-        record.Step = FoundingStep.Committed;
-        record.Founders.Clear();
-        record.Founders.AddRange(founders);
-        journal.Save(record);
-        log.LogInformation("committed as store {Store}", record.Plan.Recipient + 1);
+        journal.Commit(founders);
+        log.LogInformation("committed as store {Store}", journal.Record.Plan.Recipient + 1);
     }
 
     private static string? CheckPlan(FoundingPlan plan)

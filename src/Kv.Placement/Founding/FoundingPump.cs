@@ -18,6 +18,8 @@ public sealed class FoundingPump : Pump
     private readonly Mailbox<Action> _mailbox;
     private readonly FoundingParticipant _participant;
     private readonly FoundingCoordinator _coordinator;
+    private readonly JoinState _join;
+    private readonly SelfBootstrap? _selfBootstrap;
     private Instant _now;
 
     /// <param name="options">What this store tells.</param>
@@ -30,6 +32,7 @@ public sealed class FoundingPump : Pump
     /// start.
     /// </param>
     /// <param name="log">For people.</param>
+    /// <param name="listener">Needed with <see cref="FoundingOptions.SelfBootstrap"/>.</param>
     public FoundingPump(
         FoundingOptions options,
         IFoundingStorage storage,
@@ -37,21 +40,28 @@ public sealed class FoundingPump : Pump
         TimeProvider clock,
         DeterministicRandom random,
         Action<FoundingRecord> onCommitted,
-        ILogger log)
+        ILogger log,
+        ISelfBootstrapListener? listener = null)
     {
         _clock = clock;
         _mailbox = new Mailbox<Action>(this, CallsWaitingMax);
         var journal = new FoundingJournal(storage, onCommitted);
-        _participant = new FoundingParticipant(options, journal, peers, _mailbox.Post, log);
-        _coordinator = new FoundingCoordinator(options, journal, peers, random, _mailbox.Post, log);
+        _join = new JoinState(options);
+        _participant = new FoundingParticipant(options, journal, _join, peers, _mailbox.Post, log);
+        _coordinator = new FoundingCoordinator(options, journal, _join, peers, random, _mailbox.Post, log);
         _now = Instant.Now(clock);
         _coordinator.Resume();
+        if (options.SelfBootstrap is not null)
+        {
+            _selfBootstrap = new SelfBootstrap(
+                options, journal, _join, _coordinator, peers, listener!, _mailbox.Post, log);
+        }
     }
 
     public override string Name => "founding";
 
     public override Instant NextDue =>
-        _participant.NextDue < _coordinator.NextDue ? _participant.NextDue : _coordinator.NextDue;
+        Earlier(Earlier(_participant.NextDue, _coordinator.NextDue), _selfBootstrap?.NextDue ?? Instant.Never);
 
     /// <summary>Founds the cluster the request describes, or answers which one it founded before.</summary>
     public void Init(InitRequest request, Action<FoundingReply<InitResponse>> done) =>
@@ -91,6 +101,17 @@ public sealed class FoundingPump : Pump
     public void OnOutcome(OutcomeRequest request, Action<FoundingReply<OutcomeResponse>> done) =>
         Take(() => done(_participant.OnOutcome(request)), done);
 
+    /// <summary>A store of a cluster has called from this peer address. It calls again if this is dropped.</summary>
+    public void OnCalledBy(string address) => _mailbox.TryPost(() => _selfBootstrap?.OnClusterAt(address));
+
+    /// <summary>The store's new identity is durable.</summary>
+    public void OnJoined(JoinResponse joined) => _mailbox.Post(() =>
+    {
+        _join.IsJoining = false;
+        _join.ClusterId = joined.ClusterId;
+        _join.StoreId = joined.StoreId;
+    });
+
     public override bool RunOnce()
     {
         _now = Instant.Now(_clock);
@@ -100,8 +121,11 @@ public sealed class FoundingPump : Pump
             item();
         }
 
-        return mail.Count > 0 | _coordinator.Advance(_now) | _participant.MaybeAsk(_now);
+        bool hasSearched = _selfBootstrap?.Advance(_now) == true;
+        return mail.Count > 0 | hasSearched | _coordinator.Advance(_now) | _participant.MaybeAsk(_now);
     }
+
+    private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;
 
     private void Take<T>(Action item, Action<FoundingReply<T>> done)
         where T : class
