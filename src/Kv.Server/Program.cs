@@ -133,7 +133,7 @@ internal static partial class Program
 
     private static StopLimit LimitStop(ServerOptions options, ILogger log, LogOutput output)
     {
-        TimeSpan time = TimeSpan.FromMilliseconds(options.DrainTimeoutMs) + StopLimit.Closing;
+        TimeSpan time = TimeSpan.FromMilliseconds(options.QuorumWaitMs + options.DrainTimeoutMs) + StopLimit.Closing;
         return new StopLimit(time, step =>
         {
             log.LogError(

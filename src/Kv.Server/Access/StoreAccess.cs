@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
@@ -29,10 +28,9 @@ internal sealed class StoreAccess : IAsyncDisposable
             var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
             return (timer, FlushAsync(timer));
         });
-        IPEndPoint[] ports = [options.ListenClient, options.ListenPeer, options.ListenHttp];
         Policy = new LocalPolicy
         {
-            IsExposed = options.Tls is null && !ports.All(static port => IPAddress.IsLoopback(port.Address)),
+            IsExposed = options.IsExposed,
             OnDurable = SaveToken,
         };
 

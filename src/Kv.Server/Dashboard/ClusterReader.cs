@@ -85,7 +85,7 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
     private static Task<T> ComputeAsync<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private Task<ClusterSurvey> SurveyAsync() =>
+    public Task<ClusterSurvey> SurveyAsync() =>
         ClusterSurvey.TakeAsync("this store", options.Seeds, address => Store(address).UnsafeSurveyAsync());
 
     private KvAdmin Store(string address) => _stores.GetOrAdd(

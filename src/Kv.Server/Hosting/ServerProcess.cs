@@ -1,14 +1,11 @@
-// Owns the life of the process: folder, ports, founding or joining, the store, and the stop. One instance per process;
-// the order of the steps is the order of the methods.
+// Owns the life of the process: folder, ports, the store, and the stop. One instance per process; the order of
+// the steps is the order of the methods.
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Health.V1;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
-using Kv.Placement.Founding;
-using Kv.Protocol.Placement.V1;
-using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
 using Kv.Server.Client;
@@ -33,11 +30,6 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>Names the file operations that fail on purpose, in the words of <see cref="FaultPlan"/>.</summary>
     private const string FaultsVariable = "KV_FAULTS";
 
-    /// <summary>
-    /// For so long after it has founded a cluster of its own, others that expect an older store here end it.
-    /// </summary>
-    private const int DoubtMs = 60_000;
-
     private readonly ServerOptions _options;
     private readonly StoreLoggers _loggers;
     private readonly ILogger _log;
@@ -50,13 +42,9 @@ internal sealed class ServerProcess : IDisposable
     private readonly FoundingCalls _calls;
     private readonly StoreClient _client;
     private readonly StoreAccess _access;
-    private readonly PumpGroup _beforeServing;
-    private readonly FoundingPump _founding;
+    private readonly PumpGroup _upkeep;
+    private readonly ClusterEntry _entry;
     private readonly ExchangeService _exchange;
-
-    // Completed once: with what the store must know to serve, or by what ends the process.
-    private readonly TaskCompletionSource<IReadOnlyList<StoreInfo>> _mayServe =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private readonly TaskCompletionSource<StartException> _failed =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -65,10 +53,6 @@ internal sealed class ServerProcess : IDisposable
     private readonly TaskCompletionSource<StartException> _failedAtStop =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ServingStore? _serving;
-
-    // When this process founded a cluster of its own, in ticks of the environment; 0 = it has not.
-    private long _foundedAlone;
-    private volatile bool _isInTheWay;
 
     private ServerProcess(ServerOptions options, StoreTls? tls, DataFolder folder, StoreLoggers loggers)
     {
@@ -90,9 +74,9 @@ internal sealed class ServerProcess : IDisposable
             Version = ProductVersion.Current,
         };
         _self.Labels.Add(options.Labels.ToDictionary(static pair => pair.Key, static pair => pair.Value));
-        _beforeServing = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed);
-        _founding = NewFounding();
-        _exchange = new ExchangeService(OnStranger, loggers.CreateLogger("peers"));
+        _upkeep = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed);
+        _entry = new ClusterEntry(options, folder, _self, _calls, Wait, OnPumpFailed, loggers);
+        _exchange = new ExchangeService(_entry.OnStranger, loggers.CreateLogger("peers"));
     }
 
     private Action<string>? OnStopStep { get; init; }
@@ -179,7 +163,8 @@ internal sealed class ServerProcess : IDisposable
         {
             await ListenAsync(listeners, diagnostics, new DashboardPages(cluster));
             _options.Switch?.OnListening();
-            code = await RunUntilEndAsync(stop);
+            var quorum = new QuorumWait(_options.QuorumWaitMs, cluster.SurveyAsync, TimeProvider.System, _log);
+            code = await RunUntilEndAsync(quorum, stop);
             return code.Value;
         }
         finally
@@ -214,12 +199,12 @@ internal sealed class ServerProcess : IDisposable
         var endpoints = new HttpEndpoints(
             _options, _readiness, diagnostics, dashboard, _admissions.Http(callers), new(_options, router));
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
-        var foundingService = new FoundingService(_founding, () => _serving, _calls);
+        var foundingService = new FoundingService(_entry.Founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
-            _options, _founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
+            _options, _entry.Founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");
         GrpcService[] services =
@@ -246,30 +231,26 @@ internal sealed class ServerProcess : IDisposable
     private IEnumerable<string> StoreNames() => (_serving?.Store.OtherStores() ?? [])
         .Where(store => !_serving!.Store.IsLost(new StoreId(store.Id)))
         .Select(static store => store.PeerAddress)
-        .Concat([_options.PeerAddress, .. _options.Join])
+        .Concat([_options.PeerAddress, .. _options.Seeds])
         .Select(StoreTls.HostOf)
         .Concat(_options.TlsPeerHosts);
 
-    private async Task<int> RunUntilEndAsync(CancellationToken stop)
+    private async Task<int> RunUntilEndAsync(QuorumWait quorum, CancellationToken stop)
     {
-        Begin();
+        StartUpkeep();
+        _entry.Start();
         using CancellationTokenRegistration registration = stop.Register(() => _failed.TrySetResult(Asked()));
-        Task first = await Task.WhenAny(_mayServe.Task, _failed.Task);
-        if (first == _mayServe.Task)
+        if (await Task.WhenAny(_entry.MayServe, _entry.Rejected, _failed.Task) == _entry.MayServe)
         {
-            Serve(await _mayServe.Task);
+            Serve(await _entry.MayServe);
         }
 
-        StartException end = await _failed.Task;
-        if (_isInTheWay && end.ExitCode == ExitCode.Refused)
+        StartException end = await await Task.WhenAny(_entry.Rejected, _failed.Task);
+        _entry.RememberRejection(end);
+        if (end.ExitCode == ExitCode.Stopped && _serving is { } store)
         {
-            // Whoever starts it again must not get what founded itself in the place of a lost folder. The founding must
-            // not write the identity at the same time.
-            _beforeServing.Stop();
-            IdentityRecord identity = _folder.Meta.LoadIdentity();
-            identity.RefusedAt = _options.PeerAddress;
-            identity.Refusal = end.Message;
-            _folder.Meta.SaveIdentity(identity);
+            OnStopStep?.Invoke("waiting until its regions keep their quorum without it");
+            await Task.WhenAny(quorum.WaitAsync(store.Identity.Self.Id), _failedAtStop.Task);
         }
 
         return await EndAsync(end);
@@ -277,79 +258,20 @@ internal sealed class ServerProcess : IDisposable
 
     private static StartException Asked() => new(ExitCode.Stopped, "asked to stop");
 
-    private FoundingPump NewFounding()
+    private void StartUpkeep()
     {
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
-        bool joined = identity.ClusterId != 0 && _folder.Meta.Load().Step == FoundingStep.None;
-        var options = new FoundingOptions
-        {
-            Self = _self,
-            Instance = RandomSeed.Next(),
-            LeaseMs = (ulong)_options.Store.LeaseMs,
-            LeaseDriftMs = (ulong)_options.Store.LeaseDriftMs,
-            Joining = identity.ClusterId == 0 && _options.Join.Count > 0,
-            JoinedClusterId = joined ? identity.ClusterId : 0,
-            JoinedStoreId = joined ? identity.StoreId : 0,
-        };
-        return new FoundingPump(
-            options,
-            _folder.Meta,
-            _calls,
-            BootTimeProvider.Instance,
-            new DeterministicRandom(RandomSeed.Next()),
-            record => _mayServe.TrySetResult([.. record.Founders]),
-            _loggers.CreateLogger("founding"));
-    }
-
-    /// <summary>
-    /// Decides by what the folder holds: serve, wait for a founding to end, join, wait for init, or found alone.
-    /// </summary>
-    private void Begin()
-    {
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
-        FoundingRecord founding = _folder.Meta.Load();
-        _beforeServing.Add(_founding);
-
         // Threads and memory of a process that only hosts the store are not the store's to arrange.
         if (_options.Switch is null)
         {
-            _beforeServing.Add(new PoolPump(BootTimeProvider.Instance));
-            _beforeServing.Add(HeapCompactor.OfProcess(BootTimeProvider.Instance));
+            _upkeep.Add(new PoolPump(BootTimeProvider.Instance));
+            _upkeep.Add(HeapCompactor.OfProcess(BootTimeProvider.Instance));
             if (_options.UsesHugePages && HugePages.AreOffered())
             {
-                _beforeServing.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));
+                _upkeep.Add(HugePagePump.OfProcess(BootTimeProvider.Instance));
             }
         }
 
-        if (identity.RefusedAt == _options.PeerAddress)
-        {
-            _failed.TrySetResult(new StartException(ExitCode.Refused, identity.Refusal));
-        }
-        else if (founding.Step == FoundingStep.Committed
-            || (identity.ClusterId != 0 && founding.Step == FoundingStep.None))
-        {
-            _mayServe.TrySetResult([.. founding.Founders]);
-        }
-        else if (founding.Step != FoundingStep.None)
-        {
-            Wait($"the bootstrap of cluster {new ClusterId(founding.Plan.ClusterId)} is not decided yet");
-        }
-        else if (_options.Join.Count > 0)
-        {
-            Wait($"joining through {string.Join(", ", _options.Join)}");
-            _beforeServing.Add(NewJoin(identity));
-        }
-        else if (_options.WaitForInit)
-        {
-            Wait("waiting for init: kvctl cluster init");
-        }
-        else
-        {
-            Wait("bootstrapping a single-store cluster");
-            _ = FoundAloneAsync();
-        }
-
-        _beforeServing.Start();
+        _upkeep.Start();
     }
 
     private void Wait(string whyNot)
@@ -357,75 +279,6 @@ internal sealed class ServerProcess : IDisposable
         _readiness.Set(whyNot);
         _door.Close($"this store does not serve yet: {whyNot}");
         _log.LogInformation("{Start}: {State}", StartLine(null), whyNot);
-    }
-
-    private async Task FoundAloneAsync(bool again = false)
-    {
-        if (again || _options.Engine != EngineKind.Memory)
-        {
-            await Task.WhenAny(Task.Delay(_options.ListenFirstMs), _failed.Task);
-        }
-
-        if (_failed.Task.IsCompleted || _mayServe.Task.IsCompleted)
-        {
-            return;
-        }
-
-        Volatile.Write(ref _foundedAlone, Environment.TickCount64);
-        var request = new InitRequest();
-        request.Founders.Add(_options.PeerAddress);
-        request.InitialSplitKeys.AddRange(
-            _options.InitialSplitKeys.Select(static key => ByteString.CopyFrom(key)));
-        _founding.InitUnlessAsked(request, reply =>
-        {
-            if (reply.Refusal is { } refusal)
-            {
-                _failed.TrySetResult(new StartException(ExitCode.Refused, refusal));
-            }
-            else if (reply.Value is null)
-            {
-                // Somebody founds a cluster with this store. If nothing comes of it, it is alone after all.
-                _log.LogInformation("not bootstrapping a single-store cluster yet: {Why}", reply.Failure);
-                Volatile.Write(ref _foundedAlone, 0);
-                _ = FoundAloneAsync(again: true);
-            }
-        });
-    }
-
-    private JoinPump NewJoin(IdentityRecord identity)
-    {
-        if (identity.JoinAttempt == 0)
-        {
-            identity.JoinAttempt = RandomSeed.Next();
-            _folder.Meta.SaveIdentity(identity);
-        }
-
-        return new JoinPump(
-            _self,
-            identity.JoinAttempt,
-            _options.Join,
-            _calls,
-            BootTimeProvider.Instance,
-            OnJoined,
-            _loggers.CreateLogger("join"));
-    }
-
-    private void OnJoined(FoundingReply<JoinResponse> reply)
-    {
-        if (reply.Value is not { } joined)
-        {
-            _failed.TrySetResult(
-                new StartException(ExitCode.Refused, $"the cluster rejects this store: {reply.Refusal}"));
-            return;
-        }
-
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
-        identity.ClusterId = joined.ClusterId;
-        identity.StoreId = joined.StoreId;
-        identity.LeaseMs = joined.LeaseMs;
-        identity.LeaseDriftMs = joined.LeaseDriftMs;
-        _folder.Meta.SaveJoined(identity, joined.ProtocolVersion, joined.Policy);
-        _mayServe.TrySetResult([.. joined.Stores]);
     }
 
     private void Serve(IReadOnlyList<StoreInfo> known)
@@ -452,6 +305,11 @@ internal sealed class ServerProcess : IDisposable
         _readiness.Set(null);
         _options.Switch?.OnServing();
         _log.LogInformation("{Start}: serving", StartLine(store));
+        if (_options.AdminTokenFile is not null && _access.Policy.Current.Mode != AccessMode.On)
+        {
+            _log.LogWarning("access control is not on: cluster.adminTokenFile applies only to a new cluster");
+        }
+
         if (_options.Memory.Bytes < MemoryBudget.BytesMin)
         {
             _log.LogWarning(
@@ -503,44 +361,11 @@ internal sealed class ServerProcess : IDisposable
         }
 
         OnStopStep?.Invoke("closing the engine");
-        _beforeServing.Stop();
+        _entry.Stop();
+        _upkeep.Stop();
         _folder.Dispose();
         _log.LogInformation("stopped: {Reason}", end.Message);
         return ExitCode.Stopped;
-    }
-
-    /// <summary>
-    /// A store of a cluster expects one of its own here, and this folder knows of no cluster: its folder was lost.
-    /// </summary>
-    private void OnStranger(Hello hello)
-    {
-        if (_options.Join.Count > 0)
-        {
-            // Placement may have told the others of this store before it has heard its own id.
-            return;
-        }
-
-        long foundedAlone = Volatile.Read(ref _foundedAlone);
-        bool isInDoubt = foundedAlone != 0 && Environment.TickCount64 - foundedAlone < DoubtMs;
-        _founding.OnInspect(reply =>
-        {
-            if (reply.Value?.ClusterId == hello.ClusterId)
-            {
-                // That cluster was founded with this store a moment ago.
-                return;
-            }
-
-            if (reply.Value is { ClusterId: 0 } || isInDoubt)
-            {
-                _isInTheWay |= isInDoubt;
-                _failed.TrySetResult(new StartException(
-                    ExitCode.Refused,
-                    $"cluster {new ClusterId(hello.ClusterId)} expects its store {hello.ToStoreId} at "
-                        + $"{_options.PeerAddress}, but {_folder.Display} {(isInDoubt ? "was" : "is")} empty: bring "
-                        + "the directory back, or start with --join and an empty one to take its place as a new "
-                        + "store"));
-            }
-        });
     }
 
     private void OnPumpFailed(Pump pump, Exception e)

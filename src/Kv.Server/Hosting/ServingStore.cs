@@ -115,6 +115,7 @@ internal sealed class ServingStore : IAsyncDisposable
             SystemListener = binding,
             TransactionLeft = client.End,
             OnReadiness = readiness.SetBehind,
+            MayBeReplacement = record.JoinAttempt != 0,
             OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
                 trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
             FreeBytes = folder.IsOnDisk ? () => options.Switch is { IsDiskFull: true } ? 0 : folder.FreeBytes() : null,
@@ -132,7 +133,7 @@ internal sealed class ServingStore : IAsyncDisposable
         }
 
         pumps.Add(new SeedPump(
-            identity.Cluster, options.Join, calls.Inspect, BootTimeProvider.Instance, store.LearnStore));
+            identity.Cluster, options.Seeds, calls.Inspect, BootTimeProvider.Instance, store.LearnStore));
         pumps.Start();
         return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"));
     }

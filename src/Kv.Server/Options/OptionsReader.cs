@@ -202,6 +202,7 @@ internal static partial class OptionsReader
                     + "cluster.join and no cluster.founding wait");
         }
 
+        Founders.Check(options);
         CheckLease(options.Store);
         CheckSizes(options);
     }

@@ -61,6 +61,22 @@ public sealed record ServerOptions
     /// <summary>Peer addresses of stores to join; empty = not joining.</summary>
     public IReadOnlyList<string> Join { get; init; } = [];
 
+    /// <summary>Peer addresses of the stores that bootstrap the cluster by themselves; empty = none do.</summary>
+    public IReadOnlyList<string> Founders { get; init; } = [];
+
+    /// <summary>The token of the first administrator; null = the founders begin without access control.</summary>
+    public string? AdminTokenFile { get; init; }
+
+    /// <summary>How long a shutdown waits until no region needs the store for its quorum.</summary>
+    public int QuorumWaitMs { get; init; }
+
+    /// <summary>The peer addresses at which the store looks for its cluster.</summary>
+    internal IReadOnlyList<string> Seeds => [.. Join.Union(Founders)];
+
+    /// <summary>Whether a port can be reached from other machines without TLS.</summary>
+    internal bool IsExposed => Tls is null
+        && !Array.TrueForAll([ListenClient, ListenPeer, ListenHttp], static port => IPAddress.IsLoopback(port.Address));
+
     /// <summary>An empty folder waits for init instead of founding a cluster of this store alone.</summary>
     public bool WaitForInit { get; init; }
 

@@ -60,6 +60,10 @@ internal static class SettingTable
         {
             Engine = SettingText.OneOf(v, "rocksdb", "memory") == "memory" ? EngineKind.Memory : EngineKind.RocksDb,
         }),
+        Many("cluster.founders", "peer addresses of the stores that bootstrap the cluster; other stores join them",
+            (o, v) => o with { Founders = Founders.Parse(v) }),
+        One("cluster.adminTokenFile", "the founders bootstrap with access control on, and this token for the user root",
+            (o, v) => o with { AdminTokenFile = NotEmpty(v, "a file") }),
         Many("cluster.join", "peer addresses of stores to join", (o, v) =>
             o with { Join = [.. v.Select(SettingText.Address)] }),
         One("cluster.founding", "auto: an empty store bootstraps a single-store cluster; wait: it waits for init",
@@ -72,6 +76,8 @@ internal static class SettingTable
             o with { LogAsJson = SettingText.OneOf(v, "text", "json") == "json" }),
         One("logging.slowMs", "requests that take this long are logged with their stages; 0 = none",
             (o, v) => o with { SlowRequestMs = SettingText.Ms(v, 0, 600_000) }),
+        One("stop.quorumWaitMs", "longest wait during a shutdown until no region needs this store for its quorum",
+            (o, v) => o with { QuorumWaitMs = (int)SettingText.Ms(v, 0, 86_400_000) }),
         One("stop.drainMs", "longest wait for leader transfers during a shutdown",
             (o, v) => o with { DrainTimeoutMs = (int)SettingText.Ms(v, 0, 600_000) }),
         One("pipeline.inFlightMax", "requests in flight per stream",

@@ -1,0 +1,278 @@
+// Owns how a store comes to its cluster: by its data directory, by a bootstrap, or by joining.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Placement.Founding;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.Raft.V1;
+using Kv.Protocol.V1;
+using Kv.Server.Folder;
+using Kv.Server.Options;
+using Kv.Server.Peer;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Hosting;
+
+internal sealed class ClusterEntry : ISelfBootstrapListener
+{
+    /// <summary>
+    /// For so long after it has founded a cluster of its own, others that expect an older store here end it.
+    /// </summary>
+    private const int DoubtMs = 60_000;
+
+    private readonly ServerOptions _options;
+    private readonly DataFolder _folder;
+    private readonly StoreInfo _self;
+    private readonly FoundingCalls _calls;
+    private readonly Action<string> _onWaiting;
+    private readonly ILoggerFactory _loggers;
+    private readonly ILogger _log;
+    private readonly PumpGroup _foundingLoop;
+    private readonly PumpGroup _joinLoop;
+
+    private readonly TaskCompletionSource<IReadOnlyList<StoreInfo>> _mayServe =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private readonly TaskCompletionSource<StartException> _failed =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // When this process founded a cluster of its own, in ticks of the environment; 0 = it has not.
+    private long _foundedAlone;
+    private volatile bool _isInTheWay;
+    private string? _whyWaiting;
+
+    public ClusterEntry(
+        ServerOptions options, DataFolder folder, StoreInfo self, FoundingCalls calls, Action<string> onWaiting,
+        Action<Pump, Exception> onFailure, ILoggerFactory loggers)
+    {
+        _options = options;
+        _folder = folder;
+        _self = self;
+        _calls = calls;
+        _onWaiting = onWaiting;
+        _loggers = loggers;
+        _log = loggers.CreateLogger("server");
+        _foundingLoop = new PumpGroup(BootTimeProvider.Instance, onFailure);
+        _joinLoop = new PumpGroup(BootTimeProvider.Instance, onFailure);
+        Founding = NewFounding();
+    }
+
+    public FoundingPump Founding { get; }
+
+    /// <summary>Completes with the other stores that it has learned of, once the directory has its identity.</summary>
+    public Task<IReadOnlyList<StoreInfo>> MayServe => _mayServe.Task;
+
+    /// <summary>Completes when the process has to end, which can happen after it has begun to serve.</summary>
+    public Task<StartException> Rejected => _failed.Task;
+
+    /// <summary>An empty store with these settings never bootstraps.</summary>
+    private bool OnlyJoins => _options.Seeds.Count > 0 && !Founders.Include(_options);
+
+    /// <summary>Decides by what the directory holds, and then by the settings.</summary>
+    public void Start()
+    {
+        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        FoundingRecord founding = _folder.Meta.Load();
+        if (identity.RefusedAt == _options.PeerAddress)
+        {
+            _failed.TrySetResult(new StartException(ExitCode.Refused, identity.Refusal));
+        }
+        else if (HasCluster(identity, founding))
+        {
+            _mayServe.TrySetResult([.. founding.Founders]);
+        }
+        else if (founding.Step != FoundingStep.None)
+        {
+            OnWaiting($"the bootstrap of cluster {new ClusterId(founding.Plan.ClusterId)} is not decided yet");
+        }
+        else if (OnlyJoins)
+        {
+            OnClusterFound(_options.Seeds);
+        }
+        else if (_options.Founders.Count > 0)
+        {
+            OnWaiting($"waiting for the founders {string.Join(", ", _options.Founders)}");
+        }
+        else if (_options.WaitForInit)
+        {
+            OnWaiting("waiting for init: kvctl cluster init");
+        }
+        else
+        {
+            OnWaiting("bootstrapping a single-store cluster");
+            _ = FoundAloneAsync();
+        }
+
+        _foundingLoop.Add(Founding);
+        _foundingLoop.Start();
+    }
+
+    /// <summary>The founding loop stops first, since it may start the other.</summary>
+    public void Stop()
+    {
+        _foundingLoop.Stop();
+        _joinLoop.Stop();
+    }
+
+    /// <summary>Whoever starts it again must not get what bootstrapped itself in place of a lost directory.</summary>
+    public void RememberRejection(StartException end)
+    {
+        if (_isInTheWay && end.ExitCode == ExitCode.Refused)
+        {
+            // The bootstrap must not write the identity at the same time.
+            Stop();
+            IdentityRecord identity = _folder.Meta.LoadIdentity();
+            identity.RefusedAt = _options.PeerAddress;
+            identity.Refusal = end.Message;
+            _folder.Meta.SaveIdentity(identity);
+        }
+    }
+
+    public void OnWaiting(string why)
+    {
+        if (why != _whyWaiting)
+        {
+            _whyWaiting = why;
+            _onWaiting(why);
+        }
+    }
+
+    public void OnClusterFound(IReadOnlyList<string> seeds)
+    {
+        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        if (identity.JoinAttempt == 0)
+        {
+            identity.JoinAttempt = RandomSeed.Next();
+            _folder.Meta.SaveIdentity(identity);
+        }
+
+        string why = OnlyJoins && _options.Join.Count == 0 ? $", since {_options.PeerAddress} is no founder" : "";
+        OnWaiting($"joining through {string.Join(", ", seeds)}{why}");
+        _joinLoop.Add(new JoinPump(
+            _self, identity.JoinAttempt, seeds, _calls, BootTimeProvider.Instance, OnJoined,
+            _loggers.CreateLogger("join")));
+        _joinLoop.Start();
+    }
+
+    /// <summary>
+    /// A store of a cluster expects one of its own here, and this folder knows of no cluster: its folder was lost.
+    /// </summary>
+    public void OnStranger(Hello hello)
+    {
+        if (_options.Seeds.Count > 0)
+        {
+            // Placement may have told the others of this store before it has heard its own id. A founder joins instead.
+            if (hello.From is { PeerAddress.Length: > 0 } caller)
+            {
+                Founding.OnCalledBy(caller.PeerAddress);
+            }
+
+            return;
+        }
+
+        long foundedAlone = Volatile.Read(ref _foundedAlone);
+        bool isInDoubt = foundedAlone != 0 && Environment.TickCount64 - foundedAlone < DoubtMs;
+        Founding.OnInspect(reply =>
+        {
+            if (reply.Value?.ClusterId == hello.ClusterId)
+            {
+                // That cluster was founded with this store a moment ago.
+                return;
+            }
+
+            if (reply.Value is { ClusterId: 0 } || isInDoubt)
+            {
+                _isInTheWay |= isInDoubt;
+                _failed.TrySetResult(new StartException(
+                    ExitCode.Refused,
+                    $"cluster {new ClusterId(hello.ClusterId)} expects its store {hello.ToStoreId} at "
+                        + $"{_options.PeerAddress}, but {_folder.Display} {(isInDoubt ? "was" : "is")} empty: bring "
+                        + "the directory back, or start with --join and an empty one to take its place as a new "
+                        + "store"));
+            }
+        });
+    }
+
+    private static bool HasCluster(IdentityRecord identity, FoundingRecord founding) =>
+        founding.Step == FoundingStep.Committed || (identity.ClusterId != 0 && founding.Step == FoundingStep.None);
+
+    private FoundingPump NewFounding()
+    {
+        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        FoundingRecord founding = _folder.Meta.Load();
+        bool joined = identity.ClusterId != 0 && founding.Step == FoundingStep.None;
+        bool bootstraps = Founders.Include(_options) && !HasCluster(identity, founding);
+        var options = new FoundingOptions
+        {
+            Self = _self,
+            Instance = RandomSeed.Next(),
+            LeaseMs = (ulong)_options.Store.LeaseMs,
+            LeaseDriftMs = (ulong)_options.Store.LeaseDriftMs,
+            Joining = identity.ClusterId == 0 && OnlyJoins,
+            SelfBootstrap = bootstraps ? Founders.RequestOf(_options) : null,
+            ListenFirstMs = _options.ListenFirstMs,
+            JoinedClusterId = joined ? identity.ClusterId : 0,
+            JoinedStoreId = joined ? identity.StoreId : 0,
+        };
+        return new FoundingPump(
+            options,
+            _folder.Meta,
+            _calls,
+            BootTimeProvider.Instance,
+            new DeterministicRandom(RandomSeed.Next()),
+            record => _mayServe.TrySetResult([.. record.Founders]),
+            _loggers.CreateLogger("founding"),
+            this);
+    }
+
+    private async Task FoundAloneAsync(bool again = false)
+    {
+        if (again || _options.Engine != EngineKind.Memory)
+        {
+            await Task.WhenAny(Task.Delay(_options.ListenFirstMs), _failed.Task);
+        }
+
+        if (_failed.Task.IsCompleted || _mayServe.Task.IsCompleted)
+        {
+            return;
+        }
+
+        Volatile.Write(ref _foundedAlone, Environment.TickCount64);
+        var request = new InitRequest();
+        request.Founders.Add(_options.PeerAddress);
+        request.InitialSplitKeys.AddRange(
+            _options.InitialSplitKeys.Select(static key => ByteString.CopyFrom(key)));
+        Founding.InitUnlessAsked(request, reply =>
+        {
+            if (reply.Refusal is { } refusal)
+            {
+                _failed.TrySetResult(new StartException(ExitCode.Refused, refusal));
+            }
+            else if (reply.Value is null)
+            {
+                // Somebody founds a cluster with this store. If nothing comes of it, it is alone after all.
+                _log.LogInformation("not bootstrapping a single-store cluster yet: {Why}", reply.Failure);
+                Volatile.Write(ref _foundedAlone, 0);
+                _ = FoundAloneAsync(again: true);
+            }
+        });
+    }
+
+    private void OnJoined(FoundingReply<JoinResponse> reply)
+    {
+        if (reply.Value is not { } joined)
+        {
+            _failed.TrySetResult(
+                new StartException(ExitCode.Refused, $"the cluster rejects this store: {reply.Refusal}"));
+            return;
+        }
+
+        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        identity.ClusterId = joined.ClusterId;
+        identity.StoreId = joined.StoreId;
+        identity.LeaseMs = joined.LeaseMs;
+        identity.LeaseDriftMs = joined.LeaseDriftMs;
+        _folder.Meta.SaveJoined(identity, joined.ProtocolVersion, joined.Policy);
+        Founding.OnJoined(joined);
+        _mayServe.TrySetResult([.. joined.Stores]);
+    }
+}

@@ -1,0 +1,95 @@
+using Kv.Ctl.Playground;
+
+namespace Kv.Cluster.Tests.Founding;
+
+[Long]
+public sealed class SelfBootstrapTests
+{
+    [Fact]
+    public async Task Replacement_IsNotReady_UntilTheLostPeersAreRecreated()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 5);
+        await BootstrapAsync(cluster);
+        await KvctlAsync(cluster, "scheduler", "pause", "repair-peers");
+        await KvctlAsync(cluster, "scheduler", "pause", "balance-peers");
+
+        await cluster.KillAsync(0);
+        Directory.Delete(cluster.Stores[0].DataFolder, recursive: true);
+        cluster.Start(0);
+        await WaitForAsync(cluster.Stores[0], "readyz", "2 replicas of the store that it replaces");
+        await cluster.KillAsync(0);
+        cluster.Start(0);
+        await WaitForAsync(cluster.Stores[0], "readyz", "2 replicas of the store that it replaces");
+
+        // This one only adds capacity.
+        cluster.Start(3);
+        await cluster.Stores[3].WaitForReadyzAsync();
+        await KvctlAsync(cluster, "scheduler", "resume", "repair-peers");
+        await cluster.Stores[0].WaitForReadyzAsync();
+        await cluster.KillAsync(1);
+        await KvctlAsync(cluster, "put", "key", "value");
+    }
+
+    [Fact]
+    public async Task PeersThatAnUnsafeRecoveryGaveUp_AreAFault_AlsoAfterARestart()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3);
+        await BootstrapAsync(cluster);
+        LocalStoreProcess[] byId = [.. cluster.Stores.OrderBy(store => store.Addresses.Peer, StringComparer.Ordinal)];
+        await Task.WhenAll(byId[1..].Select(store => store.KillAsync(CancellationToken.None)));
+        await WaitForAsync(byId[0], "readyz", "no contact with any other store");
+
+        // It is rejected until the last leader has stepped down.
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(cluster.Seeds, ["unsafe", "recover", "--failed-stores", "2,3", "--yes"])
+                is { ExitCode: not 0 } rejected ? rejected.Error : null);
+
+        for (int start = 0; start < 2; start++)
+        {
+            await WaitForAsync(byId[0], "metrics", "kv_regions_under_replicated 2");
+            KvctlResult check = await Kvctl.RunAsync(cluster.Seeds, ["cluster", "check"]);
+            Assert.Equal(7, check.ExitCode);
+            Assert.Contains("have 1 of 3 replicas", check.Output);
+            await byId[0].KillAsync(CancellationToken.None);
+            byId[0].Start();
+        }
+    }
+
+    private static async Task BootstrapAsync(TestCluster cluster)
+    {
+        LocalStoreProcess[] founders = [.. cluster.Stores.Take(3)];
+        foreach (LocalStoreProcess store in cluster.Stores)
+        {
+            store.Variables["KV_CLUSTER_FOUNDERS"] = string.Join(',', founders.Select(one => one.Addresses.Peer));
+        }
+
+        Array.ForEach(founders, store => store.Start());
+        await Task.WhenAll(founders.Select(store => store.WaitForReadyzAsync()));
+        await KvctlAsync(cluster, "store", "list");
+    }
+
+    private static async Task KvctlAsync(TestCluster cluster, params string[] words)
+    {
+        KvctlResult result = await Kvctl.RunAsync(cluster.Seeds, words);
+        Assert.True(result.ExitCode == 0, result.Error);
+    }
+
+    private static async Task WaitForAsync(LocalStoreProcess store, string path, string text)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await Wait.UntilAsync(async () =>
+        {
+            try
+            {
+                using HttpResponseMessage response = await http.GetAsync($"http://{store.Addresses.Http}/{path}");
+                string body = await response.Content.ReadAsStringAsync();
+                Assert.False(text.Contains("replaces") && response.IsSuccessStatusCode, "it is ready too early");
+                return body.Contains(text, StringComparison.Ordinal) ? null : body;
+            }
+            catch (HttpRequestException e)
+            {
+                return e.Message;
+            }
+        });
+    }
+}
