@@ -10,7 +10,7 @@ x-store: &store
   cap_drop: [ALL]
   mem_limit: 1g
   command:
-    - --wait-init
+    - --set=cluster.founders=store1:7401,store2:7401,store3:7401
     - --listen-client=0.0.0.0:7400
     - --listen-peer=0.0.0.0:7401
     - --listen-http=0.0.0.0:7402
@@ -39,15 +39,6 @@ services:
       KV_ADVERTISE_PEER: store3:7401
       KV_ADVERTISE_HTTP: store3:7402
     volumes: ["store3:/var/lib/kvstore"]
-  bootstrap:
-    image: kvstore:0.4.0
-    pull_policy: never
-    restart: on-failure
-    depends_on: [store1, store2, store3]
-    entrypoint: [kvctl]
-    command: [cluster, init, --founders, "store1:7401,store2:7401,store3:7401"]
-    environment:
-      KVCTL_SEEDS: store1:7400,store2:7400,store3:7400
   prometheus:
     image: prom/prometheus:v3.5.0
     volumes:

@@ -36,6 +36,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Above stop.quorumWaitMs.
+      terminationGracePeriodSeconds: 3660
       securityContext:
         runAsNonRoot: true
         fsGroup: 7400
@@ -61,13 +63,15 @@ spec:
             - -ec
             - |
               export KV_LABELS="host=$HOST${ZONE:+,zone=$ZONE}"
-              # The first three pods wait for the bootstrap, and later ones join them.
-              [ "${POD##*-}" -lt 3 ] || export KV_CLUSTER_JOIN="$FOUNDERS"
-              exec kvserver --wait-init
+              [ ! -e /etc/kvstore/admin/token ] || export KV_CLUSTER_ADMINTOKENFILE=/etc/kvstore/admin/token
+              exec kvserver
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: kvstore.$(NAMESPACE).svc }
             - { name: FOUNDERS, value: "kvstore-0.$(DOMAIN):7401,kvstore-1.$(DOMAIN):7401,kvstore-2.$(DOMAIN):7401" }
+            - { name: KV_CLUSTER_FOUNDERS, value: $(FOUNDERS) }
+            # A rollout deletes the next pod even while another is not ready. That pod then serves until it can stop.
+            - { name: KV_STOP_QUORUMWAITMS, value: 60min }
             - { name: KVCTL_CA, value: /etc/kvstore/tls/ca.crt }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: HOST, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
@@ -109,47 +113,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/kvstore }
             - { name: tls, mountPath: /etc/kvstore/tls, readOnly: true }
+            - { name: admin, mountPath: /etc/kvstore/admin, readOnly: true }
       volumes:
         - { name: tls, secret: { secretName: kvstore-tls } }
+        - { name: admin, secret: { secretName: kvstore-admin, optional: true } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 20Gi }
----
-# Bootstraps the cluster. Running it again changes nothing.
-apiVersion: batch/v1
-kind: Job
-metadata: { name: kvstore-bootstrap }
-spec:
-  backoffLimit: 100
-  ttlSecondsAfterFinished: 600
-  template:
-    spec:
-      restartPolicy: OnFailure
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 7400
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      containers:
-        - name: kvctl
-          image: kvstore:0.4.0
-          command: [kvctl, cluster, init, --founders, $(FOUNDERS)]
-          env:
-            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: DOMAIN, value: kvstore.$(NAMESPACE).svc }
-            - { name: FOUNDERS, value: "kvstore-0.$(DOMAIN):7401,kvstore-1.$(DOMAIN):7401,kvstore-2.$(DOMAIN):7401" }
-            - { name: KVCTL_CA, value: /etc/kvstore/tls/ca.crt }
-            - { name: KVCTL_SEEDS, value: "kvstore-0.$(DOMAIN):7400" }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: tls, mountPath: /etc/kvstore/tls, readOnly: true }
-      volumes:
-        - { name: tls, secret: { secretName: kvstore-tls, items: [{ key: ca.crt, path: ca.crt }] } }

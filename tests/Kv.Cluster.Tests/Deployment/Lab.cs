@@ -22,7 +22,7 @@ internal sealed class Lab : IAsyncDisposable
         await lab._shell.TypeAsync($"exec {Unshare} bash --norc");
 
         // A failed command ends the shell, which must still end the wait for it.
-        await lab._shell.TypeAsync("trap 'for i in {1..99}; do echo \"exit code 1 -- $i --\"; done' EXIT");
+        await lab._shell.TypeAsync("trap 'for i in {1..9999}; do echo \"exit code 1 -- $i --\"; done' EXIT");
         await lab.RunAsync($"""
             source '{root}/tests/Kv.Cluster.Tests/Deployment/lab.sh'
             mkdir artifacts; ln -s '{root}/artifacts/native' artifacts/; ln -s '{root}/config' .

@@ -62,6 +62,25 @@ add_container() {
   mount_kernel "$root"
 }
 
+# Kubernetes without nodes, on the lab's own loopback.
+start_control_plane() {
+  openssl genrsa -out accounts.key 2048
+  echo secret,admin,1,system:masters >users
+  export KUBECONFIG=$PWD/kubeconfig KUBECACHEDIR=$PWD/cache
+  kubectl config set-cluster lab --server https://127.0.0.1:6443 --insecure-skip-tls-verify
+  kubectl config set-credentials lab --token secret
+  kubectl config set-context lab --cluster lab --user lab
+  kubectl config use-context lab
+  etcd --data-dir /run/etcd &>etcd.log &
+  kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 127.0.0.1 \
+    --cert-dir . --endpoint-reconciler-type none --token-auth-file users --service-account-issuer lab \
+    --service-account-key-file accounts.key --service-account-signing-key-file accounts.key &>api.log &
+  eventually kubectl get --raw /readyz &>/dev/null
+  kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 \
+    --controllers statefulset,disruption,serviceaccount,pvc-protection &>controllers.log &
+  eventually kubectl get serviceaccount default &>/dev/null
+}
+
 eventually() {
   until "$@"; do sleep 0.2; done
 }

@@ -1,0 +1,152 @@
+using k8s;
+using k8s.Models;
+using Kv.Cluster.Tests.Monitoring;
+using Kv.Cluster.Tests.Packages;
+
+namespace Kv.Cluster.Tests.Deployment;
+
+/// <summary>The tasks of docs/containers.md, against the real API server and controllers, under load.</summary>
+[Long]
+public sealed class KubernetesTests : IAsyncLifetime
+{
+    private const string Apply = "kubectl apply -f config/kubernetes/kvstore.yaml";
+
+    private static readonly string[] Pods = [.. Enumerable.Range(0, 4).Select(n => $"kvstore-{n}.kvstore.default.svc")];
+    private static readonly string Install = string.Concat(FirstTenMinutesTests.Blocks("docs/containers.md", "bash"));
+
+    private Lab _lab = null!;
+    private Kubelet _kubelet = null!;
+    private bool _isLoaded;
+
+    public async ValueTask InitializeAsync()
+    {
+        string tools = $"{Programs.RepositoryRoot}/artifacts/tools/kubernetes/bin";
+        Tools.Require(Directory.Exists(tools) ? [] : ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"]);
+        _lab = await ContainerImage.StartAsync(Pods);
+        _kubelet = new Kubelet(_lab);
+        await _lab.RunAsync($"""
+            PATH='{tools}':$PATH
+            echo 127.0.0.1 localhost | cat - /run/image/etc/hosts >/run/hosts; mount --bind /run/hosts /etc/hosts
+            start_control_plane
+            """);
+    }
+
+    public ValueTask DisposeAsync() => _lab?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    [Fact]
+    public async Task EveryTask_KeepsTheQuorum_AndFailsNoWrite()
+    {
+        await RunAndSettleAsync(Install + "export KVCTL_TOKEN_FILE=root.token");
+        await StartLoadAsync();
+        Assert.Contains("access denied", await _lab.RunAsync("env -u KVCTL_TOKEN_FILE kvctl get a || true"));
+        Assert.Contains("zone=zone-1", await _lab.RunAsync("kvctl store show 2"));
+        await RunAndSettleAsync($"kubectl delete secret kvstore-admin; {Apply}");
+
+        await RunAndSettleAsync("kubectl scale statefulset kvstore --replicas 4");
+        string added = await _lab.RunAsync("kvctl store list | awk '/kvstore-3/ { print $1 }'");
+        await RunAndSettleAsync($"kvctl store drain {added} --wait; kubectl scale statefulset kvstore --replicas 3");
+        await _lab.RunAsync($"kubectl delete pvc data-kvstore-3; eventually kvctl store remove {added}");
+
+        await _lab.RunAsync(Evict(1));
+        Assert.Contains("disruption budget", await _lab.RunAsync($"{Evict(2)} || true"));
+        await RunAndSettleAsync("");
+
+        await LoseAVolumeAndUpgradeAsync();
+        await CheckLoadAsync();
+    }
+
+    [Fact]
+    public async Task Manifests_ApplyOverThoseOfTheLastRelease()
+    {
+        string old = await Tools.RunAsync("git", "show", "025ddb8:config/kubernetes/kvstore.yaml");
+        V1Job job = KubernetesYaml.LoadAllFromString(old).OfType<V1Job>().Single();
+        await RunAndSettleAsync($"""
+            {Install.Replace(Apply, "")}
+            kubectl apply -f - <<'END'
+            {old}
+            END
+            eventually {Kubelet.CommandOf(job.Spec.Template.Spec.Containers.Single(), 4)} &>job.log &
+            """);
+        await StartLoadAsync();
+
+        await RunAndSettleAsync(Apply);
+
+        await CheckLoadAsync();
+        Assert.Contains("access control is not on", await _lab.RunAsync("cat kvstore-0.log"));
+    }
+
+    private static string Evict(int pod) =>
+        $"kubectl create --raw /api/v1/namespaces/default/pods/kvstore-{pod}/eviction -f - <<<"
+        + $$"""'{ "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": "kvstore-{{pod}}" } }'""";
+
+    /// <summary>The rollout deletes pod 2 before pod 0 has a volume again.</summary>
+    private async Task LoseAVolumeAndUpgradeAsync()
+    {
+        _kubelet.IsPaused = true;
+        await _kubelet.LoseVolumeAsync(0);
+        await _lab.RunAsync("""
+            kubectl delete pvc data-kvstore-0 --wait=false
+            kubectl delete pod kvstore-0 --wait=false
+            kubectl set image statefulset kvstore kvserver=kvstore:next
+            # Some versions of the controller would wait.
+            kubectl delete pod kvstore-2 --wait=false
+            """);
+        await Wait.UntilAsync(async () =>
+        {
+            await SyncAsync();
+            string log = await _lab.RunAsync("cat kvstore-2.log");
+            return log.Contains("the stop waits", StringComparison.Ordinal) ? null : log;
+        });
+        _kubelet.IsPaused = false;
+        await RunAndSettleAsync("");
+    }
+
+    private async Task<bool> SyncAsync()
+    {
+        await Task.Delay(500, TestContext.Current.CancellationToken);
+        bool areReady = await _kubelet.SyncAsync();
+        if (_isLoaded)
+        {
+            Assert.True(_kubelet.RunningCount >= 2);
+            Assert.DoesNotContain("no-quorum", await _lab.RunAsync("kvctl cluster check || true"));
+        }
+
+        return areReady;
+    }
+
+    private async Task RunAndSettleAsync(string commands)
+    {
+        await _lab.RunAsync(commands);
+        await Wait.UntilAsync(async () =>
+        {
+            bool areReady = await SyncAsync();
+            V1StatefulSet set = await _kubelet.GetAsync<V1StatefulSet>("statefulset kvstore");
+            int?[] counts = [_kubelet.RunningCount, set.Status.UpdatedReplicas, set.Status.ReadyReplicas];
+            bool isSettled = areReady && set.Status.ObservedGeneration == set.Generation()
+                && counts.All(count => count == set.Spec.Replicas);
+            return isSettled ? null : await _lab.RunAsync("tail -n 4 controllers.log kvstore-*.log || true");
+        });
+    }
+
+    private async Task StartLoadAsync()
+    {
+        await _lab.RunAsync($"""
+            export KVCTL_CA=certs/ca.crt KVCTL_SEEDS={string.Join(',', Pods[..3].Select(pod => $"{pod}:7400"))}
+            for key in b c d; do kvctl region split --key $key; done
+            count=0
+            until [ -e stop ]; do
+              for key in a b c d; do kvctl put $key$((++count)) value || echo failed >&2; echo >>sent; done
+              sleep 0.2
+            done >/dev/null 2>failures &
+            load=$!
+            """);
+        _isLoaded = true;
+    }
+
+    private async Task CheckLoadAsync()
+    {
+        Assert.Equal("", await _lab.RunAsync("touch stop; wait $load || true; cat failures"));
+        Assert.Equal(await _lab.RunAsync("wc -l <sent"), await _lab.RunAsync("kvctl export - 2>/dev/null | wc -l"));
+        await _lab.RunAsync("eventually kvctl cluster check");
+    }
+}
