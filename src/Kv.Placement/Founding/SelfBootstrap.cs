@@ -69,10 +69,10 @@ internal sealed class SelfBootstrap(
             peers.Inspect(address, reply => post(() =>
             {
                 round.Replies[address] = reply;
-                if (reply.Value is { ClusterId: not 0, Undecided: false } member)
+                if (reply.Value is { ClusterId: not 0, Undecided: false } other)
                 {
                     OnClusterAt(address);
-                    CommitIfPreparedFor(member.ClusterId);
+                    CommitIfPreparedFor(other.ClusterId);
                 }
             }));
         }

@@ -216,6 +216,7 @@ public sealed class WriteOperation : RegionOperation
     internal override void Fill(RegionCall call, Request request)
     {
         var command = new WriteCommand { Identity = call.Identify(), FirstIndex = _isPlain ? 0 : (uint)call.First };
+        command.Mutations.Capacity = call.MutationCount;
         for (int i = 0; i < call.MutationCount; i++)
         {
             command.Mutations.Add(_mutations[call.First + i]);
