@@ -133,7 +133,7 @@ public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
         var keys = WatchRequest.Parser.ParseJson("""{"startKey": "c2hvcC8=", "endKey": "c2hvcDA="}""");
         Metadata headers = [new("authorization", "Bearer " + File.ReadAllText(_folder["cart.token"]).Trim())];
         await using KvMirror mirror = await cart.MirrorAsync("shop/", cancellationToken: Token);
-        List<Task> ends = [Assert.ThrowsAsync<KvAccessDeniedException>(() => mirror.Completion)];
+        List<Task> ends = [Wait.UntilAsync(() => mirror.Failure is KvAccessDeniedException)];
         List<GrpcChannel> channels = [.. cluster.Seeds.Select(seed => GrpcChannel.To(seed, new()))];
         foreach (GrpcChannel channel in channels)
         {
