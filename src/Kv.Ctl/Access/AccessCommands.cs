@@ -66,8 +66,20 @@ internal static class AccessCommands
             ParseResult parsed = context.Parsed;
             var policy = new Policy(response.Policy);
             AccessUser user = new PolicyEdit(parsed, response.Policy).User(parsed.GetRequiredValue(name));
-            var need = Need.Of(RoleCommands.GrantOf(Actions[parsed.GetRequiredValue(action)], range.Range(parsed)));
-            if (need.Key is not null && parsed.GetResult(key) is { Tokens.Count: > 0 })
+            AccessGrant asked = RoleCommands.GrantOf(Actions[parsed.GetRequiredValue(action)], range.Range(parsed));
+            var need = Need.Of(asked);
+            bool hasKey = parsed.GetResult(key) is { Tokens.Count: > 0 };
+            bool hasRange = asked.StartKey.Length + asked.EndKey.Length > 0;
+            if (need.Key is null && (hasKey || hasRange))
+            {
+                context.Warn($"the keys have no effect: {need} is on the cluster");
+            }
+            else if (hasKey && hasRange)
+            {
+                context.Warn("the range has no effect beside a key");
+            }
+
+            if (need.Key is not null && hasKey)
             {
                 need = new Need(need.Right, ByteString.CopyFrom(parsed.GetRequiredValue(key)));
             }
@@ -91,7 +103,7 @@ internal static class AccessCommands
         };
         runner.Attach(command, (context, cancellationToken) =>
         {
-            AccessPolicy wanted = PolicyFile.Read(context.Parsed.GetRequiredValue(file));
+            AccessPolicy wanted = PolicyFile.Read(context.Parsed.GetRequiredValue(file), context.Warn);
             return PolicyEdit.RunAsync(context, Replace, cancellationToken);
 
             void Replace(PolicyEdit edit)

@@ -15,6 +15,7 @@ internal sealed class PolicyEdit(ParseResult parsed, AccessPolicy policy)
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
+    private readonly List<string> _warnings = [];
     private string? _token;
 
     public ParseResult Parsed => parsed;
@@ -51,6 +52,7 @@ internal sealed class PolicyEdit(ParseResult parsed, AccessPolicy policy)
             change(edit);
             if (await admin.SetPolicyAsync(edit.Request, cancellationToken) is { Change: { } made } response)
             {
+                edit._warnings.ForEach(context.Warn);
                 Print(context, edit._token, new Report()
                     .Fact("policy version", "version", Cell.Id(made.Version))
                     .Fact(edit.Request.DryRun ? "would change" : "changed", "changes", Cell.OfOrNone(made.Summary)));
@@ -73,6 +75,15 @@ internal sealed class PolicyEdit(ParseResult parsed, AccessPolicy policy)
         else
         {
             context.Print(token is null ? report : report.Fact("token (shown once)", "token", Cell.Of(token)));
+        }
+    }
+
+    /// <summary>The warning is printed once the change is made.</summary>
+    public void WarnIf(bool applies, string warning)
+    {
+        if (applies)
+        {
+            _warnings.Add(warning);
         }
     }
 

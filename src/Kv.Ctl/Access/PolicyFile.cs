@@ -26,36 +26,85 @@ internal static partial class PolicyFile
                 [.. user.Roles], [.. user.Certificates], user.RequestsPerSecond, user.BytesPerSecond, user.Watches))),
         new Json(new(Json.Default.Options) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }).Content);
 
-    public static AccessPolicy Read(string path)
+    public static AccessPolicy Read(string path, Action<string>? warn = null)
     {
+        bool isManifest = false;
         try
         {
-            var root = JsonElement.Parse(TextFile.ReadAll(path, BytesMax), Lenient);
-            if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("kvstore_backup", out _)
-                && !root.TryGetProperty("access", out root))
+            byte[] text = TextFile.ReadAll(path, BytesMax);
+            var root = JsonElement.Parse(text, Lenient);
+            isManifest = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("kvstore_backup", out _);
+            if (isManifest && !root.TryGetProperty("access", out root))
             {
                 throw new FormatException("the backup holds no users");
             }
 
-            Content content = Given(root.Deserialize(Json.Default.Content));
+            // Only the text itself has the lines that an editor shows.
+            Content content = Given(isManifest
+                ? root.Deserialize(Json.Default.Content)
+                : JsonSerializer.Deserialize(text, Json.Default.Content));
             return new AccessPolicy
             {
-                Roles = { content.Roles.Select(static one => Of(one.Key, Given(one.Value))) },
+                Roles = { content.Roles.Select(one => Of(one.Key, Given(one.Value), warn)) },
                 Users = { content.Users.Select(static one => Of(one.Key, Given(one.Value))) },
             };
         }
-        catch (Exception e) when (
-            e is JsonException or FormatException or InvalidDataException or InvalidOperationException)
+        catch (JsonException e)
         {
-            string why = e.Message.Replace($"{typeof(PolicyFile)}+", "", StringComparison.Ordinal);
-            throw CtlException.Usage($"{path} is no policy file: {why}");
+            string line = isManifest || e.LineNumber is null ? "" : $"line {e.LineNumber + 1}: ";
+            throw CtlException.Usage($"{path} is no policy file: {line}{CauseOf(e)}");
         }
+        catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException)
+        {
+            throw CtlException.Usage($"{path} is no policy file: {e.Message}");
+        }
+    }
+
+    /// <summary>The library names the enclosing .NET type instead of the value that it needs.</summary>
+    private static string CauseOf(JsonException error)
+    {
+        if (!error.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal))
+        {
+            return error.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0]
+                .Replace($"{typeof(PolicyFile)}+", "", StringComparison.Ordinal);
+        }
+
+        string needed = error.Path?.ToLowerInvariant().Split('.', '[') switch
+        {
+            { Length: <= 3 } or [.., "grants", _] => "an object",
+            [.., "requests_per_second" or "bytes_per_second" or "watches"] => "an integer from 0, without quotes",
+            [.., "audit"] => "true or false",
+            [.., "grants" or "roles" or "certificates"] => "an array",
+            _ => "a string",
+        };
+        return $"{error.Path} needs {needed}";
     }
 
     private static T Given<T>(T? value) => value ?? throw new FormatException("null stands where a value is needed");
 
-    private static AccessRole Of(string name, Role role) =>
-        new() { Name = name, Audit = role.Audit, Grants = { role.Grants.Select(static one => Of(Given(one))) } };
+    private static AccessRole Of(string name, Role role, Action<string>? warn)
+    {
+        var result = new AccessRole { Name = name, Audit = role.Audit };
+        foreach (Grant? grant in role.Grants)
+        {
+            try
+            {
+                result.Grants.Add(Of(Given(grant)));
+            }
+            catch (FormatException e)
+            {
+                throw new FormatException($"grant {result.Grants.Count + 1} of role {name}: {e.Message}", e);
+            }
+
+            if (grant is { Start: null, End: not null } or { Start: not null, End: null })
+            {
+                warn?.Invoke($"a grant lacks its start or its end, so role {name} gets {Need.Of(result.Grants[^1])}; "
+                    + "write \"\" for an open bound");
+            }
+        }
+
+        return result;
+    }
 
     private static AccessUser Of(string name, User user) => new()
     {

@@ -25,7 +25,7 @@ internal static class RoleCommands
             PolicyEdit.Editing(
                 runner,
                 new("audit", "Logs the permitted data requests too.") { name, state.AcceptOnlyFromAmong("on", "off") },
-                edit => edit.Role(edit.Parsed.GetRequiredValue(name)).Audit = edit.Parsed.GetValue(state) == "on"),
+                edit => SetAudit(edit, edit.Parsed.GetRequiredValue(name), edit.Parsed.GetValue(state) == "on")),
             PolicyEdit.Editing(runner, new("remove", "Removes a role, also from its users.") { name }, edit =>
             {
                 AccessRole role = edit.Role(edit.Parsed.GetRequiredValue(name));
@@ -63,13 +63,25 @@ internal static class RoleCommands
                 throw CtlException.Usage("name the keys by one of --prefix, --start and --end, or --all");
             }
 
+            edit.WarnIf(
+                !Need.IsOnKeys(grant.Right) && edit.Parsed.GetValue(all),
+                $"--all has no effect: {Need.Of(grant)} is on the cluster, not on keys");
             change(edit, edit.Parsed.GetRequiredValue(name), grant);
         });
+    }
+
+    private static void SetAudit(PolicyEdit edit, string name, bool isOn)
+    {
+        edit.Role(name).Audit = isOn;
+        edit.WarnIf(isOn && edit.Policy.Mode == AccessMode.Off, "no request is logged while the access mode is off");
     }
 
     private static void Grant(PolicyEdit edit, string name, AccessGrant grant)
     {
         AccessRole role = edit.Role(name, creates: true);
+        edit.WarnIf(
+            grant.StartKey.IsEmpty != grant.EndKey.IsEmpty,
+            $"the range has only one bound, so role {name} gets {Need.Of(grant)}");
         role.Grants.Add(role.Grants.Contains(grant) ? [] : [grant]);
     }
 

@@ -86,16 +86,28 @@ internal sealed class UserCommands
     private void Add(PolicyEdit edit, AccessUser user)
     {
         edit.Policy.Users.Add(user);
-        Grant(edit, user);
+        AddRolesAndCertificates(edit, user);
         if (user is { Certificates: [], Name: not Policy.Anonymous })
         {
             Issue(edit, user);
         }
+
+        edit.WarnIf(
+            user.Tokens.Count == 0 && edit.Parsed.GetValue(_ttl) is not null,
+            "--ttl has no effect: the user gets no token, and its access does not expire");
     }
 
     private void Issue(PolicyEdit edit, AccessUser user) => edit.IssueToken(user, edit.Parsed.GetValue(_ttl));
 
     private void Grant(PolicyEdit edit, AccessUser user)
+    {
+        edit.WarnIf(
+            edit.Parsed.GetValue(_roles) is [] && edit.Parsed.GetValue(_certificates) is [],
+            "nothing was granted: name a --role or a --certificate");
+        AddRolesAndCertificates(edit, user);
+    }
+
+    private void AddRolesAndCertificates(PolicyEdit edit, AccessUser user)
     {
         user.Roles.Add([.. edit.Parsed.GetValue(_roles)!.Except(user.Roles)]);
         user.Certificates.Add([.. edit.Parsed.GetValue(_certificates)!.Except(user.Certificates)]);
@@ -124,6 +136,10 @@ internal sealed class UserCommands
 
     private void SetLimits(PolicyEdit edit, AccessUser user)
     {
+        edit.WarnIf(
+            (edit.Parsed.GetValue(_requests) ?? edit.Parsed.GetValue(_bytes) ?? edit.Parsed.GetValue(_watches)) is null,
+            "no limit was changed: name --requests, --bytes or --watches");
+        edit.WarnIf(edit.Policy.Mode != AccessMode.On, "limits have no effect until the access mode is on");
         user.RequestsPerSecond = (ulong?)edit.Parsed.GetValue(_requests) ?? user.RequestsPerSecond;
         user.BytesPerSecond = (ulong?)edit.Parsed.GetValue(_bytes) ?? user.BytesPerSecond;
         user.Watches = uint.CreateSaturating(edit.Parsed.GetValue(_watches) ?? user.Watches);

@@ -38,6 +38,8 @@ internal sealed record CommandContext(
             return await store.UnsafeSurveyAsync(cancellationToken);
         });
 
+    public void Warn(string text) => Environment.Error.WriteLine($"kvctl: warning: {CtlFailures.OneLine(text)}");
+
     public void Print(Report report) =>
         ReportPrinter.Print(report, Format, Environment.Output, Environment.IsOutputTerminal);
 

@@ -1,0 +1,42 @@
+using Kv.Ctl.Access;
+
+namespace Kv.Ctl.Tests;
+
+public sealed class PolicyFileTests : IDisposable
+{
+    private readonly string _file = Path.GetTempFileName();
+
+    public void Dispose() => File.Delete(_file);
+
+    [Theory]
+    [InlineData("", "'a': {'watches': '5'}", "line 3: $.users.a.watches needs an integer")]
+    [InlineData("", "'a': {'roles': 'r'}", "line 3: $.users.a.roles needs an array")]
+    [InlineData("", "'a': {'roles': [1]}", "line 3: $.users.a.roles[0] needs a string")]
+    [InlineData("", "'a': {'rolls': []}", "line 3: The JSON property 'rolls'")]
+    [InlineData("", "'a' {}", "line 3: '{' is invalid")]
+    [InlineData("'r': {'grants': ['read']}", "", "line 2: $.roles.r.grants[0] needs an object")]
+    [InlineData("'r': {'grants': [{'right': 'reed'}]}", "", "grant 1 of role r: 'reed' is not one of")]
+    public void Error_NamesItsCauseAndItsPlace(string roles, string users, string expected)
+    {
+        string message = Assert.Throws<CtlException>(() => WarningsOf(roles, users)).Message;
+
+        Assert.Contains(expected, message);
+        Assert.DoesNotContain("LineNumber", message);
+    }
+
+    [Theory]
+    [InlineData("'start': 'p'", 1)]
+    [InlineData("'end': 'p'", 1)]
+    [InlineData("'start': 'p', 'end': ''", 0)]
+    [InlineData("'prefix': 'p'", 0)]
+    public void ForgottenBound_GetsAWarning(string keys, int count) =>
+        Assert.Equal(count, WarningsOf($"'r': {{'grants': [{{'right': 'write', {keys}}}]}}", "").Count);
+
+    private List<string> WarningsOf(string roles, string users)
+    {
+        File.WriteAllText(_file, $"// policy\n{{'roles': {{{roles}}},\n'users': {{{users}}}}}".Replace('\'', '"'));
+        var warnings = new List<string>();
+        PolicyFile.Read(_file, warnings.Add);
+        return warnings;
+    }
+}
