@@ -44,6 +44,13 @@ internal static class CtlCommandLine
 
         try
         {
+            if (parsed is { Action: HelpAction, CommandResult.Command: RootCommand })
+            {
+                RootHelp.Write(parsed, environment.Output);
+                await environment.Output.FlushAsync(CancellationToken.None);
+                return ExitCode.Success;
+            }
+
             int exitCode = await parsed.InvokeAsync(
                 new InvocationConfiguration
                 {
@@ -72,7 +79,7 @@ internal static class CtlCommandLine
 
             Keys and values are text, 0x… (hexadecimal), b64:… (base64), or text:… for text that looks like these.
             Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no such key (get, exists),
-            4 outcome not known, 5 not as expected (--expect-…), 6 corrupt (… verify),
+            4 outcome not known, 5 a condition failed or a lock is held, 6 corrupt (… verify),
             7 unhealthy (cluster check, store can-stop), 130 stopped.
             """);
         for (int i = 0; i < root.Options.Count; i++)
