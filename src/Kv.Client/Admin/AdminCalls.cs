@@ -282,6 +282,11 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         AdminFailure failure = failures.FindLast(item => !item.IsPassing)
             ?? failures.FindLast(item => item.IsSilence)
             ?? failures[^1];
+        if (failure.IsPassing && failures.Exists(static item => item.IsUnadmitted))
+        {
+            return new KvUnavailableException($"no store admits the call {call}: {Describe(failures)}", failure.Cause);
+        }
+
         if (failure.IsPassing && failures.Exists(item => item.IsRedirect || item.IsUnknown))
         {
             return AdminMethods.AsksLeader(call)

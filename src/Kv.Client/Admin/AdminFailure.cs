@@ -22,6 +22,9 @@ internal sealed record AdminFailure(string Address, RpcException Cause, bool IsR
     public bool IsUnknown => Cause.StatusCode == StatusCode.Unavailable
         && Cause.Trailers.GetText(AdminCalls.LeaderAddressTrailer) is { Length: 0 };
 
+    /// <summary>Whether the store cannot check the caller's credentials now, whoever leads.</summary>
+    public bool IsUnadmitted => IsUnknown && Cause.Trailers.GetText("kv-error") is not null;
+
     /// <summary>Whether the store has surely begun nothing.</summary>
     public bool IsNotTaken => IsRedirect || IsUnknown || IsUnsent;
 
