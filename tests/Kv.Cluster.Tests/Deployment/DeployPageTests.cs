@@ -20,6 +20,12 @@ public sealed class DeployPageTests
         }
 
         Assert.Contains("hello", await lab.RunAsync("kvctl get greeting"));
+        foreach (string job in (string[])["prometheus", "backup"])
+        {
+            Assert.Contains($"user {job} lacks the right write", await lab.RunAsync(
+                $"kvctl put a b --cert certs/{job}.crt --key certs/{job}.key || true"));
+        }
+
         await lab.RunAsync("""
             scraped() { curl -s 127.0.0.1:9099/api/v1/query -d 'query=sum(kv_ready)' | grep '"3"'; }
             shown() {
