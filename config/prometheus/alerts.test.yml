@@ -24,6 +24,7 @@ tests:
       - { series: 'kv_memory_resident_bytes{job="kvstore"}', values: 99x30 }
       - { series: 'kv_memory_budget_bytes{job="kvstore"}', values: 100x30 }
       - { series: 'kv_tls_certificate_expiry_seconds{job="kvstore"}', values: 86400x30 }
+      - { series: 'kv_audit_failing{job="kvstore"}', values: 1x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 0m
@@ -49,6 +50,7 @@ tests:
           - { labels: '{alertname="KvWriteStalls"}', value: 1 }
           - { labels: '{alertname="KvMemory"}', value: 1 }
           - { labels: '{alertname="KvCertificateExpiry"}', value: 1 }
+          - { labels: '{alertname="KvAuditFailing"}', value: 1 }
   - name: a busy, healthy store
     interval: 1m
     input_series:
@@ -72,6 +74,7 @@ tests:
       - { series: 'kv_memory_resident_bytes{job="kvstore"}', values: 80x30 }
       - { series: 'kv_memory_budget_bytes{job="kvstore"}', values: 100x30 }
       - { series: 'kv_tls_certificate_expiry_seconds{job="kvstore"}', values: 8640000x30 }
+      - { series: 'kv_audit_failing{job="kvstore"}', values: 0x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m

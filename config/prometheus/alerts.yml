@@ -109,3 +109,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a certificate that expires within 14 days"
           runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvcertificateexpiry
+      - alert: KvAuditFailing
+        expr: kv_audit_failing > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log"
+          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvauditfailing

@@ -65,7 +65,8 @@ internal static partial class Program
         }
         catch (StartException e)
         {
-            Console.Error.WriteLine($"kvserver: {e.Message}");
+            string priority = Journal.IsStandardError() ? Journal.PrefixOf(LogLevel.Critical) : "";
+            Console.Error.WriteLine($"{priority}kvserver: {e.Message}");
             exitCode = e.ExitCode;
         }
 
@@ -93,7 +94,11 @@ internal static partial class Program
         using var output = new LogOutput(Console.Error);
         using var loggers = LoggerFactory.Create(builder => builder
             .SetMinimumLevel(LogLevel.Trace)
-            .AddProvider(new StderrLoggerProvider(output, LogLevel.Trace, options.LogAsJson, TimeProvider.System)));
+            .AddProvider(new StderrLoggerProvider(output, LogLevel.Trace, options.LogAsJson, TimeProvider.System)
+            {
+                IsJournal = Journal.IsStandardError(),
+            }));
+        using var reload = new ReloadSignal();
         using var stop = new CancellationTokenSource();
         StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
         using PosixSignalRegistration term =
@@ -104,7 +109,7 @@ internal static partial class Program
         {
             IDisposable? traces = TraceExport.Start(options, loggers.CreateLogger("server"));
             int code = await ServerProcess.RunAsync(
-                options with { OnState = SystemdState.Report }, loggers, limit.Note, stop.Token);
+                options with { OnState = SystemdState.Report, Reload = reload }, loggers, limit.Note, stop.Token);
             if (code == ExitCode.Stopped)
             {
                 // A store that has failed must not wait for a collector.

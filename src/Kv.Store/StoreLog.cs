@@ -97,6 +97,9 @@ internal static partial class StoreLog
     [LoggerMessage(2025, LogLevel.Information, "region {Region}: a client asks to delete all its keys")]
     public static partial void RegionCleared(ILogger logger, ulong region);
 
+    [LoggerMessage(2040, LogLevel.Information, "{Caller} asks to delete the range {Range}")]
+    public static partial void RangeDelete(ILogger logger, string caller, string range);
+
     [LoggerMessage(2013, LogLevel.Information, "operator {Operator}, region {Region}: rejected: {Why}")]
     public static partial void OrderRefused(ILogger logger, ulong @operator, ulong region, string why);
 }

@@ -39,6 +39,7 @@ internal static class ClientTraces
             ?.SetTag("kv.store.address", address).SetTag("kv.region.id", (long)request.RegionId);
         Activity.Current = current;
         request.Traceparent = (call.Attempt ?? operation).Id ?? "";
+        request.Tracestate = operation.TraceStateString ?? "";
     }
 
     /// <summary>Ends the call's attempt; a null <paramref name="response"/> means that none came.</summary>

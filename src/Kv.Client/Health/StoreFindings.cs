@@ -49,6 +49,15 @@ internal sealed class StoreFindings(ClusterSurvey survey)
             yield return Warn("store-not-ready", $"store {id} is not ready: {answer.NotReady}", "", id);
         }
 
+        if (answer is { AuditFailure.Length: > 0 })
+        {
+            yield return Warn(
+                "audit-failing",
+                $"store {id} cannot write its audit log: {answer.AuditFailure}",
+                "make the file of access.auditFile writable",
+                id);
+        }
+
         if (answer is { DiskCrowded: true })
         {
             yield return answer.DiskFull

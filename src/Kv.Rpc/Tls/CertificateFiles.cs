@@ -49,6 +49,16 @@ public sealed class CertificateFiles
     /// <summary>The same with its intermediate certificates.</summary>
     public SslStreamCertificateContext? Context => Current().Context;
 
+    /// <summary>Reads the files now, and logs a failure even if it is known.</summary>
+    public void Reload()
+    {
+        lock (_lock)
+        {
+            _said = null;
+            Refresh();
+        }
+    }
+
     private Content Current()
     {
         if (_clock.GetElapsedTime(Volatile.Read(ref _lookedAt)) >= Period && _lock.TryEnter())

@@ -24,7 +24,10 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
     private List<(DateTimeOffset At, AuditEvent Event, int Count)> _waiting = [];
     private long _windowBegan = clock.GetTimestamp();
     private long _dropped;
-    private bool _hasFailed;
+    private volatile string? _failure;
+
+    /// <summary>Why the last write failed; null = it did not. Each flush tries again.</summary>
+    public string? Failure => _failure;
 
     public void Add(AuditEvent one)
     {
@@ -68,13 +71,14 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
             if (lines.Count + dropped > 0)
             {
                 Append(lines, dropped);
-                _hasFailed = false;
+                _failure = null;
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Log(_hasFailed ? LogLevel.Debug : LogLevel.Error, "the audit log cannot be written: {Why}", e.Message);
-            _hasFailed = true;
+            LogLevel level = _failure is null ? LogLevel.Error : LogLevel.Debug;
+            log.Log(level, "the audit log cannot be written: {Why}", e.Message);
+            _failure = e.Message;
             lock (_lock)
             {
                 _dropped += dropped + lines.Count;

@@ -48,6 +48,9 @@ internal sealed class StoreAccess : IAsyncDisposable
 
     public LocalPolicy Policy { get; }
 
+    /// <inheritdoc cref="AuditLog.Failure"/>
+    public string? AuditFailure => _audit?.Failure;
+
     /// <summary>Before the first policy it only says that a store calls.</summary>
     public string Token() => Policy.Current.Message.StoreToken is { Length: > 0 } token ? token : Tokens.StorePrefix;
 

@@ -18,7 +18,7 @@ namespace Kv.Server.Client;
 
 internal sealed class AdminService(
     ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness,
-    StoreDiagnostics diagnostics, bool isExposed)
+    StoreDiagnostics diagnostics, Func<string?> auditFailure)
     : Protocol.V1.Admin.AdminBase
 {
     public const string LeaderTrailer = "kv-leader-address";
@@ -83,7 +83,7 @@ internal sealed class AdminService(
 
     public override Task<InitResponse> Init(InitRequest request, ServerCallContext context)
     {
-        if (request.Admin.Length > 0 && isExposed)
+        if (request.Admin.Length > 0 && options.IsExposed)
         {
             throw Refusal.Of(StatusCode.FailedPrecondition, AccessService.Exposed);
         }
@@ -258,6 +258,7 @@ internal sealed class AdminService(
         Serving().Store.Survey(source.SetResult);
         UnsafeSurveyResponse survey = await source.Task.WaitAsync(context.CancellationToken);
         survey.NotReady = readiness.WhyNot ?? "";
+        survey.AuditFailure = auditFailure() ?? "";
         return survey;
     }
 

@@ -175,6 +175,7 @@ internal sealed class KvService(
         PortCall port = PortCallOf(context);
         var wait = new ResponseWait(port);
         request.Traceparent = context.GetHttpContext().Request.Headers.TraceParent.ToString();
+        request.Tracestate = context.GetHttpContext().Request.Headers.TraceState.ToString();
         new RequestCaller(observer, wait, context.Peer, port.User).Submit(door, request, port.HasReservedRequest);
         port.SetRequest(0);
         Response response = await wait.Response.WaitAsync(context.CancellationToken);

@@ -77,6 +77,7 @@ internal sealed class ServerProcess : IDisposable
         _upkeep = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed);
         _entry = new ClusterEntry(options, folder, _self, _calls, Wait, OnPumpFailed, loggers);
         _exchange = new ExchangeService(_entry.OnStranger, loggers.CreateLogger("peers"));
+        options.Reload?.Received += Reload;
     }
 
     private Action<string>? OnStopStep { get; init; }
@@ -152,6 +153,7 @@ internal sealed class ServerProcess : IDisposable
         using var collector = new MetricsCollector();
         var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
         metrics.AddMemory(_options.Memory.Bytes, _admissions.Shares.Memory);
+        metrics.AddAudit(() => _access.AuditFailure is not null);
         var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
         var diagnostics = new StoreDiagnostics(
             _options, status, metrics, collector, new ShareUsage(_admissions), _loggers);
@@ -184,7 +186,10 @@ internal sealed class ServerProcess : IDisposable
     private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, DashboardPages dashboard)
     {
         var callers = new Callers(
-            new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End, _admissions.Shares),
+            new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End, _admissions.Shares)
+            {
+                Log = _loggers.CreateLogger("access"),
+            },
             certificate => StoreTls.WhyNotStore(certificate, StoreNames()) is null);
         var observer = new RequestObserver(
             BootTimeProvider.Instance, diagnostics.Requests, diagnostics.Slow, () => _serving?.Identity.Self.Id ?? 0);
@@ -204,7 +209,7 @@ internal sealed class ServerProcess : IDisposable
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
-            _options, _entry.Founding, () => _serving, _readiness, diagnostics, _access.Policy.IsExposed);
+            _options, _entry.Founding, () => _serving, _readiness, diagnostics, () => _access.AuditFailure);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");
         GrpcService[] services =
@@ -256,6 +261,13 @@ internal sealed class ServerProcess : IDisposable
         return await EndAsync(end);
     }
 
+    /// <summary>The audit log is opened for each write anyway.</summary>
+    private void Reload()
+    {
+        _tls?.Reload();
+        _log.LogInformation("SIGHUP: certificates are read again, and the audit log is reopened; settings are not");
+    }
+
     private static StartException Asked() => new(ExitCode.Stopped, "asked to stop");
 
     private void StartUpkeep()
@@ -305,9 +317,10 @@ internal sealed class ServerProcess : IDisposable
         _readiness.Set(null);
         _options.Switch?.OnServing();
         _log.LogInformation("{Start}: serving", StartLine(store));
-        if (_options.AdminTokenFile is not null && _access.Policy.Current.Mode != AccessMode.On)
+        foreach ((string key, string why) in
+            IdleSettings.Find(_options, _folder.Meta.LoadIdentity(), _access.Policy.Current))
         {
-            _log.LogWarning("access control is not on: cluster.adminTokenFile applies only to a new cluster");
+            _log.LogWarning("the setting {Setting} has no effect: {Why}", key, why);
         }
 
         if (_options.Memory.Bytes < MemoryBudget.BytesMin)

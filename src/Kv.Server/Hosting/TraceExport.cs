@@ -10,14 +10,22 @@ namespace Kv.Server.Hosting;
 /// <summary>Exports the store's spans by OTLP, as the standard OTEL_* variables say.</summary>
 internal static class TraceExport
 {
-    private static readonly string[] SignalSettings = ["ENDPOINT", "PROTOCOL", "HEADERS", "TIMEOUT"];
-
     /// <summary>Null = no variable asks for an export. Disposing it sends what is left.</summary>
     public static IDisposable? Start(ServerOptions options, ILogger log)
     {
         string? endpoint = Variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") ?? Variable("OTEL_EXPORTER_OTLP_ENDPOINT");
         string exporter = Variable("OTEL_TRACES_EXPORTER") ?? (endpoint is null ? "none" : "otlp");
-        if (!exporter.Split(',', StringSplitOptions.TrimEntries).Contains("otlp", StringComparer.OrdinalIgnoreCase))
+        bool exports =
+            exporter.Split(',', StringSplitOptions.TrimEntries).Contains("otlp", StringComparer.OrdinalIgnoreCase);
+        foreach (string name in Environment.GetEnvironmentVariables().Keys.Cast<string>().Order(StringComparer.Ordinal))
+        {
+            if (Variable(name) is { } value && OtelVariables.WhyIdle(name, value, exports) is { } why)
+            {
+                log.LogWarning("{Variable} has no effect: {Why}", name, why);
+            }
+        }
+
+        if (!exports)
         {
             return null;
         }
@@ -30,7 +38,8 @@ internal static class TraceExport
                 : throw new FormatException("the endpoint is no URL such as http://collector:4317");
         }
         catch (Exception e) when (e is FormatException or ArgumentException or NotSupportedException or IOException
-            or InvalidOperationException)
+            or InvalidOperationException or UnauthorizedAccessException
+            or System.Security.Cryptography.CryptographicException)
         {
             log.LogWarning("traces are not exported; correct the OTEL_EXPORTER_OTLP variables: {Why}", e.Message);
             return null;
@@ -40,7 +49,7 @@ internal static class TraceExport
     private static TracerProvider Build(ServerOptions options)
     {
         // AddOtlpExporter reads only the variables for all signals.
-        foreach (string name in SignalSettings)
+        foreach (string name in OtelVariables.ExporterSettings)
         {
             if (Variable($"OTEL_EXPORTER_OTLP_TRACES_{name}") is { } value)
             {

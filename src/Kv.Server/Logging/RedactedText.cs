@@ -8,17 +8,28 @@ namespace Kv.Server.Logging;
 /// <summary>The text of an event without user data: numbers and ids stay, and text only where it is listed.</summary>
 internal static partial class RedactedText
 {
-    private const int LeaderTransferred = 2004;
-    private const int OrderAccepted = 2012;
+    /// <summary>
+    /// Leader transfers, accepted orders, an inconsistent directory, a corrupt raft log and a snapshot that has to
+    /// wait. Other causes in a store can quote a key, as RocksDB does for a corrupt table.
+    /// </summary>
+    private static readonly FrozenSet<int> SafeEvents = [2004, 2012, 2018, 2019, 2108];
+
+    /// <summary>Sources whose causes are about connections, files and settings.</summary>
+    private static readonly FrozenSet<string> SafeSources =
+        ["access", "founding", "join", "peers", "server", "transport"];
 
     private static readonly FrozenSet<string> SafeNames =
     [
         "Address", "Call", "Caller", "Decision", "File", "Founders", "Lane", "Loop", "Order", "Port", "Start", "State",
-        "Timing",
+        "Setting", "Timing", "Variable", "What",
     ];
 
-    public static string Of(EventId id, IEnumerable<KeyValuePair<string, object?>> values)
+    public static string Of(
+        string source, LogLevel level, EventId id, IEnumerable<KeyValuePair<string, object?>> values)
     {
+        // A fatal error can come from anywhere.
+        bool hasSafeCause = SafeEvents.Contains(id.Id) || (SafeSources.Contains(source) && level < LogLevel.Critical);
+
         object? Find(string name) =>
             values.FirstOrDefault(one => one.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
 
@@ -26,7 +37,7 @@ internal static partial class RedactedText
         {
             string name = match.Groups["name"].Value;
             object? value = Find(name);
-            return value is ValueType || SafeNames.Contains(name) || id.Id is LeaderTransferred or OrderAccepted
+            return value is ValueType || SafeNames.Contains(name) || (hasSafeCause && name is "Why" or "Reason")
                 ? Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""
                 : "…";
         });

@@ -14,6 +14,8 @@ internal sealed class StderrLoggerProvider(LogOutput output, LogLevel least, boo
     private readonly Lock _lock = new();
     private bool _hasStopped;
 
+    public bool IsJournal { get; init; }
+
     public ILogger CreateLogger(string categoryName) => new LineLogger(this, categoryName);
 
     public void Dispose()
@@ -57,7 +59,7 @@ internal sealed class StderrLoggerProvider(LogOutput output, LogLevel least, boo
         {
             if (category == Server || !_hasStopped)
             {
-                output.Write(line);
+                output.Write(IsJournal ? Journal.PrefixOf(level) + line : line);
             }
 
             _hasStopped |= category == Server && level == LogLevel.Critical

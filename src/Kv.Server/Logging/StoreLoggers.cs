@@ -57,7 +57,7 @@ internal sealed class StoreLoggers(ILoggerFactory inner, LogLevel level, TimePro
                     UnixMs = clock.GetUtcNow().ToUnixTimeMilliseconds(),
                     Level = LogLine.Name(logLevel),
                     Source = LogLine.ShortName(category),
-                    Text = RedactedText.Of(eventId, values),
+                    Text = RedactedText.Of(category, logLevel, eventId, values),
                 });
             }
 

@@ -107,6 +107,9 @@ internal sealed class ServerMetrics
             "kv.memory.rejected", () => requests.RejectedCount, null, "Requests rejected for lack of memory.");
     }
 
+    public void AddAudit(Func<bool> isFailing) => _meter.CreateObservableGauge(
+        "kv.audit.failing", () => isFailing() ? 1L : 0L, null, "1 while the audit log cannot be written.");
+
     private void AddSnapshots()
     {
         Gauge("kv.snapshots.sending", static s => s.Snapshots.Sending, "Snapshots being created or sent.");

@@ -87,6 +87,9 @@ internal static partial class OptionsReader
         text.AppendLine(
             "         [--log-level LEVEL] [--log-format text|json] [--set KEY=VALUE]… [--version] [--help]");
         text.AppendLine();
+        text.AppendLine("By default a store uses ./data and 127.0.0.1:7400 to 7402, and is a cluster by itself.");
+        text.AppendLine("With --wait-init, an empty store waits for 'kvctl cluster init' instead.");
+        text.AppendLine();
         text.AppendLine("Settings, in a file, as environment variable or by --set; later ones win:");
         foreach (Setting setting in SettingTable.All)
         {

@@ -86,6 +86,9 @@ public sealed record ServerOptions
     /// </summary>
     internal int ListenFirstMs { get; init; } = 1_500;
 
+    /// <summary>Null = the store does not own its process.</summary>
+    internal ReloadSignal? Reload { get; init; }
+
     /// <summary>For stores inside a test's process; null in every other life.</summary>
     internal HostSwitch? Switch { get; init; }
 

@@ -72,6 +72,8 @@ internal sealed class StoreTls
             : $"has no extended key usage and is for {CertificateNames.Of(caller)}, which is no known store: issue it "
                 + "with serverAuth and clientAuth, or add its host to tls.peerHosts on the cluster's stores";
 
+    public void Reload() => _files.Reload();
+
     public static string HostOf(string address) => address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']');
 
     private static string? WhyNotUsable(

@@ -12,7 +12,8 @@ internal sealed class RequestObserver(TimeProvider clock, RequestMetrics metrics
     public void OnRequest(TimedRequest timed, Request request)
     {
         timed.Begin(request, Instant.Now(clock));
-        if (request.Traceparent.Length > 0 && StoreSpans.IsSampled(request.Traceparent, out ActivityContext parent))
+        if (request.Traceparent.Length > 0
+            && StoreSpans.IsSampled(request.Traceparent, out ActivityContext parent, request.Tracestate))
         {
             timed.Span = StoreSpans.Start(RequestNames.Of(timed.Kind), parent, storeId(), timed.Region);
             timed.TraceParent = timed.Span?.Id ?? request.Traceparent;

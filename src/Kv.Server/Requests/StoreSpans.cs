@@ -13,15 +13,17 @@ internal static class StoreSpans
     public const string Name = "Kv.Server";
 
     private const int TraceParentLength = 55;
+    private const int TraceStateLengthMax = 512;
     private const int NanosecondsPerTick = 100;
 
     private static readonly ActivitySource Source = new(Name);
 
-    public static bool IsSampled(string? traceParent, out ActivityContext parent)
+    public static bool IsSampled(string? traceParent, out ActivityContext parent, string? traceState = null)
     {
         parent = default;
+        traceState = traceState is { Length: > 0 and <= TraceStateLengthMax } ? traceState : null;
         return traceParent is { Length: TraceParentLength }
-            && ActivityContext.TryParse(traceParent, traceState: null, isRemote: true, out parent)
+            && ActivityContext.TryParse(traceParent, traceState, isRemote: true, out parent)
             && parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded);
     }
 

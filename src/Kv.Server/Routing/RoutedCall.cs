@@ -31,7 +31,8 @@ internal sealed class RoutedCall(
 
     private readonly long _began = router.Clock.GetTimestamp();
 
-    private readonly Activity? _span = StoreSpans.IsSampled(http.Request.Headers.TraceParent, out ActivityContext of)
+    private readonly Activity? _span = StoreSpans.IsSampled(
+        http.Request.Headers.TraceParent, out ActivityContext of, http.Request.Headers.TraceState)
         ? StoreSpans.Start($"{protocol} {operation}", of, store: 0, region: 0)
         : null;
 

@@ -2,6 +2,8 @@
 using System.Collections.Concurrent;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Store.Access;
 
@@ -32,6 +34,9 @@ public sealed record AccessGuard(
     private const int LimitsMax = 10_000;
 
     private readonly ConcurrentDictionary<(string, ulong, ulong), UserLimits> _limits = [];
+
+    /// <summary>For range deletes, in every access mode.</summary>
+    public ILogger Log { get; init; } = NullLogger.Instance;
 
     /// <summary>Null = the user has none. A changed rate begins with a full bucket.</summary>
     internal UserLimits? LimitsOf(Identity who) =>

@@ -54,6 +54,39 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// <summary>Checks a data request's rights, and charges it to the user's limits. Null = admitted.</summary>
     public RegionError? Admit(Request request)
     {
+        RegionError? error = Check(request);
+        if (error is null && request.Write is { } write)
+        {
+            LogRangeDeletes(write);
+        }
+
+        return error;
+    }
+
+    /// <summary>One line for each write, however many ranges it has.</summary>
+    private void LogRangeDeletes(WriteCommand write)
+    {
+        Mutation? first = null;
+        int count = 0;
+        for (int i = 0; i < write.Mutations.Count; i++)
+        {
+            if (write.Mutations[i].Kind == MutationKind.DeleteRange)
+            {
+                first ??= write.Mutations[i];
+                count++;
+            }
+        }
+
+        if (first is not null)
+        {
+            string caller = Identity is { Credential.Length: > 0 } who ? $"{who.User.Name} at {address}" : address;
+            string range = $"['{Need.TextOf(first.Key)}', '{Need.TextOf(first.EndKey)}')";
+            StoreLog.RangeDelete(guard.Log, caller, count == 1 ? range : $"{range} and {count - 1} more");
+        }
+    }
+
+    private RegionError? Check(Request request)
+    {
         if (guard.Local.WhyUnsure is { } why && request.Routes is null)
         {
             return NotReady(why);
@@ -183,7 +216,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         bool isOtherStore = !isKnown && _token?.StartsWith(Tokens.StorePrefix, StringComparison.Ordinal) == true;
         return !isOn ? null
             : guard.Local.WhyUnsure is { } why ? NotReady(why)
-            : isOtherStore ? NotReady("the store token is not the current one of this store")
+            : isOtherStore ? NotReady("the store token was revoked by a rotation, or has not reached this store yet")
             : new RegionError
             {
                 Message = "access denied: " + (

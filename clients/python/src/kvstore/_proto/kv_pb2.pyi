@@ -301,7 +301,7 @@ class RegionContext(_message.Message):
     def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "response_bytes_max", "routes", "scan", "step", "timeout_ms", "traceparent", "unreachable", "version", "view", "view_page", "wait", "write"]
+    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "response_bytes_max", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
@@ -314,6 +314,7 @@ class Request(_message.Message):
     STEP_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     UNREACHABLE_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     VIEW_FIELD_NUMBER: _ClassVar[int]
@@ -332,13 +333,14 @@ class Request(_message.Message):
     step: TransactionStep
     timeout_ms: int
     traceparent: str
+    tracestate: str
     unreachable: UnreachableLeader
     version: int
     view: ViewStep
     view_page: ViewPageRequest
     wait: KeyWait
     write: WriteCommand
-    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
 class Response(_message.Message):
     __slots__ = ["changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]

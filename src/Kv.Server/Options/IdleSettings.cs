@@ -1,0 +1,42 @@
+using Kv.Protocol.Access;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+using Kv.Server.Hosting;
+using Kv.Server.Ports;
+
+namespace Kv.Server.Options;
+
+/// <summary>Settings that were given, and that other settings or the cluster leave without effect.</summary>
+internal static class IdleSettings
+{
+    public static IEnumerable<(string Key, string Why)> Find(
+        ServerOptions options, IdentityRecord identity, Policy policy) =>
+        from key in options.Given.Keys.Order(StringComparer.Ordinal)
+        let why = WhyIdle(key, options, identity, policy)
+        where why is not null
+        select (key, why);
+
+    private static string? WhyIdle(string key, ServerOptions options, IdentityRecord identity, Policy policy) =>
+        key switch
+        {
+            "tls.clients" when options is { Tls: null, TlsOfClients: CallerCertificate.Optional } => "TLS is off",
+            "tls.peerHosts" when options.Tls is null => "TLS is off",
+            "listen.allowPlaintext" when options is { AllowPlaintext: true, Tls: not null } => "all ports use TLS",
+            "access.auditFile" when policy.Version == 0 => "the cluster has no users or roles yet",
+            "access.staleMaxMs" when options.Store.PolicyStaleMsMax > 0 && policy.Mode != AccessMode.On =>
+                "access control is not on",
+            "cluster.adminTokenFile" when policy.Mode != AccessMode.On =>
+                "it applies only to a new cluster, and access control is not on",
+            "cluster.initialSplitKeys" when options.Join.Count > 0 => "a store with cluster.join never bootstraps",
+            "cluster.founding" when !options.WaitForInit && options.Seeds.Count > 0 =>
+                "cluster.founders and cluster.join override it",
+            "raft.leaseMs" when (ulong)options.Store.LeaseMs != identity.LeaseMs =>
+                $"the cluster was bootstrapped with {identity.LeaseMs}",
+            "raft.leaseDriftMs" when (ulong)options.Store.LeaseDriftMs != identity.LeaseDriftMs =>
+                $"the cluster was bootstrapped with {identity.LeaseDriftMs}",
+            "memory.hugePages" when options.UsesHugePages && !HugePages.AreOffered() => "the kernel offers none",
+            "data" or "rocksdb.cacheBytes" or "disk.fullBytes" or "disk.crowdedBytes" or "recovery.acceptOldCopy"
+                when options.Engine == EngineKind.Memory => "engine memory keeps nothing on disk",
+            _ => null,
+        };
+}
