@@ -6,7 +6,7 @@ trap 'jobs -p | xargs kill; wait' EXIT
 start() {
   kvserver --data "$1" --listen-client "$1" --listen-peer "$2" --listen-http "$3" --tls-ca certs/ca.crt \
     --tls-cert certs/127.0.0.1.crt --tls-key certs/127.0.0.1.key --set tls.clients=optional --set http.api=true \
-    --set placement.leaderTransfersMax=0 --log-level trace "${@:4}" 2>"$1.log" &
+    --set placement.leaderTransfersMax=0 --set placement.peerMovesMax=0 --log-level trace "${@:4}" 2>"$1.log" &
 }
 
 kvctl cert ca && kvctl cert store 127.0.0.1 && kvctl cert client ops

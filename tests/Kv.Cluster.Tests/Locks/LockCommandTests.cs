@@ -45,7 +45,7 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
     [InlineData("kvctl delete \"$PWD\" >/dev/null; until [ -s errors ]; do sleep 0.05; done")]
     [InlineData("kill -STOP $holder; kvctl lock \"$PWD\" -- true")]
     public async Task Lock_WhenItIsLost_TakesAllProcessesWithIt(string loss) => Assert.Matches(
-        "^1\nkvctl: lock .* was lost, and the command was ended\n$",
+        "^1\nkvctl: lock .* was lost, and the command was ended: (its key has|no renewal) .*\n$",
         await ShellAsync(
             $"TTL=6s\n{Job}{loss}\nsurvivors; kill -CONT $holder 2>/dev/null; wait $holder; echo $?; cat errors"));
 
