@@ -35,6 +35,47 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Long]
     public Task HeldUpgrade_IsRolledBackWithEveryRow_AndFinalizedLater() => RunAsync("0.2.0", RollBackAsync);
 
+    [Fact]
+    [Long]
+    public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch() =>
+        RunAsync("0.3.0", (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
+
+    private async Task RollBackWithAccessControlAsync(LocalCluster old, LocalCluster updated)
+    {
+        using var folder = new TemporaryFolder();
+        KvctlResult added = await Kvctl.RunAsync(old.Seeds, "user", "add", "ann", "--role", "admin", "-o", "plain");
+        File.WriteAllText(folder["token"], added.Succeeded().Output);
+        Task<KvctlResult> AsAnnAsync(params string[] words) =>
+            Kvctl.RunAsync(old.Seeds, [.. words, "--token-file", folder["token"]]);
+        (await AsAnnAsync("access", "mode", "on")).Succeeded();
+        (await AsAnnAsync("upgrade", "hold")).Succeeded();
+        await using var client = new KvClient(
+            new KvClientOptions { Seeds = old.Seeds, TokenFile = folder["token"], OperationTimeout = new(0, 2, 0) });
+        await using IAsyncEnumerator<KvChanges> watch =
+            client.WatchAsync(KvRange.Prefix("round/"), cancellationToken: Token).GetAsyncEnumerator(Token);
+        Assert.True(await watch.MoveNextAsync());
+
+        (LocalCluster From, LocalCluster To)[] rounds = [(old, updated), (updated, old), (old, updated)];
+        foreach ((int round, (LocalCluster from, LocalCluster to)) in rounds.Index())
+        {
+            await RollAsync(client, [(from, to, 0), (from, to, 1), (from, to, 2)]);
+            ulong revision = (await client.PutAsync($"round/{round}", "", Token)).Revision;
+            do
+            {
+                Assert.True(await watch.MoveNextAsync());
+            }
+            while (watch.Current.Count == 0);
+
+            Assert.Equal(revision, Assert.Single(watch.Current).Revision);
+            Assert.Equal(round + 1, await client.ScanPrefixAsync("round/").CountAsync(Token));
+            Assert.Contains("access denied", (await Kvctl.RunAsync(old.Seeds, "get", "before")).Error);
+        }
+
+        await Wait.UntilAsync(
+            async () => await AsAnnAsync("upgrade", "finalize") is { ExitCode: not 0 } no ? no.Error : null);
+        (await AsAnnAsync("access", "mode", "off")).Succeeded();
+    }
+
     private async Task RollBackAsync(LocalCluster old, LocalCluster updated, KvClient client)
     {
         using var backups = new TemporaryFolder();
