@@ -98,8 +98,9 @@ public class OperationsPageTests
         };
         listener.Start();
         using var meters = new MetricsCollector();
-        new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch)
-            .AddMemory(1, Observers.Shares.Memory);
+        var own = new ServerMetrics(meters, static () => null, new Readiness(), static () => DateTimeOffset.UnixEpoch);
+        own.AddMemory(1, Observers.Shares.Memory);
+        own.AddAudit(static () => false);
         return names;
     }
 

@@ -63,7 +63,19 @@ async function faults() {
   await see("#detail", "From user/00003 to user/00004.*leader");
   await inspect("regions");
   await open("overview");
+  await see("#cpu", "store 3 [0-9]");
+  await see("#memory", "store 3 [0-9.]+ MiB");
+  await see("#free", "store 3 [0-9.,]+ [MGT]iB");
+  await see("#p99", "store . [0-9.]+ m?s");
+  await see("#key-space .key:last-child", "^user/000");
   await inspect("overview");
+
+  // The first chart of a new page reaches back.
+  await see("#rate", "(60|75|90) s ago|min ago");
+  await page.reload();
+  await page.evaluate(installed("axe-core").source);
+  await see("#rate", "ago");
+  assert.doesNotMatch(await page.$eval("#rate", (part) => part.textContent), /15 s ago/);
 
   kvctl("store", "label", "1", "note=<b>bold</b>");
   await see("#stores", "note=<b>bold</b>");

@@ -76,7 +76,7 @@ internal sealed class AdminService(
         AskAsync<HotRegionsResponse>((placement, done) => placement.Ask(request, done), context);
 
     public override Task<DiagnoseResponse> Diagnose(DiagnoseRequest request, ServerCallContext context) =>
-        diagnostics.DiagnoseAsync(request.Brief);
+        diagnostics.DiagnoseAsync(request.Brief, request.History);
 
     public override Task<SetLogLevelResponse> SetLogLevel(SetLogLevelRequest request, ServerCallContext context) =>
         Task.FromResult(new SetLogLevelResponse { Before = diagnostics.SetLogLevel(request.Level) });

@@ -5,6 +5,7 @@ using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Metrics;
 
 namespace Kv.Server.Dashboard;
 
@@ -27,6 +28,7 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
 
     private readonly SemaphoreSlim _reading = new(1, 1);
     private Reading? _last;
+    private (Reading Of, byte[] Json)? _history;
 
     public async Task<Reading> ReadAsync()
     {
@@ -36,6 +38,26 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
             return _last is not null && options.Clock.GetElapsedTime(_last.At) < Freshness
                 ? _last
                 : _last = await AskAsync();
+        }
+        finally
+        {
+            _reading.Release();
+        }
+    }
+
+    /// <summary>The samples of all stores, as JSON.</summary>
+    public async Task<byte[]> ReadHistoryAsync()
+    {
+        Reading reading = await ReadAsync();
+        await _reading.WaitAsync();
+        try
+        {
+            if (_history?.Of != reading)
+            {
+                _history = (reading, await AskHistoryAsync(reading.Survey));
+            }
+
+            return _history!.Value.Json;
         }
         finally
         {
@@ -108,14 +130,34 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         StoreRow[] stores = await Task.WhenAll(survey.Stores.Select(async store => StoreRow.Of(
             known.FirstOrDefault(one => one.Store.Id == store.Id) ?? new StoreStatus { Store = store },
             survey,
-            survey.AnswerOf(store.Id) is null
-                ? null
-                : await TryAsync(Store(store.ClientAddress).DiagnoseAsync(new DiagnoseRequest { Brief = true })))));
+            survey.AnswerOf(store.Id) is null ? null : await DiagnoseAsync(store, hasHistory: false))));
         long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         (HotRegionsResponse? loads, OperatorListResponse? open) = (await hot, await operators);
         byte[] json = await ComputeAsync(() => JsonSerializer.SerializeToUtf8Bytes(
             ClusterPage.Of(unixMs, survey, stores, loads, open), DashboardJson.Default.ClusterPage));
         return new Reading(survey, json, options.Clock.GetTimestamp());
+    }
+
+    private async Task<byte[]> AskHistoryAsync(ClusterSurvey survey)
+    {
+        StoreSamples[] stores = await Task.WhenAll(survey.Answers.Select(async answer =>
+            new StoreSamples(answer.Store.Id, (await DiagnoseAsync(answer.Store, hasHistory: true))?.Samples ?? [])));
+        return JsonSerializer.SerializeToUtf8Bytes(stores, DashboardJson.Default.StoreSamplesArray);
+    }
+
+    /// <summary>The page gets samples in place of the metrics. A store of 0.3.0 sends none.</summary>
+    private async Task<DiagnoseResponse?> DiagnoseAsync(StoreInfo store, bool hasHistory)
+    {
+        DiagnoseResponse? response = await TryAsync(
+            Store(store.ClientAddress).DiagnoseAsync(new DiagnoseRequest { Brief = true, History = hasHistory }));
+        if (response is { Samples.Count: 0 })
+        {
+            long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+            response.Samples.Add(StoreHistory.Parse(response.Metrics, unixMs));
+        }
+
+        response?.Metrics = "";
+        return response;
     }
 
     internal sealed record Reading(ClusterSurvey Survey, byte[] Json, long At);

@@ -5,12 +5,14 @@ using Kv.Base;
 using Kv.Client.Health;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Server.Metrics;
 
 namespace Kv.Server.Dashboard;
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(ClusterPage))]
 [JsonSerializable(typeof(RegionDetail))]
+[JsonSerializable(typeof(StoreSamples[]))]
 internal sealed partial class DashboardJson : JsonSerializerContext;
 
 internal sealed record ClusterPage(
@@ -22,6 +24,9 @@ internal sealed record ClusterPage(
     IEnumerable<RegionRow> Regions,
     IReadOnlyList<OperatorStatus>? Operators)
 {
+    /// <summary>Of the buckets of samples, in seconds.</summary>
+    public IReadOnlyList<double> Bounds { get; } = MetricsCollector.Bounds;
+
     public static ClusterPage Of(
         long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators)
     {
@@ -71,6 +76,8 @@ internal sealed record StoreRow(
             diagnostics);
     }
 }
+
+internal sealed record StoreSamples(ulong Store, IEnumerable<StoreSample> Samples);
 
 internal sealed record RegionRow(ulong Id, string Start, string End, ulong Leader, ulong Bytes, ulong Load)
 {

@@ -11,6 +11,7 @@ internal sealed class DashboardPages(ClusterReader cluster)
     private const string Root = "/dashboard/";
     private const string ClusterPath = Root + "cluster.json";
     private const string RegionPath = Root + "region.json";
+    private const string HistoryPath = Root + "history.json";
 
     /// <summary>The browser loads nothing from other sites, and refuses to parse any string as markup.</summary>
     private const string Policy = "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
@@ -21,7 +22,7 @@ internal sealed class DashboardPages(ClusterReader cluster)
     public static bool Serves(HttpRequest request) => request.Path.Value switch
     {
         "/" => request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal),
-        "/dashboard" or Root or ClusterPath or RegionPath => true,
+        "/dashboard" or Root or ClusterPath or RegionPath or HistoryPath => true,
         var path => Files.Contains(path ?? ""),
     };
 
@@ -43,6 +44,10 @@ internal sealed class DashboardPages(ClusterReader cluster)
         if (path == ClusterPath)
         {
             await response.Body.WriteAsync((await cluster.ReadAsync()).Json, http.RequestAborted);
+        }
+        else if (path == HistoryPath)
+        {
+            await response.Body.WriteAsync(await cluster.ReadHistoryAsync(), http.RequestAborted);
         }
         else if (path == RegionPath)
         {

@@ -4,6 +4,7 @@ interface Cluster {
   id: string;
   state: string;
   findings: { severity: string; text: string; next: string }[];
+  bounds: number[];
   stores: Store[];
   regions: Region[];
   operators: { regionId: number; kind: string; what: string; reason: string; beganMsAgo: number }[] | null;
@@ -21,10 +22,27 @@ interface Store {
   misses: number[];
   unstable: number[];
   diagnostics: {
-    metrics: string;
+    samples: Sample[];
     events: { unixMs: number; level: string; text: string }[];
     slowRequests: SlowRequest[];
   } | null;
+}
+
+interface Sample {
+  unixMs: number;
+  reads: number;
+  writes: number;
+  failed: number;
+  rerouted: number;
+  buckets: number[];
+  cpuSeconds: number;
+  memoryBytes: number;
+  freeBytes: number;
+}
+
+interface StoreSamples {
+  store: number;
+  samples: Sample[];
 }
 
 interface SlowRequest {

@@ -155,8 +155,12 @@ internal sealed class ServerProcess : IDisposable
         metrics.AddMemory(_options.Memory.Bytes, _admissions.Shares.Memory);
         metrics.AddAudit(() => _access.AuditFailure is not null);
         var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
+        var requests = new RequestMetrics();
+        var history = new StoreHistory(requests, _folder.FreeBytes, TimeProvider.System);
+        using var sampling = new PeriodicTimer(StoreHistory.Interval);
+        _ = history.RunAsync(sampling);
         var diagnostics = new StoreDiagnostics(
-            _options, status, metrics, collector, new ShareUsage(_admissions), _loggers);
+            _options, status, metrics, collector, new ShareUsage(_admissions), _loggers, requests, history);
         await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
         await using StoreAccess access = _access;
         var listeners = new Listeners(_tls, collector);

@@ -12,13 +12,15 @@ namespace Kv.Server.Hosting;
 /// <summary>What a store reports about itself, by HTTP and by gRPC. Nothing in it is user data.</summary>
 internal sealed class StoreDiagnostics(
     ServerOptions options, StatusPage status, ServerMetrics metrics, MetricsCollector collector, ShareUsage usage,
-    StoreLoggers loggers)
+    StoreLoggers loggers, RequestMetrics requests, StoreHistory history)
 {
     private const int BriefCount = 50;
+    private const string SlowSource = "slow";
 
-    public RequestMetrics Requests { get; } = new();
+    public RequestMetrics Requests => requests;
 
-    public SlowLog Slow { get; } = new(options.SlowRequestMs, BootTimeProvider.Instance, loggers.CreateLogger("slow"));
+    public SlowLog Slow { get; } =
+        new(options.SlowRequestMs, BootTimeProvider.Instance, loggers.CreateLogger(SlowSource));
 
     public Task<string> StatusAsync() => status.RenderAsync();
 
@@ -28,16 +30,22 @@ internal sealed class StoreDiagnostics(
         return await collector.RenderAsync() + await Requests.RenderAsync() + await usage.RenderAsync();
     }
 
-    public async Task<DiagnoseResponse> DiagnoseAsync(bool isBrief)
+    public async Task<DiagnoseResponse> DiagnoseAsync(bool isBrief, bool hasHistory)
     {
         int count = isBrief ? BriefCount : int.MaxValue;
+
+        // Slow requests have a list of their own, and would push all other events out of the few.
+        IEnumerable<LogEvent> events =
+            loggers.Events.Last(int.MaxValue).Where(one => !isBrief || one.Source != SlowSource);
         var response = new DiagnoseResponse
         {
             Metrics = await (isBrief ? Requests.RenderAsync() : MetricsAsync()),
-            Events = { loggers.Events.Last(count) },
+            Events = { events.TakeLast(count) },
             SlowRequests = { Slow.Newest.Last(count) },
             Usage = { usage.Describe() },
+            Samples = { hasHistory ? history.Samples : [] },
         };
+        response.Samples.Add(history.SampleOf(response.Metrics));
         if (!isBrief)
         {
             response.Status = await StatusAsync();

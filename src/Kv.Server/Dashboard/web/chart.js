@@ -9,7 +9,7 @@ function roundUp(value) {
   return unit * ([1, 2, 4, 6].find((step) => step * unit >= value) ?? 10);
 }
 
-/** Draws a line for each name in `colors`. The legend has the newest values.
+/** Draws a line for each name in `colors`. The legend has the newest values, and leaves `id` out of the names.
  * @param {string} id
  * @param {Record<string, number>[]} points
  * @param {Record<string, string>} colors
@@ -18,7 +18,8 @@ export function showChart(id, points, colors, format) {
   const right = byId(id).clientWidth - 2;
   const end = points.at(-1)?.unixMs ?? 0;
   const seconds = Math.max(1, Math.ceil((end - (points[0]?.unixMs ?? 0)) / 15_000)) * 15;
-  const top = roundUp(Math.max(0, ...points.flatMap((point) => Object.keys(colors).map((n) => point[n] || 0))) || 1);
+  const peaks = Object.keys(colors).map((name) => Math.max(0, ...points.map((point) => point[name] || 0)));
+  const top = roundUp(Math.max(0, ...peaks) || 1);
   /** @type {(value: number) => number} */
   const y = (value) => BOTTOM - ((BOTTOM - TOP) * value) / top;
   const plot = svg("svg", { height: HEIGHT, "aria-hidden": "true" });
@@ -26,20 +27,22 @@ export function showChart(id, points, colors, format) {
     plot.append(svg("line", { x1: LEFT, x2: right, y1: y(value), y2: y(value) }));
     plot.append(svg("text", { x: LEFT - 6, y: y(value) + 4, "text-anchor": "end" }, format(value)));
   }
-  plot.append(svg("text", { x: LEFT, y: HEIGHT - 3 }, `${seconds} s ago`));
+  plot.append(
+    svg("text", { x: LEFT, y: HEIGHT - 3 }, seconds < 180 ? `${seconds} s ago` : `${Math.round(seconds / 60)} min ago`),
+  );
   plot.append(svg("text", { x: right, y: HEIGHT - 3, "text-anchor": "end" }, "now"));
 
   const legend = html("p", { class: "legend" });
   for (const [name, color] of Object.entries(colors)) {
     const steps = points.map((point, i) => {
       const at = `${right - ((right - LEFT) * (end - point.unixMs)) / 1000 / seconds} ${y(point[name])}`;
-      if (Number.isNaN(point[name])) return "";
+      if (!Number.isFinite(point[name])) return "";
       return Number.isFinite(points[i - 1]?.[name]) ? `L${at}` : `M${at}h0`;
     });
     plot.append(svg("path", { class: color, d: steps.join("") }));
     const newest = points.at(-1)?.[name] ?? Number.NaN;
     const value = html("b", {}, Number.isNaN(newest) ? "–" : format(newest));
-    legend.append(html("span", { class: `swatch ${color}` }, `${name} `, value));
+    legend.append(html("span", { class: `swatch ${color}` }, `${name.replace(`${id} `, "")} `, value));
   }
   show(id, legend, plot);
 }

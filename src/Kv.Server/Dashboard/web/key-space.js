@@ -2,6 +2,7 @@ import { byId, colorOf, html, show, storeName, svg } from "./dom.js";
 import { bytes, count, keyText, number } from "./format.js";
 
 const [LEFT, COLUMN_MIN, HEIGHT, TRACK] = [54, 5, 116, 36];
+const [KEY_ROW, KEY_WIDTH] = [20, 130];
 
 /** Neighbours share a column where there are too many. Its worst or busiest region stands for it.
  * @type {(regions: Region[], columnsMax: number) => (Region & { ids: number[] })[]} */
@@ -19,6 +20,20 @@ function columnsOf(regions, columnsMax) {
   });
 }
 
+/** The start keys of as many columns as have room. Each is cut off where the next begins.
+ * @type {(columns: Region[], space: number) => Element[]} */
+function keyLabels(columns, space) {
+  const width = space / columns.length;
+  const step = Math.ceil(KEY_WIDTH / width);
+  const labels = [svg("text", { y: HEIGHT + 14 }, "from key")];
+  for (let i = 0; i < columns.length; i += step) {
+    const text = svg("text", { x: 4, y: 14 }, keyText(columns[i].start));
+    const box = { x: LEFT + i * width, y: HEIGHT, width: step * width - 8, height: KEY_ROW, class: "key" };
+    labels.push(svg("svg", box, svg("line", { x1: 0.5, x2: 0.5, y2: KEY_ROW }), text));
+  }
+  return labels;
+}
+
 /** Draws the regions in key order: their leader as a colour, their size and load as heights.
  * @type {(id: string, regions: Region[], selected?: number) => void} */
 export function showKeySpace(id, regions, selected = 0) {
@@ -26,7 +41,11 @@ export function showKeySpace(id, regions, selected = 0) {
   const columns = columnsOf(regions, space / COLUMN_MIN);
   const largest = Math.max(1, ...columns.map((column) => column.bytes));
   const busiest = Math.max(1, ...columns.map((column) => column.load));
-  const bar = svg("svg", { height: HEIGHT, role: "img", "aria-label": "Leader, size and load of each region" });
+  const bar = svg("svg", {
+    height: HEIGHT + KEY_ROW,
+    role: "img",
+    "aria-label": "Leader, size and load of each region",
+  });
   for (const [name, y] of Object.entries({ leader: 18, size: 68, load: 112 })) bar.append(svg("text", { y }, name));
   for (const [i, column] of columns.entries()) {
     const [x, width] = [LEFT + (i * space) / columns.length, space / columns.length - 1];
@@ -40,6 +59,7 @@ export function showKeySpace(id, regions, selected = 0) {
     group.append(block(HEIGHT - 1, HEIGHT - 2, column.ids.includes(selected) ? "selected" : ""));
     bar.append(group);
   }
+  bar.append(...keyLabels(columns, space));
   const leaders = [...new Set(regions.map((region) => region.leader))].sort((a, b) => a - b);
   const scale = html("span", { class: "muted" }, `${count(columns[0]?.ids.length ?? 1, "region")} per column`);
   show(id, html("p", { class: "legend" }, ...leaders.map(storeName), scale), bar);

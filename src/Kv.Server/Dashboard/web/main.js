@@ -4,7 +4,7 @@ import { advice, byId, html, note, show, toneOf } from "./dom.js";
 import { count, keyHex, time } from "./format.js";
 import { showOverview } from "./overview.js";
 import { showDetail, showRegions, turnPage } from "./regions.js";
-import { record } from "./traffic.js";
+import { lacksHistory, record, restore } from "./traffic.js";
 
 const POLL_MS = 1000;
 const TIMEOUT_MS = 15_000;
@@ -76,6 +76,7 @@ async function refresh() {
   const facts = [count(stores.length, "store"), count(regions.length, "user region"), `cluster ${id}`, time(unixMs)];
   const safe = html("p", {}, "Every region survives the loss of any one store.");
   showVerdict(state, id ? facts.join(" · ") : "", findings.length > 0 ? advice(findings) : safe);
+  if (lacksHistory(next)) restore(next, (await load("history.json")) ?? []);
   record(next);
   render();
   void refreshDetail();

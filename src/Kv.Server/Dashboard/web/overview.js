@@ -1,5 +1,5 @@
 import { showChart } from "./chart.js";
-import { html, note, show, status, storeName, table } from "./dom.js";
+import { colorOf, html, note, show, status, storeName, table } from "./dom.js";
 import { bytes, duration, number } from "./format.js";
 import { showKeySpace } from "./key-space.js";
 import { points } from "./traffic.js";
@@ -42,6 +42,10 @@ export function showOverview({ stores, regions }) {
   showChart("rate", points, { reads: "color-0", writes: "color-3" }, number);
   showChart("latency", points, { median: "color-0", p99: "color-3" }, duration);
   showChart("errors", points, { failed: "bad", rerouted: "color-0" }, number);
+  for (const [id, format] of Object.entries({ cpu: number, memory: bytes, free: bytes, p99: duration })) {
+    const colors = stores.map(({ info }) => [`${id} store ${info.id}`, colorOf(info.id)]);
+    showChart(id, points, Object.fromEntries(colors), format);
+  }
   const figures = ["Leaders:number", "Replicas:number", "Data:number", "Free:number"];
   show("stores", table("Stores", ["Store", "State", "Address:prose", "Version", ...figures], stores.map(storeRow)));
   showLinks(stores);

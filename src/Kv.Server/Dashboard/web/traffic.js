@@ -1,56 +1,77 @@
-// Rates and latencies, from the differences between two readings of the stores' counters.
+// The points of the charts, from the differences between two samples of each store.
 
-const KEPT_MS = 300_000;
-const WRITES = /"(put|delete|write|prepare|commit|resolve)"/;
-const REROUTED = /"(not_leader|not_placement_leader|epoch_not_match|region_not_found|key_not_in_region)"/;
+const KEPT_MS = 3_600_000;
+const SAMPLE_MS = 10_000;
+const COUNTS = /** @type {const} */ (["reads", "writes", "failed", "rerouted"]);
 
-/** Oldest first. A latency is NaN where there was no request.
+/** Oldest first. The figures of one store have names such as "cpu store 1". One that is not known is NaN, or absent.
  * @type {Record<string, number>[]} */
 export const points = [];
 
-/** @type {{ unixMs: number, counters: Map<string, number> }} */
-let last = { unixMs: 0, counters: new Map() };
-
-/** @type {(stores: Store[]) => Map<string, number>} */
-function countersOf(stores) {
-  const counters = new Map();
-  for (const { info, diagnostics } of stores) {
-    for (const [, series, value] of (diagnostics?.metrics ?? "").matchAll(/^(kv_\S+) (\S+)$/gm)) {
-      counters.set(`${series} ${info.id}`, Number(value));
-    }
-  }
-  return counters;
-}
+/** @type {Map<number, Sample>} */
+const newest = new Map();
+let recordedAt = 0;
 
 /** Interpolates within the cumulative bucket that holds the quantile.
- * @type {(buckets: Map<number, number>, rank: number) => number} */
-function quantile(buckets, rank) {
+ * @type {(bounds: number[], buckets: number[], rank: number) => number} */
+function quantile(bounds, buckets, rank) {
   let [lower, below] = [0, 0];
-  for (const [upper, total] of buckets) {
-    if (total >= rank) return lower + ((upper - lower) * (rank - below)) / (total - below);
-    [lower, below] = [upper, total];
+  for (const [i, total] of buckets.entries()) {
+    if (total >= rank) return lower + ((bounds[i] - lower) * (rank - below)) / (total - below);
+    [lower, below] = [bounds[i], total];
   }
   return lower;
 }
 
-/** @type {(cluster: Cluster) => void} */
-export function record({ unixMs, stores }) {
-  const before = last;
-  last = { unixMs, counters: countersOf(stores) };
-  if (before.unixMs === 0 || unixMs <= before.unixMs) return;
+/** @type {(unixMs: number, bounds: number[], samples: [number, Sample | undefined][]) => void} */
+function addPoint(unixMs, bounds, samples) {
+  /** @type {Record<string, number>} */
+  const point = { unixMs };
+  const allBuckets = bounds.map(() => 0);
+  for (const [store, sample] of samples) {
+    const before = newest.get(store);
+    if (sample) newest.set(store, sample);
+    if (!sample || !before || sample.unixMs <= before.unixMs) continue;
 
-  const rates = { reads: 0, writes: 0, failed: 0, rerouted: 0 };
-  /** @type {Map<number, number>} */
-  const buckets = new Map();
-  for (const [series, value] of last.counters) {
-    // A counter that has fallen belongs to a store that restarted.
-    const rate = (Math.max(0, value - (before.counters.get(series) ?? value)) * 1000) / (unixMs - before.unixMs);
-    const bound = Number(/^kv_request_duration_seconds_bucket.*le="([\d.]+)"/.exec(series)?.[1]);
-    if (bound) buckets.set(bound, (buckets.get(bound) ?? 0) + rate);
-    if (series.startsWith("kv_request_duration_seconds_count")) rates[WRITES.test(series) ? "writes" : "reads"] += rate;
-    if (series.startsWith("kv_request_errors_total")) rates[REROUTED.test(series) ? "rerouted" : "failed"] += rate;
+    /** A count that has fallen belongs to a store that restarted.
+     * @type {(figure: (of: Sample) => number) => number} */
+    const rate = (figure) => (Math.max(0, figure(sample) - figure(before)) * 1000) / (sample.unixMs - before.unixMs);
+    const buckets = bounds.map((_, i) => rate((of) => of.buckets[i]));
+    for (const [i, total] of buckets.entries()) allBuckets[i] += total;
+    for (const name of COUNTS) point[name] = (point[name] ?? 0) + rate((of) => of[name]);
+    point[`p99 store ${store}`] = quantile(bounds, buckets, rate((of) => of.reads + of.writes) * 0.99);
+    point[`cpu store ${store}`] = sample.cpuSeconds ? rate((of) => of.cpuSeconds) : Number.NaN;
+    point[`memory store ${store}`] = sample.memoryBytes || Number.NaN;
+    point[`free store ${store}`] = sample.freeBytes || Number.NaN;
   }
-  const all = rates.reads + rates.writes;
-  points.push({ unixMs, ...rates, median: quantile(buckets, all / 2), p99: quantile(buckets, all * 0.99) });
+  const all = point.reads + point.writes;
+  if (Number.isNaN(all)) return;
+  point.median = quantile(bounds, allBuckets, all / 2);
+  point.p99 = quantile(bounds, allBuckets, all * 0.99);
+  points.push(point);
   while (points[0].unixMs < unixMs - KEPT_MS) points.shift();
+}
+
+/** Whether the page has just opened, or was hidden or paused for a while.
+ * @type {(cluster: Cluster) => boolean} */
+export const lacksHistory = ({ unixMs }) => unixMs - recordedAt > 3 * SAMPLE_MS;
+
+/** Replaces all points. Samples are placed by their order, since the clocks of stores may differ.
+ * @type {(cluster: Cluster, history: StoreSamples[]) => void} */
+export function restore({ unixMs, bounds }, history) {
+  points.length = 0;
+  newest.clear();
+  for (let age = Math.max(0, ...history.map(({ samples }) => samples.length)) - 1; age > 0; age--) {
+    /** @type {[number, Sample | undefined][]} */
+    const sampled = history.map(({ store, samples }) => [store, samples.at(-1 - age)]);
+    addPoint(unixMs - (age - 0.5) * SAMPLE_MS, bounds, sampled);
+  }
+}
+
+/** @type {(cluster: Cluster) => void} */
+export function record({ unixMs, bounds, stores }) {
+  recordedAt = unixMs;
+  /** @type {[number, Sample | undefined][]} */
+  const sampled = stores.map(({ info, diagnostics }) => [info.id, diagnostics?.samples.at(-1)]);
+  addPoint(unixMs, bounds, sampled);
 }
