@@ -22,7 +22,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
 
     public long ByteCount { get; private set; }
 
-    /// <summary>Ranges of data that the batch deletes; null = none. Those of small families are not worth it.</summary>
+    /// <summary>Ranges that the batch deletes; null = none. Those of meta are too small to count.</summary>
     internal List<DeletedRange>? Deleted { get; private set; }
 
     /// <summary>Single keys of data that the batch deletes.</summary>
@@ -84,7 +84,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
                 Pointer, Database.Family(family), Native.OrEmpty(s), (nuint)start.Length, e, (nuint)end.Length);
         }
 
-        if (family == ColumnFamily.Data)
+        if (family != ColumnFamily.Meta)
         {
             (Deleted ??= []).Add(new DeletedRange(family, start.ToArray(), end.ToArray()));
         }

@@ -33,6 +33,7 @@ public sealed class IdempotencyKeyTests(ITestOutputHelper output)
     {
         await using TestCluster cluster = await StartAsync();
         long[] resident = await RetryAsync(cluster, TestVariables.Number("KV_TEST_KEYED_WRITES", 2_000_000));
+        output.WriteLine($"resident MiB after each fifth of the writes: {string.Join(", ", resident)}");
         long before = TableBytes(cluster);
         var idle = Stopwatch.StartNew();
         while (TableBytes(cluster) > before / 5 && idle.Elapsed.TotalMinutes < 12)
@@ -40,14 +41,15 @@ public sealed class IdempotencyKeyTests(ITestOutputHelper output)
             await Task.Delay(5_000, Token);
         }
 
-        output.WriteLine($"resident MiB after each fifth of the writes: {string.Join(", ", resident)}");
         output.WriteLine($"tables: {before} bytes, and {TableBytes(cluster)} after {idle.Elapsed.TotalSeconds:0} s");
         Assert.InRange(resident[^1], 0, resident[1] + 32);
         Assert.InRange(TableBytes(cluster), 0, before / 5);
     }
 
-    private static Task<TestCluster> StartAsync() =>
-        TestCluster.StartAsync(stores: 1, regions: 1, "--set", "http.api=true", "--set", "memory.bytesMax=512MiB");
+    /// <summary>The block cache is full early, so that any later growth is that of the outcomes.</summary>
+    private static Task<TestCluster> StartAsync() => TestCluster.StartAsync(
+        stores: 1, regions: 1, "--set", "http.api=true", "--set", "memory.bytesMax=512MiB", "--set",
+        "rocksdb.cacheBytes=12MiB");
 
     /// <summary>Returns the store's resident MiB after each fifth of the other writes.</summary>
     private static async Task<long[]> RetryAsync(TestCluster cluster, int writes)
