@@ -16,7 +16,7 @@ public sealed class StoreHistoryTests
 
         StoreSample sample = StoreHistory.Parse(await requests.RenderAsync(), unixMs: 0);
 
-        Assert.Equal([2UL, 1, 1, 1], [sample.Reads, sample.Writes, sample.Rerouted, sample.Failed]);
+        Assert.Equal((2UL, 1UL, 1UL, 1UL), (sample.Reads, sample.Writes, sample.Rerouted, sample.Failed));
         Assert.Equal(MetricsCollector.Bounds.Select(bound => bound < 0.003 ? 1UL : 2), sample.Buckets);
     }
 }
