@@ -31,7 +31,7 @@ public static class MessageCost
     private const int RenewalBytesMax = 32 << 10;
 
     /// <summary>The memory of a decoded request, with its copies.</summary>
-    public static long Of(Request request) => RequestBytes + request.CommandCase switch
+    public static long Of(Request request) => RequestBytes + TraceBytesOf(request) + request.CommandCase switch
     {
         Request.CommandOneofCase.Get => request.Get.Key.Length * RequestCopies,
         Request.CommandOneofCase.Write => Of(request.Write.Mutations),
@@ -55,6 +55,9 @@ public static class MessageCost
             or { View.Kind: ViewStepKind.Keep or ViewStepKind.Close };
         return renews && request.CalculateSize() <= RenewalBytesMax;
     }
+
+    private static long TraceBytesOf(Request request) =>
+        ((long)request.Traceparent.Length + request.Tracestate.Length) * sizeof(char);
 
     private static long Of(RepeatedField<Mutation> mutations)
     {

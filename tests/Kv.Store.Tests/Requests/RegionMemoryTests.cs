@@ -68,6 +68,14 @@ public sealed class RegionMemoryTests
     }
 
     [Fact]
+    public void TraceContext_CountsAsMemoryOfItsRequest()
+    {
+        var get = new Request { Get = new(), Traceparent = new('p', 100_000), Tracestate = new('s', 100_000) };
+
+        Assert.InRange(Kv.Store.Sharing.MessageCost.Of(get), 400_000, 410_000);
+    }
+
+    [Fact]
     public void AfterASpill_TheNextWaitsForTheSameTime()
     {
         var clock = new RigClock();
