@@ -1,22 +1,26 @@
 // Owns the wait of a store that was asked to stop while a region needs it for its quorum. It serves meanwhile.
+using Kv.Base;
 using Kv.Client;
 using Kv.Client.Health;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Hosting;
 
-internal sealed class QuorumWait(int waitMsMax, Func<Task<ClusterSurvey>> survey, TimeProvider clock, ILogger log)
+internal sealed class QuorumWait(
+    int waitMsMax, Readiness readiness, Func<Task<ClusterSurvey>> survey, TimeProvider clock, ILogger log)
 {
     /// <summary>With fewer stores, no wait would help.</summary>
     private const int StoresMin = 3;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private const int RetryMsMin = 500;
+    private const int RetryMsMax = 1_500;
 
     public async Task WaitAsync(ulong store)
     {
         long began = clock.GetTimestamp();
+        var random = new DeterministicRandom(store);
         bool hasLogged = false;
-        while (waitMsMax > 0 && await WhyNotStopAsync(store) is { } why)
+        while (waitMsMax > 0 && await TryAnnounceStopAsync(store) is { } why)
         {
             if (clock.GetElapsedTime(began).TotalMilliseconds >= waitMsMax)
             {
@@ -30,8 +34,26 @@ internal sealed class QuorumWait(int waitMsMax, Func<Task<ClusterSurvey>> survey
                 log.LogWarning("the stop waits for up to {Seconds} s: {Why}", waitMsMax / 1_000, why);
             }
 
-            await Task.Delay(Interval, clock);
+            // Stores that have blocked each other retry at different times.
+            await Task.Delay(TimeSpan.FromMilliseconds(random.Next(RetryMsMin, RetryMsMax)), clock);
         }
+    }
+
+    /// <summary>
+    /// Null = the store may stop. It announces the stop before its last check, so of two stores that check at the same
+    /// time, at least one sees the other's announcement.
+    /// </summary>
+    private async Task<string?> TryAnnounceStopAsync(ulong store)
+    {
+        string? why = await WhyNotStopAsync(store);
+        if (why is null)
+        {
+            readiness.SetAboutToStop(true);
+            why = await WhyNotStopAsync(store);
+            readiness.SetAboutToStop(why is null);
+        }
+
+        return why;
     }
 
     private async Task<string?> WhyNotStopAsync(ulong store)

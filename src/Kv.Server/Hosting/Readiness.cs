@@ -12,6 +12,7 @@ internal sealed class Readiness
     private readonly Lock _lock = new();
     private volatile string? _whyNotServing = Starting;
     private volatile string? _whyBehind = Starting;
+    private volatile string? _whyLeaving;
 
     public Readiness() => Publish();
 
@@ -25,7 +26,7 @@ internal sealed class Readiness
     public string? WhyNotServing => _whyNotServing;
 
     /// <summary>Null = the store serves, is in contact with its cluster, and has caught up.</summary>
-    public string? WhyNot => _whyNotServing ?? _whyBehind;
+    public string? WhyNot => _whyNotServing ?? _whyLeaving ?? _whyBehind;
 
     public void Set(string? whyNotServing)
     {
@@ -38,6 +39,13 @@ internal sealed class Readiness
     public void SetBehind(string? why)
     {
         _whyBehind = why;
+        Publish();
+    }
+
+    /// <summary>The store still serves, but other stores must not count on it for a quorum.</summary>
+    public void SetAboutToStop(bool isAboutToStop)
+    {
+        _whyLeaving = isAboutToStop ? "it is about to stop" : null;
         Publish();
     }
 

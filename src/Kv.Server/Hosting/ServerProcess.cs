@@ -169,7 +169,8 @@ internal sealed class ServerProcess : IDisposable
         {
             await ListenAsync(listeners, diagnostics, new DashboardPages(cluster));
             _options.Switch?.OnListening();
-            var quorum = new QuorumWait(_options.QuorumWaitMs, cluster.SurveyAsync, TimeProvider.System, _log);
+            var quorum = new QuorumWait(
+                _options.QuorumWaitMs, _readiness, cluster.SurveyAsync, TimeProvider.System, _log);
             code = await RunUntilEndAsync(quorum, stop);
             return code.Value;
         }
@@ -269,7 +270,7 @@ internal sealed class ServerProcess : IDisposable
     private void Reload()
     {
         _tls?.Reload();
-        _log.LogInformation("SIGHUP: certificates are read again, and the audit log is reopened; settings are not");
+        _log.LogInformation("SIGHUP: any certificates were read again; changed settings need a restart");
     }
 
     private static StartException Asked() => new(ExitCode.Stopped, "asked to stop");
