@@ -113,7 +113,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         _joinLoop.Stop();
     }
 
-    /// <summary>Whoever starts it again must not get what bootstrapped itself in place of a lost directory.</summary>
+    /// <summary>Marks a directory that has bootstrapped a second cluster, so that a restart rejects it too.</summary>
     public void RememberRejection(StartException end)
     {
         if (_isInTheWay && end.ExitCode == ExitCode.Refused)
@@ -158,7 +158,9 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     /// </summary>
     public void OnStranger(Hello hello)
     {
-        if (_options.Seeds.Count > 0)
+        long foundedAlone = Volatile.Read(ref _foundedAlone);
+        bool isInDoubt = foundedAlone != 0 && Environment.TickCount64 - foundedAlone < DoubtMs;
+        if (_options.Seeds.Count > 0 && !isInDoubt)
         {
             // Placement may have told the others of this store before it has heard its own id. A founder joins instead.
             if (hello.From is { PeerAddress.Length: > 0 } caller)
@@ -169,8 +171,6 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             return;
         }
 
-        long foundedAlone = Volatile.Read(ref _foundedAlone);
-        bool isInDoubt = foundedAlone != 0 && Environment.TickCount64 - foundedAlone < DoubtMs;
         Founding.OnInspect(reply =>
         {
             if (reply.Value?.ClusterId == hello.ClusterId)
@@ -219,9 +219,20 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             _calls,
             BootTimeProvider.Instance,
             new DeterministicRandom(RandomSeed.Next()),
-            record => _mayServe.TrySetResult([.. record.Founders]),
+            OnBootstrapped,
             _loggers.CreateLogger("founding"),
             this);
+    }
+
+    private void OnBootstrapped(FoundingRecord record)
+    {
+        // A sole founder has no other founder that could tell it of an existing cluster.
+        if (_options.Founders.Count == 1)
+        {
+            Volatile.Write(ref _foundedAlone, Environment.TickCount64);
+        }
+
+        _mayServe.TrySetResult([.. record.Founders]);
     }
 
     private async Task FoundAloneAsync(bool again = false)

@@ -55,6 +55,44 @@ public sealed class SelfBootstrapTests
         }
     }
 
+    [Fact]
+    public async Task TwoStores_ThatAreStoppedAtOnce_StopOneAfterTheOther()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3, "--set", "stop.quorumWaitMs=10min");
+        await BootstrapAsync(cluster);
+        LocalStoreProcess[] two = [.. cluster.Stores.Skip(1)];
+        for (int round = 0; round < 5; round++)
+        {
+            Array.ForEach(two, store => store.Terminate());
+            await Wait.UntilAsync(() => two.Any(store => !store.IsRunning));
+
+            await KvctlAsync(cluster, "put", "key", "value");
+            LocalStoreProcess waiting = Assert.Single(two, store => store.IsRunning);
+            two.Single(store => store != waiting).Start();
+            await Wait.UntilAsync(() => !waiting.IsRunning);
+            waiting.Start();
+            await Task.WhenAll(cluster.Stores.Select(store => store.WaitForReadyzAsync()));
+        }
+    }
+
+    [Fact]
+    public async Task SoleFounder_ThatHasBootstrappedASecondCluster_ExitsWhenTheFirstCalls()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3);
+        await BootstrapAsync(cluster);
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(cluster.KillAsync));
+        LocalStoreProcess wiped = cluster.Stores[0];
+        Directory.Delete(wiped.DataFolder, recursive: true);
+        wiped.Variables["KV_CLUSTER_FOUNDERS"] = wiped.Addresses.Peer;
+        wiped.Start();
+        await wiped.WaitForReadyzAsync();
+
+        cluster.Start(1);
+
+        await Wait.UntilAsync(() => !wiped.IsRunning);
+        Assert.Contains("expects its store", wiped.LastLogLine());
+    }
+
     private static async Task BootstrapAsync(TestCluster cluster)
     {
         LocalStoreProcess[] founders = [.. cluster.Stores.Take(3)];
