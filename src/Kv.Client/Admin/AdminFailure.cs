@@ -22,7 +22,7 @@ internal sealed record AdminFailure(string Address, RpcException Cause, bool IsR
     public bool IsUnknown => Cause.StatusCode == StatusCode.Unavailable
         && Cause.Trailers.GetText(AdminCalls.LeaderAddressTrailer) is { Length: 0 };
 
-    /// <summary>Whether the store cannot check the caller's credentials now, whoever leads.</summary>
+    /// <summary>Whether the store cannot check the caller's credentials now. No leader is missing then.</summary>
     public bool IsUnadmitted => IsUnknown && Cause.Trailers.GetText("kv-error") is not null;
 
     /// <summary>Whether the store has surely begun nothing.</summary>

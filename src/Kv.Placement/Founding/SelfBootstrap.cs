@@ -135,10 +135,14 @@ internal sealed class SelfBootstrap(
     /// </summary>
     private void ForgetAnOrphanedPlan(Round round)
     {
-        bool isOrphaned = journal.Record.Plan.PlanHash == _wish.Hash && round.Replies.All(one =>
-            one.Value.Value!.ClusterId != round.PreparedFor
-            || (one.Value.Value.Undecided && one.Key != _wish.Founders[0]));
-        if (isOrphaned)
+        bool MayKnowOutcome(string address)
+        {
+            InspectResponse other = round.Replies[address].Value!;
+            bool isCoordinator = address == _wish.Founders[0];
+            return other.ClusterId == round.PreparedFor && (isCoordinator || !other.Undecided);
+        }
+
+        if (journal.Record.Plan.PlanHash == _wish.Hash && !Others.Any(MayKnowOutcome))
         {
             log.LogWarning(
                 "no founder knows the outcome of the bootstrap of cluster {Cluster}: starting over",
