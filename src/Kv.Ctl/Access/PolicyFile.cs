@@ -29,9 +29,12 @@ internal static partial class PolicyFile
     public static AccessPolicy Read(string path, Action<string>? warn = null)
     {
         bool isManifest = false;
+        byte[] text = [];
+        string[] place = [];
+        string Line() => isManifest || place.Length == 0 ? "" : $"line {JsonPlace.LineOf(text, place)}: ";
         try
         {
-            byte[] text = TextFile.ReadAll(path, BytesMax);
+            text = TextFile.ReadAll(path, BytesMax);
             var root = JsonElement.Parse(text, Lenient);
             isManifest = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("kvstore_backup", out _);
             if (isManifest && !root.TryGetProperty("access", out root))
@@ -43,11 +46,10 @@ internal static partial class PolicyFile
             Content content = Given(isManifest
                 ? root.Deserialize(Json.Default.Content)
                 : JsonSerializer.Deserialize(text, Json.Default.Content));
-            return new AccessPolicy
-            {
-                Roles = { content.Roles.Select(one => Of(one.Key, Given(one.Value), warn)) },
-                Users = { content.Users.Select(static one => Of(one.Key, Given(one.Value))) },
-            };
+            AccessPolicy policy = Of(content, warn, at => place = at);
+            return WhyInvalid(policy, at => place = at) is { } why
+                ? throw CtlException.Failure($"{path}: {Line()}{why}")
+                : policy;
         }
         catch (JsonException e)
         {
@@ -56,20 +58,35 @@ internal static partial class PolicyFile
         }
         catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException)
         {
-            throw CtlException.Usage($"{path} is no policy file: {e.Message}");
+            throw CtlException.Usage($"{path} is no policy file: {Line()}{e.Message}");
         }
     }
 
-    /// <summary>The library names the enclosing .NET type instead of the value that it needs.</summary>
+    /// <summary>The library names .NET types instead of what the file needs.</summary>
     private static string CauseOf(JsonException error)
     {
-        if (!error.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal))
+        string message = error.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
+        if (message.Contains("could not be mapped", StringComparison.Ordinal))
         {
-            return error.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0]
-                .Replace($"{typeof(PolicyFile)}+", "", StringComparison.Ordinal);
+            return $"{error.Path} is not a known property";
         }
 
-        string needed = error.Path?.ToLowerInvariant().Split('.', '[') switch
+        if (message.Split("missing required properties including: ") is [_, string missing])
+        {
+            return $"{error.Path} lacks {missing.TrimEnd('.')}";
+        }
+
+        if (message.StartsWith("Duplicate", StringComparison.Ordinal))
+        {
+            return $"{error.Path} is given twice";
+        }
+
+        if (error.Path is null)
+        {
+            return message;
+        }
+
+        string needed = error.Path.ToLowerInvariant().Split('.', '[') switch
         {
             { Length: <= 3 } or [.., "grants", _] => "an object",
             [.., "requests_per_second" or "bytes_per_second" or "watches"] => "an integer from 0, without quotes",
@@ -82,11 +99,56 @@ internal static partial class PolicyFile
 
     private static T Given<T>(T? value) => value ?? throw new FormatException("null stands where a value is needed");
 
-    private static AccessRole Of(string name, Role role, Action<string>? warn)
+    private static AccessPolicy Of(Content content, Action<string>? warn, Action<string[]> reached)
+    {
+        var policy = new AccessPolicy();
+        foreach ((string name, Role? role) in content.Roles)
+        {
+            reached(["roles", name]);
+            policy.Roles.Add(Of(name, Given(role), warn, reached));
+        }
+
+        foreach ((string name, User? user) in content.Users)
+        {
+            reached(["users", name]);
+            policy.Users.Add(Of(name, Given(user)));
+        }
+
+        return policy;
+    }
+
+    /// <summary>The store checks the same, but cannot name the line.</summary>
+    private static string? WhyInvalid(AccessPolicy policy, Action<string[]> reached)
+    {
+        string[] builtIn = [.. Policy.BuiltInRoles.Select(static role => role.Name)];
+        foreach (AccessRole role in policy.Roles)
+        {
+            reached(["roles", role.Name]);
+            if ((PolicyChecks.WhyNotNames("role", [.. builtIn, role.Name]) ?? PolicyChecks.WhyInvalid(role)) is { } why)
+            {
+                return why;
+            }
+        }
+
+        HashSet<string> roles = [.. builtIn, .. policy.Roles.Select(static role => role.Name)];
+        foreach (AccessUser user in policy.Users)
+        {
+            reached(["users", user.Name]);
+            if ((PolicyChecks.WhyNotNames("user", [user.Name]) ?? PolicyChecks.WhyInvalid(user, roles)) is { } why)
+            {
+                return why;
+            }
+        }
+
+        return null;
+    }
+
+    private static AccessRole Of(string name, Role role, Action<string>? warn, Action<string[]> reached)
     {
         var result = new AccessRole { Name = name, Audit = role.Audit };
         foreach (Grant? grant in role.Grants)
         {
+            reached(["roles", name, "grants", $"{result.Grants.Count}"]);
             try
             {
                 result.Grants.Add(Of(Given(grant)));

@@ -73,7 +73,7 @@ public sealed class FoundingWish
         var admin = new AccessUser { Name = request.Admin, Roles = { "admin" } };
         admin.Tokens.Add(Tokens.Of(request.AdminTokenSha256));
         AccessPolicy? policy = admin.Name == "" ? null : new() { Version = 1, Mode = AccessMode.On, Users = { admin } };
-        error = (policy is null ? null : Administration.PolicyChecks.WhyInvalid(policy)) ?? "";
+        error = (policy is null ? null : PolicyChecks.WhyInvalid(policy)) ?? "";
         return error == "" && ReadSplitKeys(request, out error) is List<byte[]> keys
             ? new FoundingWish([.. founders], keys, policy)
             : null;

@@ -1,11 +1,10 @@
-using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Placement.Administration;
+namespace Kv.Protocol.Access;
 
 /// <summary>What makes an access policy invalid. Null = nothing.</summary>
-internal static class PolicyChecks
+public static class PolicyChecks
 {
     private const int BytesMax = 1 << 20;
     private const int UsersMax = 2_000;
@@ -37,7 +36,7 @@ internal static class PolicyChecks
         (user.Certificates.Count > 0 || user.Tokens.Any(static token => token.ExpiresUnixMs == 0))
         && policy.RolesOf(user).Any(static role => role.Grants.Any(static one => one.Right == AccessRight.Admin)));
 
-    private static string? WhyInvalid(AccessRole role) =>
+    public static string? WhyInvalid(AccessRole role) =>
         role.Grants.Count > GrantsMax ? $"role {role.Name} has more than {GrantsMax} grants"
         : role.Grants.Distinct().Count() < role.Grants.Count ? $"role {role.Name} has a grant twice"
         : role.Grants.Any(static one => one.Right is < AccessRight.Read or > AccessRight.Admin)
@@ -48,7 +47,7 @@ internal static class PolicyChecks
             ? $"role {role.Name} has a range whose end is not after its start"
         : null;
 
-    private static string? WhyInvalid(AccessUser user, HashSet<string> roles) =>
+    public static string? WhyInvalid(AccessUser user, HashSet<string> roles) =>
         user.Roles.FirstOrDefault(role => !roles.Contains(role)) is { } role
             ? $"user {user.Name} would have the role '{role}', which does not exist"
         : user.Roles.Count > RolesPerUserMax ? $"user {user.Name} has more than {RolesPerUserMax} roles"
@@ -60,7 +59,7 @@ internal static class PolicyChecks
         : user.Tokens.Any(static token => token.Sha256.Length != 32) ? $"a token of user {user.Name} has no SHA-256"
         : WhyNotNames("token", [.. user.Tokens.Select(static token => token.Id)]);
 
-    private static string? WhyNotNames(string kind, string[] names) => names.FirstOrDefault(static name =>
+    public static string? WhyNotNames(string kind, string[] names) => names.FirstOrDefault(static name =>
         name.Length is 0 or > 64 || !name.All(static one => char.IsAsciiLetterOrDigit(one) || "._-@".Contains(one)))
         is { } wrong
             ? $"'{wrong}' is no {kind} name: use 1 to 64 ASCII letters, digits and . _ - @"
