@@ -36,7 +36,7 @@ internal sealed class StoreDiagnostics(
 
         // Slow requests have a list of their own, and would push all other events out of the few.
         IEnumerable<LogEvent> events =
-            loggers.Events.Last(int.MaxValue).Where(one => !isBrief || one.Source != SlowSource);
+            loggers.LastEvents(int.MaxValue).Where(one => !isBrief || one.Source != SlowSource);
         var response = new DiagnoseResponse
         {
             Metrics = await (isBrief ? Requests.RenderAsync() : MetricsAsync()),

@@ -9,10 +9,10 @@ namespace Kv.Server.Logging;
 internal static partial class RedactedText
 {
     /// <summary>
-    /// Leader transfers, accepted orders, an inconsistent directory, a corrupt raft log and a snapshot that has to
+    /// Leader transfers, orders, an inconsistent directory, a corrupt raft log, and a repair or snapshot that has to
     /// wait. Other causes in a store can quote a key, as RocksDB does for a corrupt table.
     /// </summary>
-    private static readonly FrozenSet<int> SafeEvents = [2004, 2012, 2018, 2019, 2108];
+    private static readonly FrozenSet<int> SafeEvents = [2004, 2009, 2012, 2013, 2018, 2019, 2021, 2108];
 
     /// <summary>Sources whose causes are about connections, files and settings.</summary>
     private static readonly FrozenSet<string> SafeSources =
@@ -37,6 +37,11 @@ internal static partial class RedactedText
         {
             string name = match.Groups["name"].Value;
             object? value = Find(name);
+            if (name == "Outcome" && value is string outcome)
+            {
+                return outcome is "done" or "no response" ? outcome : "failed";
+            }
+
             return value is ValueType || SafeNames.Contains(name) || (hasSafeCause && name is "Why" or "Reason")
                 ? Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""
                 : "…";

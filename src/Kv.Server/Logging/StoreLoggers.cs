@@ -11,6 +11,11 @@ internal sealed class StoreLoggers(ILoggerFactory inner, LogLevel level, TimePro
 {
     private const int KeptMax = 1_000;
 
+    /// <summary>It is written at every level, and kept apart, so that many of them displace no other event.</summary>
+    private const int RangeDeleteEvent = 2040;
+
+    private readonly Recent<LogEvent> _events = new(KeptMax);
+    private readonly Recent<LogEvent> _rangeDeletes = new(KeptMax / 50);
     private volatile LogLevel _level = level;
 
     public LogLevel Level
@@ -19,7 +24,9 @@ internal sealed class StoreLoggers(ILoggerFactory inner, LogLevel level, TimePro
         set => _level = value;
     }
 
-    public Recent<LogEvent> Events { get; } = new(KeptMax);
+    /// <summary>Oldest first.</summary>
+    public IEnumerable<LogEvent> LastEvents(int count) =>
+        _events.Last(count).Concat(_rangeDeletes.Last(count)).OrderBy(static one => one.UnixMs).TakeLast(count);
 
     public ILogger CreateLogger(string categoryName) =>
         new Logger(this, inner.CreateLogger(categoryName), categoryName, clock);
@@ -52,7 +59,7 @@ internal sealed class StoreLoggers(ILoggerFactory inner, LogLevel level, TimePro
         {
             if (logLevel >= _keptFrom && state is IEnumerable<KeyValuePair<string, object?>> values)
             {
-                owner.Events.Add(new LogEvent
+                (eventId.Id == RangeDeleteEvent ? owner._rangeDeletes : owner._events).Add(new LogEvent
                 {
                     UnixMs = clock.GetUtcNow().ToUnixTimeMilliseconds(),
                     Level = LogLine.Name(logLevel),
@@ -61,7 +68,7 @@ internal sealed class StoreLoggers(ILoggerFactory inner, LogLevel level, TimePro
                 });
             }
 
-            if (logLevel >= owner.Level)
+            if (logLevel >= owner.Level || eventId.Id == RangeDeleteEvent)
             {
                 inner.Log(logLevel, eventId, state, exception, formatter);
             }
