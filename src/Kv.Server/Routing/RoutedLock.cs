@@ -1,4 +1,4 @@
-// Owns one request for a lock, by the protocol of the client library (docs/protocol.md).
+// Owns one request for a lock, by the protocol of the client library (docs/languages.md).
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;

@@ -10,7 +10,7 @@ internal static partial class Examples
     public static readonly string[] WithApi = ["--set", "http.api=true"];
 
     public static IEnumerable<(string Language, string Code)> Of(string page) => Block()
-        .Matches(File.ReadAllText(Path.Combine(Programs.RepositoryRoot, page)).Split("## A routing client")[0])
+        .Matches(File.ReadAllText(Path.Combine(Programs.RepositoryRoot, page)))
         .Select(match => (match.Groups[1].Value, match.Groups[2].Value));
 
     public static string PythonReadme() => string.Concat(Of("clients/python/README.md").Select(block => block.Code));

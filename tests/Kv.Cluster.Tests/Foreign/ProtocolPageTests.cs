@@ -30,7 +30,7 @@ public sealed partial class ProtocolPageTests : IDisposable
         """;
 
     private static readonly string Page =
-        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md")).Split("## A routing client")[1];
+        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md"));
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kvpython-").FullName;
 

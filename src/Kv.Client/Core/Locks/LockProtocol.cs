@@ -1,4 +1,4 @@
-// Owns the keys and values of locks, which all clients share (docs/protocol.md).
+// Owns the keys and values of locks, which all clients share (docs/languages.md).
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
