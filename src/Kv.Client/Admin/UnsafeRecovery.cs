@@ -184,7 +184,7 @@ public sealed class UnsafeRecovery
             }
             catch (KvException cause) when (surelyOff || IsNobodyThere(cause))
             {
-                // The machine itself says that no process listens, or somebody has looked.
+                // The machine itself says that no process with data listens, or somebody has looked.
             }
             catch (KvException cause)
             {
@@ -200,7 +200,8 @@ public sealed class UnsafeRecovery
     {
         for (Exception? inner = cause; inner is not null; inner = inner.InnerException)
         {
-            if (inner is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+            if (inner is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+                || Protocol.StoreSuccession.IsFromEmptyStore(inner.Message))
             {
                 return true;
             }

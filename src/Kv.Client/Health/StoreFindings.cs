@@ -1,3 +1,4 @@
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Health;
@@ -70,12 +71,20 @@ internal sealed class StoreFindings(ClusterSurvey survey)
     {
         ulong seconds = survey.Answers.Max(answer => answer.SilentMs.GetValueOrDefault(store.Id)) / 1_000;
         string text = $"store {store.Id} is unreachable{(seconds > 0 ? $" for {seconds} s" : "")}";
+        string next = $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}";
+        if (survey.Answers.FirstOrDefault(answer => answer.Store.Replaces(store)) is { } successor)
+        {
+            text = $"store {store.Id} was replaced by store {successor.Store.Id}";
+            next = "wait until its replicas are re-created";
+        }
+        else if (StoreSuccession.IsFromEmptyStore(survey.Failures.GetValueOrDefault(store.ClientAddress)))
+        {
+            text += ", and an empty store has its address";
+            next = "the empty store needs a quorum to join; without one, see 'kvctl unsafe recover --help'";
+        }
+
         return survey.Regions.Any(region => region.Descriptor.Peers.Any(peer => peer.Store.Value == store.Id))
-            ? Warn(
-                "store-unreachable",
-                text,
-                $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}",
-                store.Id)
+            ? Warn("store-unreachable", text, next, store.Id)
             : new Finding(
                 Severity.Info, "store-unreachable", $"{text}, and holds no replicas", $"kvctl store remove {store.Id}",
                 store.Id);

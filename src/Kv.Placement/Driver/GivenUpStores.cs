@@ -1,5 +1,8 @@
+using Kv.Base;
 using Kv.Placement.Cluster;
+using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
 
 namespace Kv.Placement.Driver;
 
@@ -52,11 +55,26 @@ internal sealed class GivenUpStores(Leadership lead)
         && PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is { } address
         && !lead.Stores.At(address).Any(lead.Liveness.IsUp);
 
-    /// <summary>The peers of the store's predecessors. While not all regions are known, each counts one more.</summary>
-    public int UnreplacedBy(StoreEntry store) => lead.Stores.All
-        .Where(old => old.IsGivenUp && old != store
-            && PeerAddress.Normalise(old.Info.PeerAddress) == PeerAddress.Normalise(store.Info.PeerAddress))
-        .Sum(old => lead.Regions.HoldingOf(old.Id).Held.Count + (lead.Liveness.CheckComplete() ? 0 : 1));
+    /// <summary>
+    /// The peers that the store's predecessors have, or have lost in an unsafe recovery. While not all regions are
+    /// known, it is one more.
+    /// </summary>
+    public int UnreplacedBy(StoreEntry store)
+    {
+        StoreEntry[] predecessors = [.. lead.Stores.All.Where(old => old.IsGivenUp && store.Info.Replaces(old.Info))];
+        if (predecessors.Length == 0 && !lead.Stores.Removed.Any(store.Info.Replaces))
+        {
+            return 0;
+        }
+
+        int count = predecessors.Sum(old => lead.Regions.HoldingOf(old.Id).Held.Count);
+        if (lead.Stores.VotersMin is > 0 and int votersMin)
+        {
+            count += lead.Regions.All.Count(region => LacksVoter(region.Descriptor, store.Id, votersMin));
+        }
+
+        return lead.Liveness.CheckComplete() ? count : count + 1;
+    }
 
     /// <summary>Records stores that unsafe recovery went on without: it works without placement.</summary>
     public void NoteLost()
@@ -90,6 +108,10 @@ internal sealed class GivenUpStores(Leadership lead)
             }
         }
     }
+
+    private static bool LacksVoter(RegionDescriptor region, StoreId store, int votersMin) =>
+        region.Peers.Count(static peer => peer.Role == PeerRole.Voter) < votersMin
+        && !region.Peers.Any(peer => peer.Store == store && peer.Role == PeerRole.Voter);
 
     private bool IsBeingRecorded(StoreEntry store) => lead.Records.IsOpen(PlacementRecords.StoreKey(store.Id));
 }

@@ -286,7 +286,7 @@ internal sealed class AdminService(
                 StatusCode.Unavailable, "the store is starting, ask again", new Metadata { { LeaderTrailer, "" } })
             : Refusal.Of(
                 StatusCode.FailedPrecondition,
-                "this store belongs to no cluster yet: bootstrap one with kvctl cluster init"));
+                $"{Protocol.StoreSuccession.NoCluster}: {readiness.WhyNotServing}"));
     }
 
     /// <summary>The region as this store sees it, which has to lead it; else the caller is sent on.</summary>

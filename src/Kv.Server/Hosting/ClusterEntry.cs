@@ -146,7 +146,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         }
 
         string why = OnlyJoins && _options.Join.Count == 0 ? $", since {_options.PeerAddress} is no founder" : "";
-        OnWaiting($"joining through {string.Join(", ", seeds)}{why}");
+        OnWaiting($"joining through {string.Join(", ", seeds)}{why}; this needs a cluster with a quorum");
         _joinLoop.Add(new JoinPump(
             _self, identity.JoinAttempt, seeds, _calls, BootTimeProvider.Instance, OnJoined,
             _loggers.CreateLogger("join")));

@@ -317,8 +317,10 @@ internal sealed class PeerLane : IAsyncDisposable
         if (_said != text)
         {
             _said = text;
+            bool isFault = status is StatusCode.FailedPrecondition or StatusCode.Internal
+                && !detail.Contains(StoreIdentity.CalledAsAnother, StringComparison.Ordinal);
             _log.Log(
-                status is StatusCode.FailedPrecondition or StatusCode.Internal ? LogLevel.Error : LogLevel.Warning,
+                isFault ? LogLevel.Error : LogLevel.Warning,
                 "{What} store {Store} at {Address} ({Lane}): {Why}",
                 wasOpen ? "lost" : "cannot reach",
                 _to.Id,

@@ -8,6 +8,9 @@ namespace Kv.Server.Peer;
 /// <summary>Who this store is in its cluster, as it says in every first message.</summary>
 internal sealed record StoreIdentity(ClusterId Cluster, StoreInfo Self, ProtocolInForce Protocol)
 {
+    /// <summary>In the rejection of a call for the store that had this address before.</summary>
+    public const string CalledAsAnother = "was called as store";
+
     public Hello Hello(StoreId to, Lane lane) => new()
     {
         ClusterId = Cluster.Value,
@@ -44,7 +47,7 @@ internal sealed record StoreIdentity(ClusterId Cluster, StoreInfo Self, Protocol
 
         if (hello.ToStoreId != Self.Id)
         {
-            return $"{me} was called as store {hello.ToStoreId}";
+            return $"{me} {CalledAsAnother} {hello.ToStoreId}";
         }
 
         if (hello.FromStoreId == 0 || hello.FromStoreId == Self.Id || hello.FromIncarnation == 0)

@@ -45,7 +45,7 @@ internal sealed class Orders(LoopParts loop)
         if (orders.ReportAcknowledged != 0)
         {
             VotersMin = (int)orders.VotersMin;
-            loop.Readiness.OnUnreplaced(orders.UnreplacedPeers);
+            loop.Readiness.OnUnreplaced(orders.HasUnreplacedPeers ? orders.UnreplacedPeers : null);
         }
 
         loop.Forgotten.OnFirstNew(orders.FirstNewPeer);

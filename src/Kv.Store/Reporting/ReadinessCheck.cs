@@ -19,15 +19,24 @@ internal sealed class ReadinessCheck(
     private const int GraceMs = 3_000;
 
     private const int ProbesPerCheckMax = 512;
+    private const int RepairQuietMs = 15_000;
 
     private readonly Instant _startedAt = Instant.Now(context.Clock);
     private Instant _due;
+    private (int Voters, Instant ChangedAt) _repair;
     private string? _whyNot = "starting";
 
     /// <summary>Replicas of the store's predecessors; null = not known. Once it is 0, it stays so.</summary>
     private uint? _unreplaced = context.MayBeReplacement ? null : 0;
 
-    public void OnUnreplaced(uint count) => _unreplaced = _unreplaced == 0 ? 0 : count;
+    /// <param name="count">Null = placement runs on 0.3.0, and does not count.</param>
+    public void OnUnreplaced(uint? count)
+    {
+        if (_unreplaced != 0)
+        {
+            _unreplaced = count ?? EstimateUnreplaced();
+        }
+    }
 
     /// <summary>Checks when due, and reports a changed verdict to <see cref="StoreContext.OnReadiness"/>.</summary>
     /// <param name="now">The time of this turn.</param>
@@ -83,6 +92,25 @@ internal sealed class ReadinessCheck(
             : _unreplaced is null ? "it has not heard from placement yet"
             : _unreplaced > 0 ? $"{_unreplaced} replicas of the store that it replaces are not re-created yet"
             : null;
+    }
+
+    /// <summary>A repair is taken as finished when this store has replicas, and gets no further ones.</summary>
+    private uint EstimateUnreplaced()
+    {
+        if (!stores.Others().Any(other => context.Self.Replaces(other) && IsCurrent(new StoreId(other.Id))))
+        {
+            return 0;
+        }
+
+        Instant now = Instant.Now(context.Clock);
+        int voters = peers.All.Count(static peer =>
+            peer.Handle.Descriptor.PeerOf(peer.Handle.Self) is { Role: PeerRole.Voter });
+        if (voters == 0 || voters < peers.Count || voters != _repair.Voters)
+        {
+            _repair = (voters, now);
+        }
+
+        return now.MsSince(_repair.ChangedAt) >= RepairQuietMs ? 0 : (uint)Math.Max(1, peers.Count - voters);
     }
 
     private bool IsCurrent(StoreId store) => !stores.IsLost(store);

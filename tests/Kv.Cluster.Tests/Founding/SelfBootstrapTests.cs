@@ -21,6 +21,9 @@ public sealed class SelfBootstrapTests
         cluster.Start(0);
         await WaitForAsync(cluster.Stores[0], "readyz", "2 replicas of the store that it replaces");
 
+        await KvctlAsync(cluster, "user", "add", "ann");
+        Assert.Contains("was replaced by store", (await Kvctl.RunAsync(cluster.Seeds, ["cluster", "check"])).Output);
+
         // This one only adds capacity.
         cluster.Start(3);
         await cluster.Stores[3].WaitForReadyzAsync();
@@ -53,6 +56,31 @@ public sealed class SelfBootstrapTests
             await byId[0].KillAsync(CancellationToken.None);
             byId[0].Start();
         }
+    }
+
+    [Fact]
+    public async Task TwoWipedFounders_JoinAfterAnUnsafeRecovery_AndAreReadyWithTheirPeers()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3);
+        await BootstrapAsync(cluster);
+        await KvctlAsync(cluster, "scheduler", "pause", "repair-peers");
+        await KvctlAsync(cluster, "scheduler", "pause", "balance-peers");
+        LocalStoreProcess[] wiped = [.. cluster.Stores.OrderBy(s => s.Addresses.Peer, StringComparer.Ordinal).Skip(1)];
+        await Task.WhenAll(wiped.Select(store => store.KillAsync(CancellationToken.None)));
+        foreach (LocalStoreProcess store in wiped)
+        {
+            Directory.Delete(store.DataFolder, recursive: true);
+            store.Start();
+            await WaitForAsync(store, "readyz", "needs a cluster with a quorum");
+        }
+
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(cluster.Seeds, ["unsafe", "recover", "--failed-stores", "2,3", "--yes"])
+                is { ExitCode: not 0 } rejected ? rejected.Error : null);
+
+        await WaitForAsync(wiped[0], "readyz", "2 replicas of the store that it replaces");
+        await KvctlAsync(cluster, "scheduler", "resume", "repair-peers");
+        await Task.WhenAll(wiped.Select(store => store.WaitForReadyzAsync()));
     }
 
     [Fact]
