@@ -75,6 +75,36 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
+    public void Audit_WithABadPath_FailsBeforeItsFirstLine()
+    {
+        var audit = new AuditLog(_folder["missing/audit.log"], _clock, NullLogger.Instance);
+
+        audit.Flush(isLast: false);
+
+        Assert.Contains("missing", audit.Failure);
+    }
+
+    [Fact]
+    public async Task Audit_WhoseWriteHangs_FailsUntilItEnds()
+    {
+        using System.Diagnostics.Process mkfifo = TestScope.Start(new("mkfifo", [_folder["audit.log"]]));
+        await mkfifo.WaitForExitAsync(TestContext.Current.CancellationToken);
+        var writer = new Thread(() => _audit.Flush(isLast: false)) { IsBackground = true };
+        writer.Start();
+
+        while (_audit.Failure is null)
+        {
+            _clock.Seconds++;
+            await Task.Delay(1, TestContext.Current.CancellationToken);
+        }
+
+        Assert.Contains("has not ended for 5 s", _audit.Failure);
+        using var reader = new FileStream(_folder["audit.log"], FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        writer.Join();
+        Assert.Null(_audit.Failure);
+    }
+
+    [Fact]
     public void Audit_TakesADetailThatWasTruncatedInsideACharacter()
     {
         _audit.Add(new AuditEvent(_cart.Identity, "", "SetRules", AuditOutcome.Done, default) { Detail = "a\ud83d" });

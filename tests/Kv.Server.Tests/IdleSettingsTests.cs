@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Server.Hosting;
 using Kv.Server.Options;
@@ -16,14 +18,21 @@ public sealed class IdleSettingsTests
     [InlineData("cluster.founders=a:1 cluster.founding=auto", "cluster.founding")]
     [InlineData("raft.leaseMs=700 raft.leaseDriftMs=50", "raft.leaseDriftMs raft.leaseMs")]
     [InlineData("engine=memory data=d", "data")]
+    [InlineData("cluster.founders=a:1 cluster.founding=wait", "cluster.founding")]
+    [InlineData("cluster.initialSplitKeys=g", "")]
+    [InlineData("cluster.initialSplitKeys=g,h", "cluster.initialSplitKeys")]
+    [InlineData("log.keptBytes=900GiB", "log.keptBytes")]
     public void SettingsWithoutEffect_AreNamed(string settings, string idle)
     {
         ServerOptions options = OptionsReader.Read(
             CommandLine.Parse([.. settings.Split(' ').Select(one => $"--set={one}")]),
             new System.Collections.Hashtable());
         var identity = new IdentityRecord { LeaseMs = 800, LeaseDriftMs = 100 };
+        var plan = new FoundingPlan();
+        plan.Regions.Add(new Protocol.V1.Region { StartKey = ByteString.CopyFrom(KeySpace.ToInternal("g"u8)) });
 
-        IEnumerable<(string Key, string Why)> found = IdleSettings.Find(options, identity, new LocalPolicy().Current);
+        IEnumerable<(string Key, string Why)> found =
+            IdleSettings.Find(options, identity, new LocalPolicy().Current, plan);
 
         Assert.Equal(idle, string.Join(' ', found.Select(one => one.Key)));
     }
@@ -38,6 +47,27 @@ public sealed class IdleSettingsTests
     [InlineData("OTEL_SERVICE_NAME", "shop", false, true)]
     [InlineData("OTEL_LOGS_EXPORTER", "none", false, false)]
     [InlineData("PATH", "/bin", false, false)]
+    [InlineData("OTEL_BSP_MAX_QUEUE_SIZE", "0", true, true)]
+    [InlineData("OTEL_RESOURCE_ATTRIBUTES", "a=b,c", true, true)]
     public void OtelVariablesWithoutEffect_AreNamed(string name, string value, bool exports, bool isIdle) =>
         Assert.Equal(isIdle, OtelVariables.WhyIdle(name, value, exports) is not null);
+
+    [Theory]
+    [InlineData("TRACES_SAMPLER_ARG", "TRACES_SAMPLER", "always_on", true)]
+    [InlineData("TRACES_SAMPLER_ARG", "TRACES_SAMPLER", "traceidratio", false)]
+    [InlineData("EXPORTER_OTLP_CERTIFICATE", "EXPORTER_OTLP_ENDPOINT", "http://collector", true)]
+    [InlineData("EXPORTER_OTLP_CERTIFICATE", "EXPORTER_OTLP_TRACES_ENDPOINT", "https://collector", false)]
+    [InlineData("EXPORTER_OTLP_CLIENT_KEY", "EXPORTER_OTLP_ENDPOINT", "https://collector", true)]
+    public void OtelVariablesThatAnotherDefeats_AreNamed(string name, string other, string value, bool isIdle) =>
+        Assert.Equal(
+            isIdle, OtelVariables.WhyIdleBeside($"OTEL_{name}", one => one == $"OTEL_{other}" ? value : null) != null);
+
+    [Fact]
+    public void Help_HasTheDefaultOfEverySetting()
+    {
+        string[] lines = [.. OptionsReader.Help().Split('\n').Where(line => line.Contains("default: "))];
+
+        Assert.Equal(SettingTable.All.Count, lines.Length);
+        Assert.Contains(lines, line => line.Contains("KV_STOP_DRAINMS") && line.EndsWith("default: 5 s"));
+    }
 }

@@ -52,6 +52,7 @@ internal sealed class PolicyEdit(ParseResult parsed, AccessPolicy policy)
             change(edit);
             if (await admin.SetPolicyAsync(edit.Request, cancellationToken) is { Change: { } made } response)
             {
+                edit._warnings.AddRange(response.Warnings);
                 edit._warnings.ForEach(context.Warn);
                 Print(context, edit._token, new Report()
                     .Fact("policy version", "version", Cell.Id(made.Version))

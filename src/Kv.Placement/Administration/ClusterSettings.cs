@@ -3,6 +3,7 @@ using Kv.Placement.Cluster;
 using Kv.Placement.Driver;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Placement.Administration;
 
@@ -28,7 +29,21 @@ internal sealed class ClusterSettings(Leadership lead)
     /// <summary>Takes the replicated state; <see cref="Apply()"/> has to follow.</summary>
     public void Load(SettingsRecord record) => _record = record;
 
-    public void Apply() => Apply(_record);
+    public void Apply()
+    {
+        Apply(_record);
+        foreach (PlacementSetting setting in PlacementSetting.All)
+        {
+            long started = setting.Get(lead.Driver.Started);
+            if (started != setting.Get(Options) && started != setting.Get(new PlacementOptions()))
+            {
+                lead.Driver.Log.LogWarning(
+                    "the setting {Setting} has no effect: 'kvctl config set' has overridden it with {Value}",
+                    setting.Name,
+                    setting.Get(Options));
+            }
+        }
+    }
 
     public void Ask(PauseSchedulerRequest request, Action<Answer<PauseSchedulerResponse>> done) => Change(done, () =>
     {

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
@@ -9,7 +10,7 @@ using Kv.Store;
 namespace Kv.Server.Access;
 
 /// <summary>kv.v1.Access, on the client port.</summary>
-internal sealed class AccessService(AdminService admin) : Protocol.V1.Access.AccessBase
+internal sealed class AccessService(AdminService admin, bool asksForCertificates) : Protocol.V1.Access.AccessBase
 {
     public const string Exposed = "mode on needs TLS: a store listens beyond loopback without it, so anybody could "
         + "read tokens or join as a store";
@@ -32,6 +33,8 @@ internal sealed class AccessService(AdminService admin) : Protocol.V1.Access.Acc
             throw Refusal.Of(StatusCode.FailedPrecondition, Exposed);
         }
 
+        bool addsCertificate =
+            CertificatesOf(request.Policy).Except(CertificatesOf(store.Policy.Current.Message)).Any();
         string user = CallGuard.UserOf(context).User.Name;
         SetPolicyResponse response = await admin.AskAsync<SetPolicyResponse>(
             (placement, done) => placement.Ask(request, user, Tokens.New(Tokens.StorePrefix), done), context);
@@ -48,9 +51,21 @@ internal sealed class AccessService(AdminService admin) : Protocol.V1.Access.Acc
         }
 
         response.UnconfirmedStores.Add(unconfirmed);
+        if (addsCertificate && !asksForCertificates)
+        {
+            response.Warnings.Add("a user's certificate has no effect until tls.clients is optional or certificate");
+        }
+
         return response;
     }
 
-    private static IEnumerable<ulong> OthersOf(LocalStore store) =>
-        store.OtherStores().Select(static other => other.Id).Where(id => !store.IsLost(new StoreId(id)));
+    private static IEnumerable<string> CertificatesOf(AccessPolicy? policy) =>
+        policy?.Users.SelectMany(static user => user.Certificates) ?? [];
+
+    private IEnumerable<ulong> OthersOf(LocalStore store)
+    {
+        StoreInfo[] others = [.. store.OtherStores().Where(other => !store.IsLost(new StoreId(other.Id)))];
+        StoreInfo[] all = [admin.Serving().Identity.Self, .. others];
+        return others.Where(other => !all.Any(newer => newer.Replaces(other))).Select(static other => other.Id);
+    }
 }

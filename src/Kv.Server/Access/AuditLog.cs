@@ -15,7 +15,9 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
 
     private const int RepeatKindsMax = 100;
     private const int OldFiles = 4;
+    private const long Idle = long.MinValue;
 
+    private static readonly TimeSpan WriteTimeMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RepeatWindow = TimeSpan.FromSeconds(10);
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -24,10 +26,15 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
     private List<(DateTimeOffset At, AuditEvent Event, int Count)> _waiting = [];
     private long _windowBegan = clock.GetTimestamp();
     private long _dropped;
+    private bool _isWritable;
     private volatile string? _failure;
+    private long _writeBegan = Idle;
 
     /// <summary>Why the last write failed; null = it did not. Each flush tries again.</summary>
-    public string? Failure => _failure;
+    public string? Failure =>
+        Volatile.Read(ref _writeBegan) is not Idle and long began && clock.GetElapsedTime(began) >= WriteTimeMax
+            ? $"a write to {path} has not ended for {WriteTimeMax.TotalSeconds} s"
+            : _failure;
 
     public void Add(AuditEvent one)
     {
@@ -49,7 +56,7 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
         }
     }
 
-    /// <summary>Writes what waits. One thread at a time.</summary>
+    /// <summary>Writes what waits; the first call opens the file in any case. One thread at a time.</summary>
     public void Flush(bool isLast)
     {
         List<(DateTimeOffset At, AuditEvent Event, int Count)> lines;
@@ -68,9 +75,11 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
 
         try
         {
-            if (lines.Count + dropped > 0)
+            if (lines.Count + dropped > 0 || !_isWritable)
             {
+                Volatile.Write(ref _writeBegan, clock.GetTimestamp());
                 Append(lines, dropped);
+                _isWritable = true;
                 _failure = null;
             }
         }
@@ -83,6 +92,10 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
             {
                 _dropped += dropped + lines.Count;
             }
+        }
+        finally
+        {
+            Volatile.Write(ref _writeBegan, Idle);
         }
     }
 

@@ -12,10 +12,14 @@ namespace Kv.Server.Access;
 /// <summary>The access policy of one process, with its files: the store token and the audit log.</summary>
 internal sealed class StoreAccess : IAsyncDisposable
 {
+    private const int FlushMs = 200;
+    private const int LastFlushMs = 3_000;
+
     private readonly string? _tokenPath;
     private readonly ILogger _log;
     private readonly AuditLog? _audit;
-    private readonly Lazy<(PeriodicTimer Timer, Task Done)> _flushing;
+    private readonly Lazy<Task> _flushing;
+    private volatile bool _isStopping;
 
     public StoreAccess(ServerOptions options, DataFolder folder, ILogger log)
     {
@@ -23,11 +27,10 @@ internal sealed class StoreAccess : IAsyncDisposable
         _tokenPath = folder.IsOnDisk ? Path.Combine(options.Data, Tokens.StoreFile) : null;
         string? auditPath = options.AuditFile ?? (folder.IsOnDisk ? Path.Combine(options.Data, "audit.log") : null);
         _audit = auditPath is null ? null : new AuditLog(auditPath, TimeProvider.System, log);
-        _flushing = new(() =>
-        {
-            var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
-            return (timer, FlushAsync(timer));
-        });
+
+        // A write can block, so it does not run on the thread pool.
+        _flushing = new(() => Task.Factory.StartNew(
+            FlushUntilStopped, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         Policy = new LocalPolicy
         {
             IsExposed = options.IsExposed,
@@ -54,30 +57,41 @@ internal sealed class StoreAccess : IAsyncDisposable
     /// <summary>Before the first policy it only says that a store calls.</summary>
     public string Token() => Policy.Current.Message.StoreToken is { Length: > 0 } token ? token : Tokens.StorePrefix;
 
-    /// <summary>A cluster that never had a policy has no audit log.</summary>
+    /// <summary>Opens the audit log; false = there is none, as in a cluster that never had a policy.</summary>
+    public bool BeginAudit()
+    {
+        bool audits = _audit is not null && Policy.Current is not { Version: 0, Mode: AccessMode.Off };
+        if (audits)
+        {
+            _ = _flushing.Value;
+        }
+
+        return audits;
+    }
+
     public void Audit(AuditEvent one)
     {
-        if (_audit is not null && Policy.Current is not { Version: 0, Mode: AccessMode.Off })
+        if (BeginAudit())
         {
-            _audit.Add(one);
-            _ = _flushing.Value;
+            _audit!.Add(one);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_flushing.IsValueCreated)
+        _isStopping = true;
+        if (_flushing.IsValueCreated && await Task.WhenAny(_flushing.Value, Task.Delay(LastFlushMs)) != _flushing.Value)
         {
-            _flushing.Value.Timer.Dispose();
-            await _flushing.Value.Done;
+            _log.LogError("the last lines of the audit log were not written within {Ms} ms", LastFlushMs);
         }
     }
 
-    private async Task FlushAsync(PeriodicTimer timer)
+    private void FlushUntilStopped()
     {
-        while (await timer.WaitForNextTickAsync())
+        while (!_isStopping)
         {
             _audit!.Flush(isLast: false);
+            Thread.Sleep(FlushMs);
         }
 
         _audit!.Flush(isLast: true);

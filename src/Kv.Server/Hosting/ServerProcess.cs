@@ -215,12 +215,13 @@ internal sealed class ServerProcess : IDisposable
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
             _options, _entry.Founding, () => _serving, _readiness, diagnostics, () => _access.AuditFailure);
+        var access = new AccessService(admin, _tls is not null && _options.TlsOfClients != CallerCertificate.None);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");
         GrpcService[] services =
         [
             Guarded(kv.Bind()), Guarded(new GatewayService(router).Bind()), Forwarded(Guarded(admin.Bind())),
-            Forwarded(Guarded(new AccessService(admin).Bind())), Guarded(health),
+            Forwarded(Guarded(access.Bind())), Guarded(health),
         ];
         await listeners.ListenClientAsync(_options, services, _admissions.Client(callers), _loggers);
 
@@ -321,9 +322,10 @@ internal sealed class ServerProcess : IDisposable
         _door.Open(store.Store.Door, store.Identity.Cluster);
         _readiness.Set(null);
         _options.Switch?.OnServing();
+        _access.BeginAudit();
         _log.LogInformation("{Start}: serving", StartLine(store));
         foreach ((string key, string why) in
-            IdleSettings.Find(_options, _folder.Meta.LoadIdentity(), _access.Policy.Current))
+            IdleSettings.Find(_options, _folder.Meta.LoadIdentity(), _access.Policy.Current, _folder.Meta.Load().Plan))
         {
             _log.LogWarning("the setting {Setting} has no effect: {Why}", key, why);
         }

@@ -19,7 +19,9 @@ internal static class TraceExport
             exporter.Split(',', StringSplitOptions.TrimEntries).Contains("otlp", StringComparer.OrdinalIgnoreCase);
         foreach (string name in Environment.GetEnvironmentVariables().Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
-            if (Variable(name) is { } value && OtelVariables.WhyIdle(name, value, exports) is { } why)
+            if (Variable(name) is { } value
+                && (OtelVariables.WhyIdle(name, value, exports) ?? OtelVariables.WhyIdleBeside(name, Variable))
+                    is { } why)
             {
                 log.LogWarning("{Variable} has no effect: {Why}", name, why);
             }

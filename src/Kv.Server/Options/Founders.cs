@@ -75,7 +75,9 @@ internal static class Founders
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Invalid($"cluster.adminTokenFile cannot be read: {e.Message}");
+            throw Invalid(
+                $"cluster.adminTokenFile cannot be read: {e.Message} An empty founder needs it for a bootstrap; to "
+                + "join an existing cluster without it, set cluster.join");
         }
 
         if (token.Length is < TokenCharsMin or > TokenCharsMax || token.AsSpan().ContainsAnyExceptInRange('!', '~'))

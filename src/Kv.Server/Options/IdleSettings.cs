@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
@@ -10,13 +12,18 @@ namespace Kv.Server.Options;
 internal static class IdleSettings
 {
     public static IEnumerable<(string Key, string Why)> Find(
-        ServerOptions options, IdentityRecord identity, Policy policy) =>
+        ServerOptions options, IdentityRecord identity, Policy policy, FoundingPlan? plan) =>
         from key in options.Given.Keys.Order(StringComparer.Ordinal)
-        let why = WhyIdle(key, options, identity, policy)
+        let why = WhyIdle(key, options, identity, policy, plan)
         where why is not null
         select (key, why);
 
-    private static string? WhyIdle(string key, ServerOptions options, IdentityRecord identity, Policy policy) =>
+    private static bool HasBoundaries(FoundingPlan plan, IEnumerable<byte[]> keys) => plan.Regions
+        .Select(static region => region.StartKey).ToHashSet()
+        .IsSupersetOf(keys.Select(static key => ByteString.CopyFrom(KeySpace.ToInternal(key))));
+
+    private static string? WhyIdle(
+        string key, ServerOptions options, IdentityRecord identity, Policy policy, FoundingPlan? plan) =>
         key switch
         {
             "tls.clients" when options is { Tls: null, TlsOfClients: CallerCertificate.Optional } => "TLS is off",
@@ -30,6 +37,11 @@ internal static class IdleSettings
             "cluster.initialSplitKeys" when options.Join.Count > 0 => "a store with cluster.join never bootstraps",
             "cluster.founding" when !options.WaitForInit && options.Seeds.Count > 0 =>
                 "cluster.founders and cluster.join override it",
+            "cluster.founding" when options.Founders.Count > 0 => "the founders bootstrap without 'kvctl cluster init'",
+            "cluster.initialSplitKeys" when plan?.Regions.Count > 0 && !HasBoundaries(plan, options.InitialSplitKeys) =>
+                "the cluster was bootstrapped with other keys; use 'kvctl region split'",
+            "log.keptBytes" when options.Store.LogBytesKept > options.Store.LogBytesMax / 2 =>
+                "at most half of log.bytesMax is kept",
             "raft.leaseMs" when (ulong)options.Store.LeaseMs != identity.LeaseMs =>
                 $"the cluster was bootstrapped with {identity.LeaseMs}",
             "raft.leaseDriftMs" when (ulong)options.Store.LeaseDriftMs != identity.LeaseDriftMs =>

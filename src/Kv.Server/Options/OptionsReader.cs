@@ -91,12 +91,24 @@ internal static partial class OptionsReader
         text.AppendLine("With --wait-init, an empty store waits for 'kvctl cluster init' instead.");
         text.AppendLine();
         text.AppendLine("Settings, in a file, as environment variable or by --set; later ones win:");
+        ILookup<string, string> defaults = DocumentedDefaults();
         foreach (Setting setting in SettingTable.All)
         {
-            text.AppendLine($"  {setting.Key,-32} {setting.Help} ({setting.Variable})");
+            text.AppendLine($"  {setting.Key,-32} {setting.Help} ({setting.Variable}); "
+                + $"default: {defaults[setting.Key].First()}");
         }
 
         return text.ToString();
+    }
+
+    /// <summary>From the table in docs/settings.md, which a test compares with the options.</summary>
+    private static ILookup<string, string> DocumentedDefaults()
+    {
+        using var page = new StreamReader(typeof(OptionsReader).Assembly.GetManifestResourceStream("settings.md")!);
+        return page.ReadToEnd().Replace("`", "", StringComparison.Ordinal).Split('\n')
+            .Select(static line => line.Split('|', StringSplitOptions.TrimEntries))
+            .Where(static cells => cells.Length > 3)
+            .ToLookup(static cells => cells[1], static cells => cells[2]);
     }
 
     private static IEnumerable<string> Variables(IDictionary environment) => environment.Keys
