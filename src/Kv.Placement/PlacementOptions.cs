@@ -19,6 +19,9 @@ public sealed record PlacementOptions
     /// </summary>
     public int PeerMovesOpenMax { get; init; } = 8;
 
+    /// <summary>Whether moves for the even spread keep the voters of a region in one store group.</summary>
+    public bool UsesStoreGroups { get; init; } = true;
+
     /// <summary>Interval of scheduling rounds.</summary>
     public int ScheduleIntervalMs { get; init; } = 1_000;
 

@@ -81,11 +81,24 @@ internal sealed class Explanations(Leadership lead)
         }
 
         reasons.AddRange(lead.Schedulers.ExplainRange(region));
+        AddSkew(region, reasons);
         string role = region.Descriptor.IsSystem
             ? "the system region, never split or merged"
             : $"{region.Bytes} bytes";
         string led = !lead.Liveness.IsLed(region) ? "without a leader" : $"led by store {region.LeaderStore}";
         return ($"region {id}: {role}, {led}", reasons);
+    }
+
+    private void AddSkew(RegionEntry region, List<CurrentReason> reasons)
+    {
+        const long NotableRequests = 100;
+        long own = (long)region.RequestsPerSecond;
+        long all = lead.Stores.All.Sum(store => lead.Regions.HoldingOf(store.Id).Requests);
+        if (own >= NotableRequests && 3 * own > 2 * all)
+        {
+            reasons.Add(new CurrentReason(
+                new Why(Reason.TakesMostRequests) { Region = region.Descriptor.Id, Count = own, Of = all }));
+        }
     }
 
     private void AddLiveness(RegionEntry region, List<CurrentReason> reasons)

@@ -99,7 +99,8 @@ public sealed partial class PeerBalance
     {
         int most = _decided.Count + Math.Min(movesMax, int.MaxValue - _decided.Count);
         _looks = 0;
-        while (_decided.Count < most && (MoveForCount() || (_decided.Count + 1 < most && MoveForBytes())))
+        while (_decided.Count < most
+            && (MoveIntoGroup() ?? (MoveForCount() || (_decided.Count + 1 < most && MoveForBytes()))))
         {
         }
     }
@@ -197,8 +198,8 @@ public sealed partial class PeerBalance
 
     /// <summary>
     /// The voter whose loss costs least: one that has stopped, then on a store that is not up, then where none should
-    /// be, then near another one, then on a store that takes no peers now, then not the leader, then on the fullest
-    /// store.
+    /// be, then near another one, then on a store that takes no peers now, then in the store group with the fewest,
+    /// then not the leader, then on the fullest store.
     /// </summary>
     private PeerView Surplus(RegionView region) => region.Peers
         .Where(static peer => peer.Voter)
@@ -207,6 +208,7 @@ public sealed partial class PeerBalance
         .ThenBy(peer => WhyUnfit(peer) is null)
         .ThenBy(peer => Crowding(region, peer.Store, null))
         .ThenBy(peer => _places.ContainsKey(peer.Store))
+        .ThenBy(peer => Math.Min(Groups.VotersNear(region, peer.Store, default), _votersWanted))
         .ThenBy(peer => peer.Store == region.LeaderStore)
         .ThenByDescending(peer => _places.GetValueOrDefault(peer.Store)?.Peers ?? 0)
         .ThenBy(static peer => peer.Store)
@@ -268,6 +270,12 @@ public sealed partial class PeerBalance
         };
     }
 
+    private static PeerMove CountMove(RegionView region, Candidate from, Candidate to) => new(
+        region.Id,
+        to.Store.Id,
+        from.Store.Id,
+        new Why(Reason.PeersUneven) { Store = from.Store.Id, Other = to.Store.Id, Count = from.Peers, Of = to.Peers });
+
     private bool MoveForCount()
     {
         _byCount.Sort(Candidate.ByCount);
@@ -287,14 +295,7 @@ public sealed partial class PeerBalance
 
                 if (to.Takes && FindRegion(from, to, (from.Bytes - to.Bytes) / 2, CandidatesMax) is { } region)
                 {
-                    var why = new Why(Reason.PeersUneven)
-                    {
-                        Store = from.Store.Id,
-                        Other = to.Store.Id,
-                        Count = from.Peers,
-                        Of = to.Peers,
-                    };
-                    Decide(new PeerMove(region.Id, to.Store.Id, from.Store.Id, why), region);
+                    Decide(CountMove(region, from, to), region);
                     return true;
                 }
             }
@@ -363,8 +364,8 @@ public sealed partial class PeerBalance
     }
 
     /// <summary>
-    /// A region that can be moved without bringing its peers closer together: preferably one whose leader need not be
-    /// moved first, then one of about this size.
+    /// A region that can be moved without bringing its peers closer together: preferably one that gets nearer to a single
+    /// store group, then one whose leader need not be moved first, then one of about this size.
     /// </summary>
     private RegionView? FindRegion(
         Candidate from,
@@ -374,7 +375,7 @@ public sealed partial class PeerBalance
         Func<RegionView, bool>? suits = null)
     {
         RegionView? best = null;
-        (bool IsLed, long Off) least = default;
+        (int Parted, bool IsLed, long Off) least = default;
         int candidates = 0;
         foreach (RegionView region in _view.HeldBy(from.Store.Id))
         {
@@ -394,8 +395,14 @@ public sealed partial class PeerBalance
             }
 
             candidates += best is null ? 0 : 1;
-            (bool IsLed, long Off) score = (
-                region.LeaderStore == from.Store.Id, Math.Abs(region.Bytes - Math.Max(bytesWanted, 0)));
+            StoreId leaves = from.Store.Id;
+
+            // A move for bytes looks at all regions, and needs one of the right size.
+            int parted = candidatesMax == int.MaxValue
+                ? 0
+                : Groups.VotersNear(region, leaves, leaves) - Groups.VotersNear(region, to.Store.Id, leaves);
+            (int Parted, bool IsLed, long Off) score = (
+                parted, region.LeaderStore == from.Store.Id, Math.Abs(region.Bytes - Math.Max(bytesWanted, 0)));
             if ((best is null || score.CompareTo(least) < 0) && StaysApart(region, from, to))
             {
                 best = region;
@@ -417,6 +424,18 @@ public sealed partial class PeerBalance
 
     private PeerFinding Decide(PeerMove move, RegionView region)
     {
+        foreach (PeerMove step in move.Further.Prepend(move))
+        {
+            Count(step, region);
+        }
+
+        _moved.Add(region.Id);
+        _decided.Add(move);
+        return new PeerFinding(move.Why, move);
+    }
+
+    private void Count(PeerMove move, RegionView region)
+    {
         if (_places.TryGetValue(move.To, out Candidate? to) && move.Adds != PeerChangeKind.Promote)
         {
             to.Take(1, region.Bytes);
@@ -430,10 +449,6 @@ public sealed partial class PeerBalance
         {
             _leavingRoom[move.From] = room - 1;
         }
-
-        _moved.Add(region.Id);
-        _decided.Add(move);
-        return new PeerFinding(move.Why, move);
     }
 
     /// <summary>A store that can hold peers, with its share after all decisions so far.</summary>

@@ -13,6 +13,9 @@ public sealed record PeerMove(RegionId Region, StoreId To, StoreId From, Why Why
     /// <summary>How the peer on <see cref="To"/> is made.</summary>
     public PeerChangeKind Adds { get; init; } = PeerChangeKind.AddVoter;
 
+    /// <summary>Moves of the same region that follow in the same operator.</summary>
+    public IReadOnlyList<PeerMove> Further { get; init; } = [];
+
     public string Reason => Why.ToString();
 
     /// <summary>In the order in which they are to be made.</summary>
@@ -29,6 +32,7 @@ public sealed record PeerMove(RegionId Region, StoreId To, StoreId From, Why Why
             changes.Add(new PeerChange { Kind = PeerChangeKind.Remove, StoreId = From.Value });
         }
 
+        changes.AddRange(Further.SelectMany(static move => move.Changes()));
         return changes;
     }
 }

@@ -53,6 +53,9 @@ public static class ReasonText
         Reason.NoPlaceApart => "no store in another place can take one of them",
         Reason.MovesFull => "the stores that would take or give a peer of it are moving as many as they may",
         Reason.NotSplitNow => $"region {why.Region} is not split for now: {why.Name}",
+        Reason.TakesMostRequests =>
+            $"it gets {why.Count} of the cluster's {why.Of} requests per second. Ascending keys, such as timestamps, "
+            + "always load one region, however it is split: begin such keys with a hash or a tenant's id",
         Reason.NotMergedNow => $"it is not merged for now: {why.Name}",
         Reason.LearnerBehind => why.Count > 0
             ? $"its learner on store {why.Store} has not caught up: it is {why.Count} entries behind"
@@ -109,7 +112,7 @@ public static class ReasonText
             : "kvctl unsafe recover --dry-run",
         Reason.BeingChanged or Reason.SchedulerWorks => "kvctl operator list",
         Reason.Resting => "kvctl operator list --ended",
-        Reason.NotSplitNow => $"kvctl hot keys {why.Region}",
+        Reason.NotSplitNow or Reason.TakesMostRequests => $"kvctl hot keys {why.Region}",
         Reason.RegionsBlocked => $"kvctl explain region {why.Region}",
         Reason.StoreUnheard => "check that the store runs and can reach the others",
         Reason.StoreFull =>

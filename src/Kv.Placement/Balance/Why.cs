@@ -52,6 +52,7 @@ public enum Reason
     NoPlaceApart,
     MovesFull,
     NotSplitNow,
+    TakesMostRequests,
     NotMergedNow,
     LearnerBehind,
     NoLeader,

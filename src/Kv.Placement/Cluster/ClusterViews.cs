@@ -10,11 +10,29 @@ namespace Kv.Placement.Cluster;
 /// <summary>Makes the values that decisions are computed from: views of stores, of regions, and of the whole.</summary>
 internal sealed class ClusterViews(Leadership lead)
 {
+    private (string Inputs, StoreGroups Groups) _derived = ("", StoreGroups.None);
+
     /// <summary>The stores as the current scheduling round found them.</summary>
     public IReadOnlyList<StoreView> StoresSeen { get; private set; } = [];
 
     /// <summary>A scheduling round begins with these stores.</summary>
     public void See(IReadOnlyList<StoreView> stores) => StoresSeen = stores;
+
+    /// <summary>They are derived again only when the stores or their places change: it visits every region.</summary>
+    public StoreGroups Groups()
+    {
+        int size = lead.Options.UsesStoreGroups ? lead.Options.VotersPerRegion : 0;
+        StoreView[] stores = [.. StoresSeen.Where(static store => store.WhyNoPeers is null)];
+        string inputs = size + string.Concat(stores.Select(static s => $" {s.Id}:{string.Join('/', s.Location)}"));
+        if (inputs != _derived.Inputs)
+        {
+            IEnumerable<StoreId[]> voterSets = lead.Regions.All.Select(static region => region.Descriptor.Peers
+                .Where(static peer => peer.Role == PeerRole.Voter).Select(static peer => peer.Store).ToArray());
+            _derived = (inputs, StoreGroups.Derive(stores, voterSets, size));
+        }
+
+        return _derived.Groups;
+    }
 
     /// <summary>The cluster, with the stores as the current round found them.</summary>
     public Picture Draw() => Draw(StoresSeen);

@@ -10,7 +10,7 @@ internal sealed class BalancePeersScheduler(Leadership lead) : Scheduler(lead)
 
     public override string Does => "spreads peers evenly over the stores, by count and by bytes";
 
-    public override IReadOnlyList<string> Settings => ["placement.peerMovesMax"];
+    public override IReadOnlyList<string> Settings => ["placement.peerMovesMax", "placement.storeGroups"];
 
     protected override string? OffSetting => Lead.Options.PeerMovesOpenMax == 0 ? "placement.peerMovesMax" : null;
 

@@ -94,7 +94,7 @@ internal sealed class Scattering(Leadership lead)
                 .OrderBy(static region => region.Descriptor.Id),
         ];
         ClusterView view = lead.Views.Draw(regions);
-        var balance = new PeerBalance(view, lead.Options.VotersPerRegion);
+        var balance = new PeerBalance(view, lead.Options.VotersPerRegion) { Groups = lead.Views.Groups() };
         balance.Even(lead.Options.PeerMovesOpenMax * lead.Stores.All.Count);
         var why = new Why(Reason.Scattered);
         foreach (PeerMove move in balance.Decided)

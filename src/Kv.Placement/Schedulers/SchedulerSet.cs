@@ -57,7 +57,7 @@ internal sealed class SchedulerSet(Leadership lead)
             return;
         }
 
-        var balance = new PeerBalance(lead.Views.Draw(), lead.Options.VotersPerRegion);
+        var balance = new PeerBalance(lead.Views.Draw(), lead.Options.VotersPerRegion) { Groups = lead.Views.Groups() };
         RepairPeers.Decide(balance);
         int repairs = balance.Decided.Count;
         BalancePeers.Decide(balance);
