@@ -26,8 +26,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     private readonly StoreMarks _marks;
     private readonly ProposalCredits _credits;
     private readonly RaftLoop _raft;
-    private readonly RegionMemory _memory;
-    private readonly ApplyLoop _apply;
+    private readonly RegionMemory[] _memories;
+    private readonly ApplyLoops _apply;
     private readonly ReadLoops _reads;
     private readonly Door _door;
     private readonly SnapshotLoop _snapshots;
@@ -50,11 +50,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _content = new ContentPump(context.Clock, options.CompareBytesPerSecond);
         _views = new ViewLoop(context, _table);
         _watch = new WatchLoop(context, clock, () => _door!.Watches);
-        _memory = new RegionMemory(options.LoadedOutcomeBytesMax, context.Shares.Memory);
+        _memories = new RegionMemory[options.ApplyLoops];
         var pace = new SpillPace(context.Clock);
-        _apply = new ApplyLoop(
-            new ApplyBatch(context.Engine, options.ApplyBytesMax, pace), _memory, _table, _content, _views, _watch,
-            done => _raft!.PostApplyDone(done));
+        _apply = NewApplyLoops(pace);
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
         var surveys = new SurveyPump(context.Engine);
@@ -76,7 +74,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _reads.SetRaft(_raft.TryPostRead);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
         var proposer = new Proposer(context, _raft, _reads, _credits, pace);
-        var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memory);
+        var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories);
         _door = new Door(context, _table, _raft, _reads, writes, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.Writes.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);
@@ -84,17 +82,33 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             (region, since, rows, done) => _door.Writes.Sweep(region, since, rows, error => done(error is null)));
         _reads.SetLookAt(expiry.LookAt);
         var durable = new DurabilityPump(
-            context.Engine, context.Log, context.Clock, options, () => _apply.UnsyncedBytes, _apply.TakeUnsyncedBytes,
+            context.Engine, context.Log, context.Clock, options, () => _apply.Sum(static loop => loop.UnsyncedBytes),
+            () => _apply.ForEach(static loop => loop.TakeUnsyncedBytes()),
             _table, _stores, _marks, context.Protocol, (region, countsKeys) => OnSized(surveys, region, countsKeys),
             _raft.PostDurable, _raft.PostTick);
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
-        Pumps = [_raft, writer, _apply, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry, _views];
-        Pumps = [.. Pumps, _door.Queues, _watch, new Access.PolicyWriter(context.Engine, context.Policy)];
+        Pumps = [_raft, writer, .. _apply.All, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry];
+        Pumps = [.. Pumps, _views, _door.Queues, _watch, new Access.PolicyWriter(context.Engine, context.Policy)];
         if (context.TransactionLeft is { } end)
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
         }
+    }
+
+    private ApplyLoops NewApplyLoops(SpillPace pace)
+    {
+        StoreOptions options = _context.Options;
+        var loops = new ApplyLoop[options.ApplyLoops];
+        for (int i = 0; i < loops.Length; i++)
+        {
+            _memories[i] = new RegionMemory(options.LoadedOutcomeBytesMax, _context.Shares.Memory, loops.Length);
+            loops[i] = new ApplyLoop(
+                i, new ApplyBatch(_context.Engine, options.ApplyBytesMax, pace, i), _memories, _table, _content, _views,
+                _watch, done => _raft.PostApplyDone(done));
+        }
+
+        return new ApplyLoops(loops, action => _raft.PostControl(action));
     }
 
     private void OnSized(SurveyPump surveys, RegionHandle region, bool countsKeys)
@@ -135,13 +149,14 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     public Shares Shares => _context.Shares;
 
     /// <inheritdoc cref="ApplyBatch.Observer"/>
-    internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) => _apply.ObserveEffects(observer);
+    internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) =>
+        _apply.ForEach(loop => loop.ObserveEffects(observer));
 
     /// <summary>Hears of every command that was decided here, inside the apply loop. For tests.</summary>
     public Action<AppliedCommand>? ApplyObserver
     {
-        get => _apply.Observer;
-        set => _apply.Observer = value;
+        get => _apply.All[0].Observer;
+        set => _apply.ForEach(loop => loop.Observer = value);
     }
 
     /// <summary>
@@ -175,7 +190,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             Quarantine.All(context.Engine, context.Log, apart);
         }
 
-        new Spill(context.Engine, context.Options.ApplyBytesMax / 4).Recover();
+        Spill.RecoverAll(context.Engine, context.Options.ApplyBytesMax / 4);
         SnapshotRecovery.Finish(
             context.Engine, context.Log, context.Files, context.SnapshotFolder, apart, context.Logger);
         int strays = apart is null ? StrayData.Remove(context.Engine) : 0;
@@ -373,26 +388,26 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             LogBytes = _context.Log.SizeBytes,
             LogBytesMax = _context.Options.LogBytesMax,
             LogSyncCount = _context.Log.SyncCount,
-            CommandCount = _apply.CommandCount,
+            CommandCount = _apply.Sum(static loop => loop.CommandCount),
             LeaseReadCount = _door.Reads.LeaseReads,
             IndexReadCount = _door.Reads.IndexReads,
             DiskReadCount = _door.Reads.DiskReads,
             ExistsReadCount = _door.Reads.ExistsReads,
             MultiGetCount = _door.Reads.MultiGets,
-            GuardedMutations = _apply.Operations.ByKind(),
+            GuardedMutations = _apply.MutationsByKind(),
             MarkedKeyCount = _table.All.Sum(static region =>
                 region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0),
             KeyWaiterCount = _door.Queues.WaitingCount,
-            IntentBytes = _memory.IntentBytes,
-            OutcomeBytes = _memory.OutcomeBytes,
-            OutcomeUnloadCount = _memory.UnloadCount,
-            ExpiredCount = _apply.Operations.Expired,
+            IntentBytes = _memories.Sum(static memory => memory.IntentBytes),
+            OutcomeBytes = _memories.Sum(static memory => memory.OutcomeBytes),
+            OutcomeUnloadCount = _memories.Sum(static memory => memory.UnloadCount),
+            ExpiredCount = _apply.Sum(static loop => loop.Operations.Expired),
             ViewCount = _views.Count,
             ViewAgeSeconds = _views.Oldest is { } oldest
                 ? Instant.Now(_context.Clock).MsSince(oldest) / 1_000
                 : 0,
             ViewPauseMs = Parts.Views.PausedMs,
-            WritesRefusedCount = _apply.Operations.Refused,
+            WritesRefusedCount = _apply.Sum(static loop => loop.Operations.Refused),
             ForwardedCount = (long)Parts.Forwarding.Count,
             SilentStoreCount = _stores.Others().Select(static other => new StoreId(other.Id))
                 .Count(other => !_stores.IsLost(other) && !Parts.Contacts.IsAlive(other)),

@@ -7,6 +7,8 @@ namespace Kv.Store;
 /// <summary>Settings of one store's loops. Every bound is named here; Kv.Server fills it from configuration.</summary>
 public sealed record StoreOptions
 {
+    public const int ApplyLoopsMax = 8;
+
     public static readonly StoreOptions Default = new();
 
     public Limits Limits { get; init; } = Limits.Default;
@@ -110,6 +112,9 @@ public sealed record StoreOptions
     /// Loops that run them: one for scans and confirmed reads, the others for gets from the disk.
     /// </summary>
     public int ReadLoops { get; init; } = 4;
+
+    /// <summary>Loops that apply committed entries, each for a part of the regions.</summary>
+    public int ApplyLoops { get; init; } = 1;
 
     /// <summary>
     /// Interval and bytes after which the engine's write-ahead log is synced and the raft log cut (Cut law).

@@ -175,6 +175,8 @@ public sealed record SimOptions
 
         world = DrawWatchers(DrawLast(world, random));
         world = world with { ChangesPolicy = world.Seed % 3 == 0 };
+        int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
+        world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
         if (world is { Load.RangeShare: 0, UpdatedWithinMs: 0 } && world.Seed % 5 < 2)
         {
             world = world with { FairLockCallers = 4 };

@@ -640,7 +640,7 @@ public sealed class SimStore
                 _checker.OnBroken(this, _store!.Regions());
             }
 
-            if (loop == "apply")
+            if (loop.StartsWith("apply", StringComparison.Ordinal))
             {
                 Effects?.OnApplyFailed(_events.Now);
             }

@@ -47,6 +47,9 @@ internal sealed record MemoryBudget(long Bytes)
             Memory = new MemoryBudget(bytes),
             Store = store with
             {
+                ApplyLoops = given.Contains("store.applyLoops")
+                    ? store.ApplyLoops
+                    : ApplyLoopsFor(bytes, Environment.ProcessorCount),
                 RequestBytesMax = bytes / 8,
                 RewriteBytesMax = Follow("limits.rewriteBytesMax", store.RewriteBytesMax, bytes / 16),
                 LoadedOutcomeBytesMax = bytes / 32,
@@ -62,6 +65,10 @@ internal sealed record MemoryBudget(long Bytes)
             },
         };
     }
+
+    /// <summary>One for four cores. Each has a batch of its own, for which a budget has room once per GiB.</summary>
+    public static int ApplyLoopsFor(long bytes, int cores) =>
+        (int)Math.Clamp(Math.Min(cores / 4, bytes / (1_024 * Mebi)), 1, StoreOptions.ApplyLoopsMax);
 
     /// <param name="configured">The value of rocksdb.cacheBytes; 0 = follow the budget.</param>
     public long CacheBytes(long configured) =>

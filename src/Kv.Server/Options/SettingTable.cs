@@ -164,6 +164,8 @@ internal static class SettingTable
             static (s, v) => s with { ReadsWaitingMax = (int)v }),
         Number("store.readLoops", "read loops: one for scans, the rest for gets from the disk", 1, 256,
             static (s, v) => s with { ReadLoops = (int)v }),
+        Number("store.applyLoops", "apply loops, each for a part of the regions", 1, StoreOptions.ApplyLoopsMax,
+            static (s, v) => s with { ApplyLoops = (int)v }),
         Time("store.heartbeatMs", "interval of heartbeats between stores", 20, 10_000, static (s, v) =>
             s with { StoreHeartbeatMs = (int)v }),
         Time("store.silenceMs", "time without heartbeats after which a store counts as unreachable", 100, 600_000,

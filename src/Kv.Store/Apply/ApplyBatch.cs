@@ -13,11 +13,12 @@ namespace Kv.Store.Apply;
 /// <param name="engine">The store's.</param>
 /// <param name="bytesMax">The most bytes of rows that stay in memory.</param>
 /// <param name="pace">Hears of spills.</param>
-internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace = null) : IDisposable
+/// <param name="loop">The index of its apply loop.</param>
+internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace = null, int loop = 0) : IDisposable
 {
     private readonly IEngineBatch _batch = engine.NewBatch();
     private readonly Overlay _overlay = new();
-    private readonly Spill _spill = new(engine, bytesMax / 4, pace);
+    private readonly Spill _spill = new(engine, bytesMax / 4, pace, loop);
     private readonly List<RegionHandle> _regions = [];
     private SharedView? _view;
 

@@ -1,4 +1,4 @@
-// Owns the engine's data: the only writer of data, applied state and outcome rows. It takes committed entries that are
+// Owns its regions' data: the only writer of their rows, state and outcome rows. It takes committed entries that are
 // durable in this store's own log (Cut law), applies many regions into one batch, writes it, and only then answers and
 // reports. Entries that change a region itself stand alone in a batch that is synced (Apply law, Truth law).
 //
@@ -26,7 +26,8 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private readonly ViewLoop _views;
     private readonly WatchLoop _watch;
     private readonly ApplyBatch _batch;
-    private readonly RegionMemory _memory;
+    private readonly int _index;
+    private readonly RegionMemory[] _memories;
     private readonly RegionTable _table;
     private readonly GuardedWrite _guarded = new();
     private readonly Action<ApplyDone> _done;
@@ -44,15 +45,16 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private long _waitingBytes;
 
     public ApplyLoop(
-        ApplyBatch batch, RegionMemory memory, RegionTable table, ContentPump content, ViewLoop views, WatchLoop watch,
-        Action<ApplyDone> done)
+        int index, ApplyBatch batch, RegionMemory[] memories, RegionTable table, ContentPump content, ViewLoop views,
+        WatchLoop watch, Action<ApplyDone> done)
     {
         _content = content;
         _views = views;
         _watch = watch;
         _engine = batch.Engine;
         _batch = batch;
-        _memory = memory;
+        _index = index;
+        _memories = memories;
         _table = table;
         _done = done;
 
@@ -60,7 +62,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         _mailbox = new Mailbox<ApplyWork>(this, int.MaxValue);
     }
 
-    public override string Name => "apply";
+    public override string Name => _index == 0 ? "apply" : $"apply{_index + 1}";
 
     /// <summary>Commands applied since start, duplicates and refusals included.</summary>
     public long CommandCount => Volatile.Read(ref _commandCount);
@@ -117,12 +119,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
             // The list outlives the turn, and must not keep the entries.
             works[i] = null!;
-            if (_memory.HasTooManyOutcomes)
-            {
-                WriteBatch();
-                _memory.UnloadOutcomes();
-            }
-            else if (_batch.ByteCount >= BatchBytesTarget || Buggify.At("store.apply.batchEarly"))
+            if (_batch.ByteCount >= BatchBytesTarget || Buggify.At("store.apply.batchEarly"))
             {
                 WriteBatch();
             }
@@ -132,18 +129,29 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         return true;
     }
 
+    /// <summary>The region is that of another loop only behind a barrier.</summary>
+    private void CountMemory(RegionApplier region)
+    {
+        RegionMemory memory = _memories[ApplyLoops.LoopOf(region.Handle.Id, _memories.Length)];
+        memory.Count(region);
+        if (memory.HasTooManyOutcomes)
+        {
+            WriteBatch();
+            memory.UnloadOutcomes();
+        }
+    }
+
     private void Run(ApplyWork work)
     {
         switch (work)
         {
             case CommittedEntries entries:
                 Apply(entries);
-                _memory.Count(entries.Applier);
+                CountMemory(entries.Applier);
                 Interlocked.Add(ref _waitingBytes, -entries.Bytes);
                 break;
             case ApplyPing ping:
-                _memory.CountAgain();
-                _reports.Add(new ApplyDone(null, default, default, ping.Number, null));
+                Pass(ping);
                 break;
             case UnloadOutcomes unload:
                 unload.Applier.Unload();
@@ -414,6 +422,26 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
         _reports.Clear();
         TellGivenUp();
+    }
+
+    /// <summary>After this, another loop may use this one's regions, until the next work comes.</summary>
+    private void Pass(ApplyPing ping)
+    {
+        WriteBatch();
+        _memories[_index].UnloadOutcomes();
+        if (!ping.Pass())
+        {
+            return;
+        }
+
+        if (ping.Then is { } then)
+        {
+            then();
+        }
+        else
+        {
+            _done(new ApplyDone(null, default, default, ping.Number, null));
+        }
     }
 
     private void Answer(PendingWrite write, RegionHandle region, CommandResult result)

@@ -11,20 +11,40 @@ internal sealed record ProposalBatch(LogIndex Index, Term Term, PendingWrite[] W
     : EntryTimes(Proposed);
 
 /// <summary>One hand-over from the raft loop to the apply loop.</summary>
-internal abstract record ApplyWork;
+internal abstract record ApplyWork
+{
+    /// <summary>The one region whose data it touches; null = it has to run while no other loop does.</summary>
+    public virtual RegionId? SoleRegion() => null;
+}
 
 /// <summary>Committed entries, and the writes of this store that wait for them.</summary>
 internal sealed record CommittedEntries(
     RegionApplier Applier, IReadOnlyList<Entry> Entries, IReadOnlyList<ProposalBatch> Proposals) : ApplyWork
 {
     public long Bytes { get; } = Entries.Sum(static entry => (long)entry.Data.Length);
+
+    public override RegionId? SoleRegion() => Entries.Any(EntryCheck.ChangesRegion) ? null : Applier.Handle.Id;
 }
 
-/// <summary>Nothing to do but to answer: shows that the loop turns (Progress law).</summary>
-internal sealed record ApplyPing(ulong Number) : ApplyWork;
+/// <summary>Is answered when all earlier work is in the engine: it shows that the loops turn (Progress law).</summary>
+/// <param name="Number">Is reported to the raft loop.</param>
+/// <param name="Then">Is called instead, inside the apply loop that passes it last.</param>
+internal sealed record ApplyPing(ulong Number, Action? Then = null) : ApplyWork
+{
+    private int _loopsLeft = 1;
+
+    /// <summary>Before it is posted to several loops.</summary>
+    public void WaitFor(int loopCount) => _loopsLeft = loopCount;
+
+    /// <summary>True = the calling loop is the last.</summary>
+    public bool Pass() => Interlocked.Decrement(ref _loopsLeft) == 0;
+}
 
 /// <summary>The region went to sleep: its outcomes are dropped from memory.</summary>
-internal sealed record UnloadOutcomes(RegionApplier Applier) : ApplyWork;
+internal sealed record UnloadOutcomes(RegionApplier Applier) : ApplyWork
+{
+    public override RegionId? SoleRegion() => Applier.Handle.Id;
+}
 
 /// <summary>
 /// The group has removed this store's peer long ago, or was merged away: the peer is taken away.

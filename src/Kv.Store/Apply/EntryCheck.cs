@@ -8,6 +8,19 @@ namespace Kv.Store.Apply;
 /// <summary>Finds out whether this version can apply an entry, and whether that reads keys.</summary>
 internal static class EntryCheck
 {
+    /// <summary>Whether the entry may change a region's range or peers. One that cannot be read counts.</summary>
+    public static bool ChangesRegion(Raft.Entry entry)
+    {
+        if (entry.Kind != Raft.EntryKind.Normal || !RegionCommandCodec.IsOne(entry.Data.Span))
+        {
+            return entry.Kind == Raft.EntryKind.ConfChange;
+        }
+
+        FirstUnknown(entry.Data.Span, false, out _, out RegionCommand? command);
+        return command?.KindCase is not (RegionCommand.KindOneofCase.OpenView
+            or RegionCommand.KindOneofCase.RaiseRevision or RegionCommand.KindOneofCase.KeepChanges);
+    }
+
     /// <summary>
     /// Walks the entry once before anything of it takes effect, so that an unknown command stops it whole.
     /// </summary>

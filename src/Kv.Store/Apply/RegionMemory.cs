@@ -1,13 +1,14 @@
 // Owns the count of what regions keep in memory between entries: outcomes and intents (Memory law). Each region bounds
 // its own, and this bounds their sum. Outcomes are also in meta, so the largest tables are unloaded. Intents have to
-// stay, so request admission holds new ones back. Only the apply loop changes it.
+// stay, so request admission holds new ones back. Each apply loop has one.
 //
 // Invariant: the sums are those of the counted regions.
 namespace Kv.Store.Apply;
 
 /// <param name="outcomeBytesMax">What outcomes may always use.</param>
 /// <param name="requests">Outcomes also use what is free here.</param>
-internal sealed class RegionMemory(long outcomeBytesMax, FairPool requests)
+/// <param name="loopCount">Each apply loop has an equal part of both.</param>
+internal sealed class RegionMemory(long outcomeBytesMax, FairPool requests, int loopCount)
 {
     /// <summary>Less is a part of what any region takes.</summary>
     private const int CountedBytesMin = 16 * 1024;
@@ -26,7 +27,7 @@ internal sealed class RegionMemory(long outcomeBytesMax, FairPool requests)
     public long UnloadCount => Volatile.Read(ref _unloadCount);
 
     public bool HasTooManyOutcomes =>
-        _outcomeBytes > outcomeBytesMax && _outcomeBytes - outcomeBytesMax > requests.Limit - requests.Used;
+        (_outcomeBytes * loopCount) - outcomeBytesMax is > 0 and long excess && excess > requests.Limit - requests.Used;
 
     /// <summary>After the region has applied entries.</summary>
     public void Count(RegionApplier region)

@@ -2,7 +2,7 @@
 // region. The batch commits with a marker in meta; then the rows are copied to their places, and the marker is removed.
 // A start that finds the marker copies them again.
 //
-// Invariant: without the marker, staged rows mean nothing. With it, nothing else is applied, and nobody reads the
+// Invariant: without the marker, staged rows mean nothing. With it, its loop applies nothing else, and nobody reads the
 // batch's regions.
 using Kv.Base;
 using Kv.Engine;
@@ -10,10 +10,13 @@ using Kv.Store.Meta;
 
 namespace Kv.Store.Apply;
 
-internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = null)
+internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = null, int loop = 0)
 {
     /// <summary>Above the prefixes of system and user keys.</summary>
     private const byte Prefix = 0xF0;
+
+    /// <summary>Each loop stages data and aux.</summary>
+    private const int FamilyCount = 2;
 
     private const byte DeletedRow = 0;
     private const byte PutRow = 1;
@@ -24,20 +27,32 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
     /// <summary>The ranges that were deleted before the staged rows were written.</summary>
     private readonly Overlay _ranges = new();
 
-    private static byte[] Start => [Prefix];
+    private Instant _began;
 
-    private static byte[] End => [Prefix + 1];
+    private byte[] Start => [Prefix, (byte)(loop * FamilyCount)];
+
+    private byte[] End => [Prefix, (byte)((loop + 1) * FamilyCount)];
 
     /// <summary>Whether the batch being built has staged rows.</summary>
     public bool IsOpen { get; private set; }
 
     /// <summary>Whether the view shows a batch whose rows are not all in their places.</summary>
-    public static bool IsCopying(IEngineReader view) => view.Get(ColumnFamily.Meta, MetaKeys.Spill) is not null;
+    public static bool IsCopying(IEngineReader view) => Enumerable.Range(0, StoreOptions.ApplyLoopsMax)
+        .Any(loop => view.Get(ColumnFamily.Meta, MetaKeys.Spill(loop)) is not null);
+
+    /// <summary>The last start may have had more loops than this one.</summary>
+    public static void RecoverAll(IEngine engine, long chunkBytes)
+    {
+        for (int loop = 0; loop < StoreOptions.ApplyLoopsMax; loop++)
+        {
+            new Spill(engine, chunkBytes, pace: null, loop).Recover();
+        }
+    }
 
     /// <summary>At a start, before anything reads data: finishes a committed batch, and discards any other.</summary>
     public void Recover()
     {
-        byte[]? marker = engine.Get(ColumnFamily.Meta, MetaKeys.Spill);
+        byte[]? marker = engine.Get(ColumnFamily.Meta, MetaKeys.Spill(loop));
         try
         {
             if (marker is not null)
@@ -67,7 +82,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
         {
             batch.DeleteRange(ColumnFamily.Data, Start, End);
             IsOpen = true;
-            pace?.OnBegin();
+            _began = pace?.OnBegin() ?? default;
         }
 
         foreach (ColumnFamily family in Overlay.Families)
@@ -119,7 +134,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
             }
         }
 
-        batch.Put(ColumnFamily.Meta, MetaKeys.Spill, MarkerOf(regions));
+        batch.Put(ColumnFamily.Meta, MetaKeys.Spill(loop), MarkerOf(regions));
         foreach (RegionHandle region in regions)
         {
             region.BeginCopy();
@@ -134,10 +149,11 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
 
         _ranges.Clear();
         IsOpen = false;
-        pace?.OnEnd();
+        pace?.OnEnd(_began);
     }
 
-    private static byte[] KeyOf(ColumnFamily family, ReadOnlySpan<byte> key) => [Prefix, (byte)family, .. key];
+    private byte[] KeyOf(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        [Prefix, (byte)((loop * FamilyCount) + (int)family), .. key];
 
     private static byte[] MarkerOf(IReadOnlyList<RegionHandle> regions)
     {
@@ -188,7 +204,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
                 return rows.Key.ToArray();
             }
 
-            var family = (ColumnFamily)rows.Key[1];
+            var family = (ColumnFamily)(rows.Key[1] % FamilyCount);
             if (rows.Value[0] == PutRow)
             {
                 batch.Put(family, rows.Key[2..], rows.Value[1..]);
@@ -213,7 +229,7 @@ internal sealed class Spill(IEngine engine, long chunkBytes, SpillPace? pace = n
 
     private void Finish(IEngineBatch batch)
     {
-        batch.Delete(ColumnFamily.Meta, MetaKeys.Spill);
+        batch.Delete(ColumnFamily.Meta, MetaKeys.Spill(loop));
         batch.DeleteRange(ColumnFamily.Data, Start, End);
         engine.Write(batch, sync: false);
     }

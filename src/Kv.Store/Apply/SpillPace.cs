@@ -9,20 +9,22 @@ internal sealed class SpillPace(TimeProvider clock)
 {
     private const int RestMsMax = 5_000;
 
-    private Instant _began;
+    private int _openCount;
     private long _restsUntilNanoseconds;
 
-    public bool IsResting => Instant.Now(clock).Nanoseconds < Volatile.Read(ref _restsUntilNanoseconds);
+    public bool IsResting => Volatile.Read(ref _openCount) > 0
+        || Instant.Now(clock).Nanoseconds < Volatile.Read(ref _restsUntilNanoseconds);
 
-    public void OnBegin()
+    public Instant OnBegin()
     {
-        _began = Instant.Now(clock);
-        Volatile.Write(ref _restsUntilNanoseconds, long.MaxValue);
+        Interlocked.Increment(ref _openCount);
+        return Instant.Now(clock);
     }
 
-    public void OnEnd()
+    public void OnEnd(Instant began)
     {
         Instant now = Instant.Now(clock);
-        Volatile.Write(ref _restsUntilNanoseconds, now.PlusMs(Math.Min(now.MsSince(_began), RestMsMax)).Nanoseconds);
+        Volatile.Write(ref _restsUntilNanoseconds, now.PlusMs(Math.Min(now.MsSince(began), RestMsMax)).Nanoseconds);
+        Interlocked.Decrement(ref _openCount);
     }
 }

@@ -50,7 +50,7 @@ public static class MetaRescue
             if (kind == (byte)'R')
             {
                 regions.AddRange(rows.Found
-                    .Where(static row => !row.Key.AsSpan().SequenceEqual(MetaKeys.Spill))
+                    .Where(static row => !row.Key.AsSpan().StartsWith(MetaKeys.Spill(0)))
                     .Select(static row => PeerRecord.Decode(row.Value)));
             }
 

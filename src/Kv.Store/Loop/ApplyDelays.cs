@@ -13,7 +13,7 @@ namespace Kv.Store.Loop;
 internal sealed class ApplyDelays(LoopParts loop)
 {
     /// <summary>Of one region: the writes that this store leads wait while so much is applied.</summary>
-    private const long PeerBytesMax = 16 * 1024;
+    private const long PeerBytesMax = 128 * 1024;
 
     /// <summary>Half of what the log keeps in memory, so that nothing is read back from the disk.</summary>
     private const long LogBytesMax = 4 * 1024 * 1024;

@@ -7,7 +7,7 @@ internal sealed record LoopInputs
 
     public required RegionTable Table { get; init; }
 
-    public required ApplyLoop Apply { get; init; }
+    public required ApplyLoops Apply { get; init; }
 
     public required ReadLoops Reads { get; init; }
 

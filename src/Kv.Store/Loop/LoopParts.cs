@@ -67,7 +67,7 @@ internal sealed class LoopParts
 
     public RegionTable Table => Inputs.Table;
 
-    public ApplyLoop Apply => Inputs.Apply;
+    public ApplyLoops Apply => Inputs.Apply;
 
     public ReadLoops ReadLoops => Inputs.Reads;
 

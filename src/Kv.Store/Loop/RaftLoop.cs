@@ -41,9 +41,13 @@ internal sealed class RaftLoop : Pump
         _controlMail = new(this, int.MaxValue);
         _sizedMail = new(this, int.MaxValue);
         Parts = new LoopParts(inputs, _sizedMail, PostControl);
-        inputs.Apply.Walked =
-            (region, index, digest) => PostControl(_ => Parts.Comparisons.OnWalked(region, index, digest));
-        inputs.Apply.DataGivenUp = regions => PostControl(_ => Parts.Healing.OnDataGivenUp(regions));
+        foreach (ApplyLoop apply in inputs.Apply.All)
+        {
+            apply.Walked =
+                (region, index, digest) => PostControl(_ => Parts.Comparisons.OnWalked(region, index, digest));
+            apply.DataGivenUp = regions => PostControl(_ => Parts.Healing.OnDataGivenUp(regions));
+        }
+
         _nextTick = Parts.StartedAt.PlusMs(options.TickMs);
     }
 

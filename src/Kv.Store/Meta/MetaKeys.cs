@@ -11,7 +11,7 @@ internal static class MetaKeys
     public static byte[] Region(RegionId region) => WithRegion((byte)'R', region);
 
     /// <summary>'R' 0, which is no region: a batch that was applied in parts must be finished (Memory law).</summary>
-    public static byte[] Spill => Region(new RegionId(0));
+    public static byte[] Spill(int loop) => loop == 0 ? Region(default) : [.. Region(default), (byte)loop];
 
     public const int AppliedBytes = 9;
 

@@ -9,7 +9,7 @@ namespace Kv.Store.Requests;
 
 internal sealed class WriteDoor(
     StoreContext context, RegionTable table, RaftLoop raft, Proposer proposer, KnownStores stores,
-    ProposalCredits credits, RegionClock regionClock, RegionMemory regionMemory)
+    ProposalCredits credits, RegionClock regionClock, RegionMemory[] memories)
 {
     /// <summary>An outcome keeps shorter keys, so that a split leaves it to one side only.</summary>
     private const int OutcomeKeyBytesMax = 64;
@@ -339,7 +339,7 @@ internal sealed class WriteDoor(
     {
         long bytesMax = context.Options.IntentBytesMax;
         bytesMax -= bytes >= FairShare.LargeBytesMin ? bytesMax / 4 : 0;
-        return bytes > 0 && regionMemory.IntentBytes > bytesMax
+        return bytes > 0 && memories.Sum(static memory => memory.IntentBytes) > bytesMax
             ? Errors.Busy("open transactions have used up the memory for intents (memory.bytesMax)", 100)
             : null;
     }

@@ -103,7 +103,7 @@ public sealed class BoundedApplyTests
                 Assert.True(rig.Applier.Handle.WasCopiedSince(rig.Applier.Handle.CopyCount));
                 Assert.True(Spill.IsCopying(inner));
                 Assert.Throws<MalformedDataException>(
-                    () => PeerRecord.Decode(inner.Get(ColumnFamily.Meta, MetaKeys.Spill)));
+                    () => PeerRecord.Decode(inner.Get(ColumnFamily.Meta, MetaKeys.Spill(0))));
             }
         };
 

@@ -39,7 +39,7 @@ public sealed class ApplyDelayTests : IDisposable
     [Fact]
     public void LargeWrite_EndsTheDelay()
     {
-        _group.Put(_leader, "key", new string('x', 20_000));
+        _group.Put(_leader, "key", new string('x', 140_000));
         _group.Settle();
 
         // Its own commit comes with the next message.

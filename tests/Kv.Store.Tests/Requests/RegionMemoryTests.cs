@@ -82,10 +82,10 @@ public sealed class RegionMemoryTests
         var pace = new SpillPace(clock);
         Assert.False(pace.IsResting);
 
-        pace.OnBegin();
+        Base.Instant began = pace.OnBegin();
         clock.AdvanceMs(700);
         Assert.True(pace.IsResting);
-        pace.OnEnd();
+        pace.OnEnd(began);
         clock.AdvanceMs(699);
         Assert.True(pace.IsResting);
 
