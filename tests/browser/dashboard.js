@@ -93,6 +93,8 @@ async function faults() {
   process.kill(Number(processIds[1]), "SIGKILL");
   await see("#verdict", "no quorum");
   await inspect("outage");
+  await page.reload();
+  await see("#rate", "lack a part of the history of store 2, store 3");
   await find("user/00005");
   await see("#detail", "From user/00005.*Placement does not respond");
 }
@@ -128,6 +130,8 @@ async function main() {
     await see("#state", "healthy");
     await { faults, many }[scenario]();
     assert.deepEqual(errors, []);
+    process.kill(Number(processIds[0]), "SIGSTOP");
+    await see("#state", "waiting");
     process.kill(Number(processIds[0]), "SIGKILL");
     await see("#state", "disconnected");
     console.log("passed");

@@ -1,4 +1,5 @@
 import { byId, html, show, svg } from "./dom.js";
+import { bytes } from "./format.js";
 
 const [LEFT, TOP, BOTTOM, HEIGHT] = [54, 10, 110, 130];
 
@@ -19,7 +20,8 @@ export function showChart(id, points, colors, format) {
   const end = points.at(-1)?.unixMs ?? 0;
   const seconds = Math.max(1, Math.ceil((end - (points[0]?.unixMs ?? 0)) / 15_000)) * 15;
   const peaks = Object.keys(colors).map((name) => Math.max(0, ...points.map((point) => point[name] || 0)));
-  const top = roundUp(Math.max(0, ...peaks) || 1);
+  const peak = Math.max(0, ...peaks) || 1;
+  const top = format === bytes ? 2 ** Math.ceil(Math.log2(peak)) : roundUp(peak);
   /** @type {(value: number) => number} */
   const y = (value) => BOTTOM - ((BOTTOM - TOP) * value) / top;
   const plot = svg("svg", { height: HEIGHT, "aria-hidden": "true" });

@@ -2,7 +2,7 @@ import { byId, colorOf, html, show, storeName, svg } from "./dom.js";
 import { bytes, count, keyText, number } from "./format.js";
 
 const [LEFT, COLUMN_MIN, HEIGHT, TRACK] = [54, 5, 116, 36];
-const [KEY_ROW, KEY_WIDTH] = [20, 130];
+const [KEY_ROW, KEY_WIDTH, CHAR_WIDTH] = [20, 130, 7];
 
 /** Neighbours share a column where there are too many. Its worst or busiest region stands for it.
  * @type {(regions: Region[], columnsMax: number) => (Region & { ids: number[] })[]} */
@@ -20,14 +20,26 @@ function columnsOf(regions, columnsMax) {
   });
 }
 
-/** The start keys of as many columns as have room. Each is cut off where the next begins.
+/** Cuts a key to the part in which it first differs from the key before it.
+ * @type {(key: string, before: string, length: number) => string} */
+function shorten(key, before, length) {
+  const [chars, others] = [[...key], [...before]];
+  const differsAt = chars.findIndex((char, i) => char !== others[i]);
+  const end = Math.min(chars.length, Math.max(length, differsAt + 4));
+  const start = Math.max(0, end - length);
+  return `${start > 0 ? "…" : ""}${chars.slice(start, end).join("")}${end < chars.length ? "…" : ""}`;
+}
+
+/** The start keys of as many columns as have room.
  * @type {(columns: Region[], space: number) => Element[]} */
 function keyLabels(columns, space) {
   const width = space / columns.length;
   const step = Math.ceil(KEY_WIDTH / width);
   const labels = [svg("text", { y: HEIGHT + 14 }, "from key")];
   for (let i = 0; i < columns.length; i += step) {
-    const text = svg("text", { x: 4, y: 14 }, keyText(columns[i].start));
+    const length = Math.floor((step * width) / CHAR_WIDTH) - 3;
+    const key = shorten(keyText(columns[i].start), keyText(columns[i - step]?.start ?? ""), length);
+    const text = svg("text", { x: 4, y: 14 }, key);
     const box = { x: LEFT + i * width, y: HEIGHT, width: step * width - 8, height: KEY_ROW, class: "key" };
     labels.push(svg("svg", box, svg("line", { x1: 0.5, x2: 0.5, y2: KEY_ROW }), text));
   }

@@ -7,6 +7,7 @@ import { showDetail, showRegions, turnPage } from "./regions.js";
 import { lacksHistory, record, restore } from "./traffic.js";
 
 const POLL_MS = 1000;
+const LATE_MS = 5000;
 const TIMEOUT_MS = 15_000;
 
 /** @type {Record<string, (cluster: Cluster, region: number) => void>} */
@@ -26,11 +27,16 @@ function route() {
 /** @type {(state: string, summary: string, findings: Content) => void} */
 function showVerdict(state, summary, findings) {
   document.title = `KvStore: ${state}`;
-  document.body.classList.toggle("stale", state === "disconnected");
+  document.body.classList.toggle("stale", ["disconnected", "denied", "waiting"].includes(state));
   byId("verdict").className = toneOf(state);
   show("state", state);
   show("summary", summary);
   show("findings", findings);
+}
+
+/** @type {(state: string, cause: string) => void} */
+function showStale(state, cause) {
+  showVerdict(state, cluster ? `The figures below are from ${time(cluster.unixMs)}.` : "", html("p", {}, cause));
 }
 
 /** Returns undefined, and says so on the page, if the store does not respond.
@@ -38,11 +44,14 @@ function showVerdict(state, summary, findings) {
 async function load(path) {
   try {
     const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if ([401, 403].includes(response.status)) {
+      showStale("denied", await response.text());
+      return undefined;
+    }
     if (!response.ok) throw new Error(`status ${response.status}`);
     return await response.json();
   } catch (error) {
-    const text = html("p", {}, `This store does not respond (${error}). Every other store has this dashboard too.`);
-    showVerdict("disconnected", cluster ? `The figures below are from ${time(cluster.unixMs)}.` : "", text);
+    showStale("disconnected", `This store does not respond (${error}). Every other store has this dashboard too.`);
   }
 }
 
@@ -68,8 +77,10 @@ async function refreshDetail() {
 
 /** @type {() => Promise<void>} */
 async function refresh() {
+  const late = setTimeout(showStale, LATE_MS, "waiting", "This store is slow to respond.");
   /** @type {Cluster | undefined} */
   const next = await load("cluster.json");
+  clearTimeout(late);
   if (!next || paused.checked) return;
   cluster = next;
   const { id, state, stores, regions, findings, unixMs } = next;

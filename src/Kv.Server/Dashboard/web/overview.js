@@ -1,8 +1,8 @@
 import { showChart } from "./chart.js";
-import { colorOf, html, note, show, status, storeName, table } from "./dom.js";
+import { byId, colorOf, html, note, show, status, storeName, table } from "./dom.js";
 import { bytes, duration, number } from "./format.js";
 import { showKeySpace } from "./key-space.js";
-import { points } from "./traffic.js";
+import { hasGap, points } from "./traffic.js";
 
 const LINKS_SHOWN_MAX = 45;
 
@@ -42,6 +42,8 @@ export function showOverview({ stores, regions }) {
   showChart("rate", points, { reads: "color-0", writes: "color-3" }, number);
   showChart("latency", points, { median: "color-0", p99: "color-3" }, duration);
   showChart("errors", points, { failed: "bad", rerouted: "color-0" }, number);
+  const absent = stores.filter(({ info }) => hasGap(info.id)).map(({ info }) => `store ${info.id}`);
+  if (absent.length > 0) byId("rate").append(note(`The totals lack a part of the history of ${absent.join(", ")}.`));
   for (const [id, format] of Object.entries({ cpu: number, memory: bytes, free: bytes, p99: duration })) {
     const colors = stores.map(({ info }) => [`${id} store ${info.id}`, colorOf(info.id)]);
     showChart(id, points, Object.fromEntries(colors), format);

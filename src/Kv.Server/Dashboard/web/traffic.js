@@ -52,6 +52,16 @@ function addPoint(unixMs, bounds, samples) {
   while (points[0].unixMs < unixMs - KEPT_MS) points.shift();
 }
 
+/** Whether the totals lack this store's requests for more than a moment.
+ * @type {(store: number) => boolean} */
+export function hasGap(store) {
+  let seenAt = points[0]?.unixMs;
+  return points.some((point) => {
+    if (`p99 store ${store}` in point) seenAt = point.unixMs;
+    return point.unixMs - seenAt > 2 * SAMPLE_MS;
+  });
+}
+
 /** Whether the page has just opened, or was hidden or paused for a while.
  * @type {(cluster: Cluster) => boolean} */
 export const lacksHistory = ({ unixMs }) => unixMs - recordedAt > 3 * SAMPLE_MS;
