@@ -24,6 +24,9 @@ public enum RequestKind
 /// <summary>The names of requests and errors in metrics, logs and traces.</summary>
 public static class RequestNames
 {
+    /// <summary>The reason for a retry that every view causes. Metrics do not count it as an error.</summary>
+    public const string ViewIsPending = "the region has not come to the view yet";
+
     public static RequestKind KindOf(Request request) => request.CommandCase switch
     {
         Request.CommandOneofCase.Get => RequestKind.Get,

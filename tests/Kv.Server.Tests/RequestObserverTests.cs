@@ -84,6 +84,17 @@ public sealed class RequestObserverTests
         Assert.Empty(_slow.Newest.Last(1));
     }
 
+    [Theory]
+    [InlineData(Protocol.RequestNames.ViewIsPending, 0)]
+    [InlineData("too many pages of views wait", 1)]
+    public async Task WaitForAView_IsNoError(string reason, int errors)
+    {
+        _caller.Submit(_ends, new Request { ViewPage = new() });
+        _ends.Open.OnResponse(new Response { Error = new RegionError { ServerIsBusy = new() { Reason = reason } } });
+
+        Assert.Contains($"kv_request_errors_total{{kind=\"server_is_busy\"}} {errors}\n", await _metrics.RenderAsync());
+    }
+
     [Fact]
     public void SlowLog_KeepsAHundred()
     {

@@ -49,7 +49,7 @@ internal sealed class RequestMetrics
             _stages[(int)stage.Stage].Observe(stage.Nanoseconds / 1e9, Exemplar.None);
         }
 
-        if (response.Error is { } error)
+        if (response.Error is { } error && error.ServerIsBusy?.Reason != RequestNames.ViewIsPending)
         {
             _errors[RequestNames.Of(error)].Inc(Exemplar.None);
         }

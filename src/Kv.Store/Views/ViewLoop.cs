@@ -186,7 +186,7 @@ internal sealed class ViewLoop : Pump, IDisposable
             if (region is null)
             {
                 RegionError why = isBehind
-                    ? Errors.Busy($"region {id} has not come to the view yet", 5)
+                    ? Errors.Busy(RequestNames.ViewIsPending, 5)
                     : Errors.ViewLost(id);
                 return new Response { Id = request.Id, Error = why };
             }
