@@ -18,6 +18,8 @@ public sealed class PolicyFileTests : IDisposable
     [InlineData("'r': {'grants': [{'right': 'reed'}]}", "", "grant 1 of role r: 'reed' is not one of")]
     [InlineData("'r': {'grants': [{'right': 'admin'},\n{'right': 'reed'}]}", "", "line 3: grant 2 of role r")]
     [InlineData("'r': {'grants': [{'right': 'read', 'start': 'b', 'end': 'a'}]}", "", "line 2: role r has a range")]
+    [InlineData("'r': {'grants': [{\n'right': 'reed'}]}", "", "line 3: grant 1 of role r")]
+    [InlineData("", "'a': {'roles': ['admin',\n'r']}", "line 4: user a would have the role 'r'")]
     [InlineData("'r': {}", "", "line 2: $.roles.r lacks 'grants'")]
     [InlineData("'r': {'grants': null}", "", "line 2: $.roles.r.grants needs an array")]
     [InlineData("", "'A': {},\n'a': null", "line 4: null stands")]

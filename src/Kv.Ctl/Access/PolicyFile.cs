@@ -133,7 +133,8 @@ internal static partial class PolicyFile
         HashSet<string> roles = [.. builtIn, .. policy.Roles.Select(static role => role.Name)];
         foreach (AccessUser user in policy.Users)
         {
-            reached(["users", user.Name]);
+            int unknown = user.Roles.ToList().FindIndex(role => !roles.Contains(role));
+            reached(unknown < 0 ? ["users", user.Name] : ["users", user.Name, "roles", $"{unknown}"]);
             if ((PolicyChecks.WhyNotNames("user", [user.Name]) ?? PolicyChecks.WhyInvalid(user, roles)) is { } why)
             {
                 return why;
@@ -155,6 +156,8 @@ internal static partial class PolicyFile
             }
             catch (FormatException e)
             {
+                string wrong = grant is not null && RoleCommands.Rights.ContainsKey(grant.Right) ? "prefix" : "right";
+                reached(["roles", name, "grants", $"{result.Grants.Count}", wrong]);
                 throw new FormatException($"grant {result.Grants.Count + 1} of role {name}: {e.Message}", e);
             }
 
