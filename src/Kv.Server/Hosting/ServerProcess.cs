@@ -270,8 +270,8 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>The audit log is opened for each write anyway.</summary>
     private void Reload()
     {
+        _log.LogInformation("SIGHUP: reloading any certificates; changed settings need a restart");
         _tls?.Reload();
-        _log.LogInformation("SIGHUP: any certificates were read again; changed settings need a restart");
     }
 
     private static StartException Asked() => new(ExitCode.Stopped, "asked to stop");

@@ -89,6 +89,7 @@ internal static partial class OptionsReader
         text.AppendLine();
         text.AppendLine("By default a store uses ./data and 127.0.0.1:7400 to 7402, and is a cluster by itself.");
         text.AppendLine("With --wait-init, an empty store waits for 'kvctl cluster init' instead.");
+        text.AppendLine("Empty stores with the same cluster.founders bootstrap one cluster, or join the existing one.");
         text.AppendLine();
         text.AppendLine("Settings, in a file, as environment variable or by --set; later ones win:");
         ILookup<string, string> defaults = DocumentedDefaults();

@@ -31,7 +31,7 @@ public sealed class DeployPageTests
             query="query=sum(kv_ready and timestamp(kv_ready) > $EPOCHSECONDS)"
             scraped() { curl -s 127.0.0.1:9099/api/v1/query --data-urlencode "$query" | grep '"3"'; }
             shown() {
-              curl -s --cacert certs/ca.crt --cert-type P12 --cert certs/admin.p12: \
+              curl -s --cacert certs/ca.crt --cert-type P12 --cert certs/viewer.p12: \
                 https://10.0.0.2:7402/dashboard/cluster.json | grep -o '"state":"healthy"'
             }
             eventually scraped; eventually shown
