@@ -32,7 +32,7 @@ public class ExplainTests
         world.Run(20);
         Assert.Equal("not-split-now", Assert.Single(Explain(world, "balance-load")).Reason);
         Assert.Equal(
-            ["not-split-now", "peers-in-place", "too-hot"],
+            ["not-split-now", "peers-in-place", "takes-most-requests", "too-hot"],
             world.Explain(new ExplainRequest { RegionId = 10 }).Explanations.Select(static one => one.Reason).Order());
     }
 

@@ -94,6 +94,7 @@ public class ReasonTests
         [Reason.NotSplitNow] = static () => Of(
             3, static world => world.Add(1, 2, 3).Bytes = 1UL << 30, new PlacementOptions { SplitTimeoutMs = 1_000 },
             seconds: 4),
+        [Reason.TakesMostRequests] = static () => Of(3, static world => world.Add(1, 2, 3).RequestsPerSecond = 500),
         [Reason.NotMergedNow] = static () => Of(
             3,
             static world =>

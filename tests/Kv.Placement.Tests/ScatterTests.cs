@@ -8,17 +8,19 @@ namespace Kv.Placement.Tests;
 public class ScatterTests
 {
     /// <summary>The regions of the range lie on three of the six stores, which have other things to do first.</summary>
-    [Fact]
-    public void StoresAreBusyWithOtherMoves_SpreadWaits_AndGoesOnUntilItIsEven()
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 1)]
+    public void StoresAreBusyWithOtherMoves_SpreadWaits_AndGoesOnUntilItIsEven(bool usesGroups, int operators)
     {
-        var world = new ObedientWorld(6, new PlacementOptions { PeerMovesOpenMax = 1 });
+        var world = new ObedientWorld(6, new PlacementOptions { PeerMovesOpenMax = 1, UsesStoreGroups = usesGroups });
         world[1].TakesSnapshots = world[2].TakesSnapshots = world[3].TakesSnapshots = false;
         Fill(world, others: 12);
-        Assert.Equal(3, world.World.Operators().Count);
+        Assert.Equal(operators, world.World.Operators().Count);
 
         Assert.Equal(6U, Scatter(world).Value!.RegionCount);
         world.Run(5);
-        Assert.Equal(3, world.World.Operators().Count);
+        Assert.Equal(operators, world.World.Operators().Count);
 
         world[1].TakesSnapshots = world[2].TakesSnapshots = world[3].TakesSnapshots = true;
         int seconds = 0;

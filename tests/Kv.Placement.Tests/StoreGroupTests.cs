@@ -52,7 +52,8 @@ public sealed class StoreGroupTests
         Add(72, 1, 2, 3);
         Settle(Enumerable.Range(1, 9));
 
-        Assert.Equal(24, Settle(Enumerable.Range(2, 9)));
+        // Repairs use every store with room, and the even spread then brings 16 of the 24 to the replacement.
+        Assert.Equal(24 + 16, Settle(Enumerable.Range(2, 9)));
 
         Assert.Equal(3, SetCount);
     }

@@ -364,8 +364,8 @@ public sealed partial class PeerBalance
     }
 
     /// <summary>
-    /// A region that can be moved without bringing its peers closer together: preferably one that gets nearer to a single
-    /// store group, then one whose leader need not be moved first, then one of about this size.
+    /// A region that can be moved without bringing its peers closer together: preferably one that gets nearer to a
+    /// single store group, then one whose leader need not be moved first, then one of about this size.
     /// </summary>
     private RegionView? FindRegion(
         Candidate from,
