@@ -16,7 +16,7 @@ internal static class ImportCommand
         {
             Description = """JSON lines {"key":"…","value":"…"}, an array of them, or CSV; - is standard input.""",
         };
-        Option<int> concurrency = CommandArguments.Concurrency(preset: 64, max: 4096, "Puts in flight at a time");
+        Option<int> concurrency = CommandArguments.Concurrency(preset: 64, max: 4096, "Writes in flight at a time");
         var resume = new Option<string?>("--resume")
         {
             Description = "Records the progress in this checkpoint file, and resumes from it if it exists.",

@@ -40,6 +40,17 @@ internal sealed class ClientData : IKvData
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken) =>
         await _client.PutAsync(key, value, cancellationToken);
 
+    public async ValueTask PutManyAsync(IEnumerable<KeyValueRow> rows, CancellationToken cancellationToken)
+    {
+        var batch = new WriteBatch();
+        foreach (KeyValueRow row in rows)
+        {
+            batch.Put(row.Key, row.Value);
+        }
+
+        await _client.BatchAsync(batch, cancellationToken);
+    }
+
     public async ValueTask PutExpiringAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive,
         CancellationToken cancellationToken) =>

@@ -19,6 +19,9 @@ internal interface IKvData : IAsyncDisposable
 
     ValueTask PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken);
 
+    /// <summary>Puts keys and values in their order. After a failure, any of them may have been put.</summary>
+    ValueTask PutManyAsync(IEnumerable<KeyValueRow> rows, CancellationToken cancellationToken);
+
     /// <summary>Sets a key to a value that ends after this time.</summary>
     ValueTask PutExpiringAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellationToken);

@@ -8,16 +8,23 @@ using Kv.Ctl.Text;
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
-/// Imports the rows of a file: many puts at a time, lines of one key in their order, a checkpoint that never claims
+/// Imports the rows of a file: many batches at a time, lines of one key in their order, a checkpoint that never claims
 /// more than was acknowledged. Bad lines are counted and passed over; a put that fails for any other reason stops the
 /// import. A dry run only reads and counts. One run each.
 /// </summary>
 internal sealed class ImportRunner : IDisposable
 {
     /// <summary>
-    /// Lines waiting for each of the concurrent puts; bounds what a stop or a crash leaves to do again.
+    /// Lines waiting for each of the concurrent writes; bounds what a stop or a crash leaves to do again.
     /// </summary>
-    private const int LinesPerWorkerMax = 8;
+    private const int LinesPerWorkerMax = 128;
+
+    private const int BatchBytesTarget = 32 * 1024;
+
+    /// <summary>A larger row is put alone, and only <see cref="LargeRowsPerWorkerMax"/> of them wait.</summary>
+    private const int SmallRowBytesMax = 4 * 1024;
+
+    private const int LargeRowsPerWorkerMax = 8;
 
     /// <summary>
     /// Lines between the oldest that is not acknowledged and the newest read: bounds memory when one key is slow.
@@ -39,6 +46,7 @@ internal sealed class ImportRunner : IDisposable
     private readonly TextWriter _messages;
     private readonly TimeProvider _clock;
     private readonly ImportWindow _window = new(WindowLinesMax);
+    private readonly SemaphoreSlim _largeRows;
     private readonly Lock _lock = new();
     private Exception? _failure;
     private long _failedLine;
@@ -53,6 +61,7 @@ internal sealed class ImportRunner : IDisposable
         IKvData data, ImportOptions options, TransferCounters counters, TextWriter messages, TimeProvider clock)
     {
         Invariant.Require(options.Concurrency > 0);
+        _largeRows = new SemaphoreSlim(LargeRowsPerWorkerMax * options.Concurrency);
         _data = data;
         _options = options;
         _counters = counters;
@@ -104,7 +113,11 @@ internal sealed class ImportRunner : IDisposable
         return new ImportSummary(_importedCount, resumedLine, _badCount) { ExpiredCount = _expiredCount };
     }
 
-    public void Dispose() => _window.Dispose();
+    public void Dispose()
+    {
+        _window.Dispose();
+        _largeRows.Dispose();
+    }
 
     // What is worth nothing unless it is whole is read to its end before a row is put, where it can be read twice.
     private async ValueTask<RowReader> OpenAsync(Stream input, CancellationToken cancellationToken)
@@ -215,11 +228,17 @@ internal sealed class ImportRunner : IDisposable
             return;
         }
 
+        var taken = new ImportLine(line.Number, line.Line, row);
+        if (taken.IsLarge)
+        {
+            await _largeRows.WaitAsync(cancellationToken);
+        }
+
         await _window.BeginAsync(line.Number, cancellationToken);
 
         // Lines of one key wait in one queue, so that the last of them wins.
         uint queue = Crc32C.Compute(row.Key.Span) % (uint)queues.Length;
-        await queues[queue].Writer.WriteAsync(new ImportLine(line.Number, line.Line, row), cancellationToken);
+        await queues[queue].Writer.WriteAsync(taken, cancellationToken);
     }
 
     /// <summary>What the client would reject, so that a dry run finds it too.</summary>
@@ -227,41 +246,72 @@ internal sealed class ImportRunner : IDisposable
         ? $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}"
         : timeLeft > DurationText.MaxToLive ? "\"expires\" is more than 100 years from now" : null;
 
+    /// <summary>What has gathered during one write becomes the next batch.</summary>
     private async Task PutAllAsync(ChannelReader<ImportLine> lines, CancellationTokenSource stop)
     {
-        await foreach (ImportLine line in lines.ReadAllAsync(CancellationToken.None))
+        await foreach (ImportLine first in lines.ReadAllAsync(CancellationToken.None))
         {
-            if (stop.IsCancellationRequested)
+            List<ImportLine> batch = [first];
+            for (int bytes = first.Bytes; bytes < BatchBytesTarget && batch.Count < LinesPerWorkerMax
+                && first.FitsBatch && lines.TryPeek(out ImportLine next) && next.FitsBatch; bytes += next.Bytes)
             {
-                continue;
+                lines.TryRead(out _);
+                batch.Add(next);
             }
 
-            try
+            await PutLinesAsync(batch, stop);
+            if (first.IsLarge)
             {
-                await PutAsync(line.Row, stop.Token);
-                _counters.AddRow(line.Row.Key.Length + line.Row.Value.Length);
-                Interlocked.Increment(ref _importedCount);
+                _largeRows.Release();
+            }
+        }
+    }
+
+    private async Task PutLinesAsync(List<ImportLine> lines, CancellationTokenSource stop)
+    {
+        if (stop.IsCancellationRequested)
+        {
+            return;
+        }
+
+        try
+        {
+            await (lines is [ImportLine only]
+                ? PutAsync(only.Row, stop.Token)
+                : _data.PutManyAsync(lines.Select(static line => line.Row), stop.Token));
+            Interlocked.Add(ref _importedCount, lines.Count);
+            foreach (ImportLine line in lines)
+            {
+                _counters.AddRow(line.Bytes);
                 _window.End(line.Number, isImported: true);
             }
-            catch (KvInvalidRequestException cause)
+        }
+        catch (KvException) when (lines.Count > 1)
+        {
+            // Single puts show which line fails, and why.
+            foreach (ImportLine line in lines)
             {
-                CountBad(line.Line, cause.Message);
-                _window.End(line.Number, isImported: false);
+                await PutLinesAsync([line], stop);
             }
-            catch (Exception) when (stop.IsCancellationRequested)
+        }
+        catch (KvInvalidRequestException cause)
+        {
+            CountBad(lines[0].Line, cause.Message);
+            _window.End(lines[0].Number, isImported: false);
+        }
+        catch (Exception) when (stop.IsCancellationRequested)
+        {
+            // Cancelled, or a second failure. Not acknowledged: the line stays open, and no checkpoint passes it.
+        }
+        catch (Exception cause)
+        {
+            lock (_lock)
             {
-                // Cancelled, or a second failure. Not acknowledged: the line stays open, and no checkpoint passes it.
+                _failure ??= cause;
+                _failedLine = _failedLine == 0 ? lines[0].Line : _failedLine;
             }
-            catch (Exception cause)
-            {
-                lock (_lock)
-                {
-                    _failure ??= cause;
-                    _failedLine = _failedLine == 0 ? line.Line : _failedLine;
-                }
 
-                await stop.CancelAsync();
-            }
+            await stop.CancelAsync();
         }
     }
 
@@ -382,5 +432,12 @@ internal sealed class ImportRunner : IDisposable
         ? $"run the same command again to resume from checkpoint {path}"
         : "with --resume FILE an import can resume where it stopped";
 
-    private readonly record struct ImportLine(long Number, long Line, KeyValueRow Row);
+    private readonly record struct ImportLine(long Number, long Line, KeyValueRow Row)
+    {
+        public int Bytes => Row.Key.Length + Row.Value.Length;
+
+        public bool IsLarge => Bytes > SmallRowBytesMax;
+
+        public bool FitsBatch => !IsLarge && Row is { IsAbsent: false, Expires: null, Sequence: null };
+    }
 }

@@ -16,6 +16,8 @@ internal sealed partial class MemoryData : IKvData
     /// <summary>Called before each put; what it throws the put throws, and nothing is written.</summary>
     public Func<byte[], byte[], ValueTask>? BeforePut { get; set; }
 
+    public int LargestBatch { get; private set; }
+
     /// <summary>Called before each row of a scan is handed out.</summary>
     public Action<byte[]>? BeforeRow { get; set; }
 
@@ -92,6 +94,15 @@ internal sealed partial class MemoryData : IKvData
             return ValueTask.FromResult(
                 _rows.TryGetValue(key.ToArray(), out byte[]? value) ? new ReadOnlyMemory<byte>(value)
                     : default(ReadOnlyMemory<byte>?));
+        }
+    }
+
+    public async ValueTask PutManyAsync(IEnumerable<KeyValueRow> rows, CancellationToken cancellationToken)
+    {
+        LargestBatch = Math.Max(LargestBatch, rows.Count());
+        foreach (KeyValueRow row in rows)
+        {
+            await PutAsync(row.Key, row.Value, cancellationToken);
         }
     }
 

@@ -51,6 +51,16 @@ public sealed class ImportFormTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Import_RepeatedKeysInBatches_KeepTheirLastValues()
+    {
+        byte[] input = Encoding.UTF8.GetBytes(
+            "key,value\n" + string.Concat(Enumerable.Range(0, 5_000).Select(static i => $"k{i % 2},{i}\n")));
+
+        await AssertRowsAsync(await RunAsync(input, "import", Write(input)), ("k0", "4998"), ("k1", "4999"));
+        Assert.InRange(_ctl.Data.LargestBatch, 0, 128);
+    }
+
     /// <summary>What 'consul kv export' writes: its values are base64.</summary>
     [Fact]
     public async Task Import_ExportOfConsul_PutsItsValues()
