@@ -83,6 +83,17 @@ public interface IEngine : IEngineReader, IDisposable
     void SyncWal();
 
     /// <summary>
+    /// Lets an engine that flushes often at this rate of writes skip its write-ahead log, until the next sync, which
+    /// then costs a flush. The end of the process loses what a power cut would.
+    /// </summary>
+    /// <returns>
+    /// All batches so far are durable once <see cref="FlushedPosition"/> has reached this; null = the log is on.
+    /// </returns>
+    ulong? TrySkipWal(long bytesPerSecond) => null;
+
+    ulong FlushedPosition => 0;
+
+    /// <summary>
     /// Writes memory tables of every column family to sorted files. For tests and shutdown, not needed for durability.
     /// </summary>
     void Flush();
@@ -91,6 +102,12 @@ public interface IEngine : IEngineReader, IDisposable
     /// Rough bytes on disk and in memory between the bounds; null bounds are open. An estimate, never exact.
     /// </summary>
     ulong EstimateBytes(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> endOrEmpty);
+
+    /// <summary>Rough keys of data, if the engine can tell without reading rows. One thread at a time.</summary>
+    ulong? EstimateKeys(byte[] start, byte[] end) => null;
+
+    /// <summary>As Walk over data, for a caller that needs only keys: a large value may appear empty.</summary>
+    IEngineIterator WalkKeys(byte[] start, byte[] end) => Walk(ColumnFamily.Data, start, end);
 
     /// <summary>A consistent copy of the engine in a new folder (hard links where the file system allows).</summary>
     void Checkpoint(string folder);

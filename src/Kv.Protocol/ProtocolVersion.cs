@@ -42,6 +42,9 @@ public static class ProtocolVersion
     /// <summary>Regions store the outcomes of idempotency keys in the engine, for their full time.</summary>
     public const uint KeyedOutcomes = 8;
 
+    /// <summary>The engine may keep large values in blob files, which earlier releases cannot repair.</summary>
+    public const uint BlobFiles = 8;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = KeyedOutcomes;
 

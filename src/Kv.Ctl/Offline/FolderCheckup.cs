@@ -158,16 +158,19 @@ internal sealed partial class FolderCheckup
     {
         IReadOnlyList<TableFile> tables = engine.Tables();
         TableCount = tables.Count;
-        if (engine.FindDamage() is not { } first)
+        string? first = engine.FindDamage();
+        if (first is null && !engine.HasBlobFiles)
         {
             return;
         }
 
         // RocksDB names the first only. Whatever else is damaged shows where the regions are read.
-        var damage = new SortedDictionary<string, (string Reason, SortedSet<ulong> Regions)>(StringComparer.Ordinal)
+        var damage = new SortedDictionary<string, (string Reason, SortedSet<ulong> Regions)>(StringComparer.Ordinal);
+        if (first is not null)
         {
-            [FileIn(first)] = (first, []),
-        };
+            damage.Add(FileIn(first), (first, []));
+        }
+
         foreach (OfflinePeer peer in _store?.Peers.Where(static peer => peer.Life is "live" or "quarantined") ?? [])
         {
             foreach (RowRange range in RegionRows.Of(peer.Region.Start, peer.Region.End))
@@ -271,6 +274,6 @@ internal sealed partial class FolderCheckup
     private static string FileIn(string error) =>
         FileName().Match(error) is { Success: true } match ? "engine/" + match.Value : "engine/";
 
-    [GeneratedRegex(@"\d{6,}\.(sst|log)|MANIFEST-\d+|CURRENT")]
+    [GeneratedRegex(@"\d{6,}\.(sst|log|blob)|MANIFEST-\d+|CURRENT")]
     private static partial Regex FileName();
 }

@@ -99,7 +99,8 @@ public sealed partial class SharedLog
     /// </summary>
     private static void FillAhead(Segment segment, long end)
     {
-        while (segment.FilledTo < end)
+        // After a large frame the zeros would serve few syncs, and double what is written.
+        if (segment.FilledTo < end && end - segment.End < FillBytes / 4)
         {
             long from = Math.Max(segment.FilledTo, segment.End);
             int length = (int)Math.Min(FillBytes, segment.Length - from);

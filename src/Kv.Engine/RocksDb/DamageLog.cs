@@ -1,6 +1,6 @@
 // Owns what is known of damaged table files: found by reads, whose errors are explained here, or by RocksDB's own
 // threads, which would refuse every later write if nobody took the error from them.
-// Invariants: only damage that is pinned to a table of this database is taken from RocksDB; any other background error
+// Invariants: only damage that is pinned to a table or to a blob is taken from RocksDB; any other background error
 // stays (Sync, Damage laws). A family whose compaction met damage has none until the table is gone: RocksDB would try
 // the same one again each second, and writes would wait for it in the end.
 using System.Diagnostics.CodeAnalysis;
@@ -8,7 +8,7 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Engine.RocksDb;
 
-internal sealed unsafe class DamageLog(string folder)
+internal sealed unsafe class DamageLog(string folder, BlobFiles blobs)
 {
     /// <summary>The operation that every read names when it fails.</summary>
     internal const string Read = "read";
@@ -23,6 +23,27 @@ internal sealed unsafe class DamageLog(string folder)
     // What RocksDB's threads met and nobody has looked up yet; and the thread that does.
     private readonly List<(string Text, bool InCompaction)> _met = [];
     private Thread? _lookUp;
+
+    internal BlobDamage Values { get; } = new();
+
+    /// <summary>A failed read of this range, with the corrupt value if no table is to blame.</summary>
+    internal EngineException ExplainRead(
+        DatabaseHandle database, byte* error, string subject, ColumnFamily family, byte[] start, byte[] end)
+    {
+        EngineException failure = Explain(database, RocksDbError.Take(error), Read, subject);
+        return failure is EngineDamagedException { Table: null } && family == ColumnFamily.Data && blobs.MayExist
+            ? new EngineDamagedException(failure.Message, Values.Find(database, start, end))
+            : failure;
+    }
+
+    /// <summary>The table can go only with its whole family (see <see cref="TableDrop"/>).</summary>
+    internal TableDamage Widen(TableDamage table)
+    {
+        lock (_lock)
+        {
+            return _tables[table.File] = table with { FirstKey = [], LastKey = KeyBounds.AfterLast };
+        }
+    }
 
     /// <summary>Damaged tables that are still a part of the database.</summary>
     internal TableDamage[] Tables(DatabaseHandle database)
@@ -102,9 +123,20 @@ internal sealed unsafe class DamageLog(string folder)
     /// </summary>
     internal bool TakeBackgroundError(string text, bool inCompaction)
     {
-        if (!TableErrors.IsDamage(text) || TableErrors.FileOf(text, folder) is null)
+        if (!TableErrors.IsDamage(text))
         {
             return false;
+        }
+
+        if (TableErrors.FileOf(text, folder) is null)
+        {
+            bool isOfBlob = inCompaction && blobs.MayExist && TableErrors.IsOfBlob(text);
+            if (isOfBlob)
+            {
+                Values.OnCollectionFailed();
+            }
+
+            return isOfBlob;
         }
 
         lock (_lock)
@@ -212,7 +244,7 @@ internal sealed unsafe class DamageLog(string folder)
                 _tables.Add(file, table);
             }
 
-            return table;
+            return live.Level == 0 && family == ColumnFamily.Data && blobs.MayExist ? Widen(table) : table;
         }
     }
 }

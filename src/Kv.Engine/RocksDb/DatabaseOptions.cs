@@ -32,14 +32,15 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     internal DatabaseOptions(RocksDbEngineOptions options)
     {
-        Damage = new DamageLog(options.Folder);
+        Blobs = new BlobFiles(options);
+        Damage = new DamageLog(options.Folder, Blobs);
         long cacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
         long tableBytes = TableBytesIn(options.Folder);
         bool isLarge = tableBytes / WholeIndexTimes > cacheBytes;
         _cache = NewCache(cacheBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
-        ErrorListener.Add(Database.Pointer, Damage);
+        ErrorListener.Add(Database.Pointer, Damage, Flushed);
 
         LongKeys = new LongKeys(options.Folder);
         TableLayout data = LongKeys.AreMany ? TableLayout.ForLongKeys : TableLayout.Default;
@@ -57,15 +58,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         ];
 
         DataShape = LevelShape.For(options, tableBytes);
-        Native.OptionsSetWriteBufferSize(_families[0].Pointer, (nuint)DataShape.MemtableBytes);
-        SetLevels(_families[0].Pointer, DataShape);
-
-        // A table with a run of mostly tombstones is compacted at once: scans would have to step over them.
-        foreach (NativeObject family in _families[..2])
-        {
-            Native.OptionsCompactOnDeletions(
-                family.Pointer, 2 * SpaceReclaimer.TombstonesMin, SpaceReclaimer.TombstonesMin);
-        }
+        ApplyData(options);
 
         // One of them holds a whole region.
         _sentTables = Family(
@@ -78,10 +71,13 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         ReadCached = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
         Native.ReadOptionsSetReadTier(ReadCached.Pointer, BlockCacheTier);
         WriteUnsynced = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
+        WriteWithoutWal = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
+        Native.WriteOptionsSkipWal(WriteWithoutWal.Pointer, 1);
         WriteSynced = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
         Native.WriteOptionsSetSync(WriteSynced.Pointer, 1);
         Flush = new NativeObject(Native.FlushOptionsCreate(), &Native.FlushOptionsDestroy);
         Native.FlushOptionsSetWait(Flush.Pointer, 1);
+        Native.FlushOptionsAllowStall(Flush.Pointer, 1);
         Compact = new NativeObject(Native.CompactOptionsCreate(), &Native.CompactOptionsDestroy);
 
         // RocksDB's own compactions go on beside it.
@@ -97,6 +93,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     /// <summary>The shape that the data family opens with. A smaller one would compact level 0 at each start.</summary>
     internal LevelShape DataShape { get; }
 
+    internal BlobFiles Blobs { get; }
+
     internal LongKeys LongKeys { get; }
 
     internal EngineLoad Load { get; } = new();
@@ -109,6 +107,10 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal NativeObject ReadCached { get; }
 
     internal NativeObject WriteUnsynced { get; }
+
+    internal NativeObject WriteWithoutWal { get; }
+
+    internal FlushedPosition Flushed { get; } = new();
 
     internal NativeObject WriteSynced { get; }
 
@@ -140,6 +142,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Read.Dispose();
         ReadCached.Dispose();
         WriteUnsynced.Dispose();
+        WriteWithoutWal.Dispose();
         WriteSynced.Dispose();
         Flush.Dispose();
         Compact.Dispose();
@@ -165,7 +168,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetCreateMissingColumnFamilies(database, options.CreateIfMissing ? (byte)1 : (byte)0);
         Native.OptionsSetParanoidChecks(database, 1);
 
-        // Cut law: WAL on for every write, replayed up to the first record that is not whole, written to the file (so
+        // Cut law: the WAL is replayed up to the first record that is not whole, written to the file (so
         // that a killed process loses nothing) and synced only when told.
         Native.OptionsSetWalRecoveryMode(
             database, options.IsLogCut ? CutTailRecovery : PointInTimeRecovery);
@@ -173,9 +176,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetTrackWals(database, options.IsLogCut ? (byte)0 : (byte)1);
         Native.OptionsSetMaxTotalWalSize(database, (ulong)options.WalBytesMax);
 
-        // With the WAL on, what a flush of one family leaves behind of a batch is in the WAL, which RocksDB syncs
-        // before it installs the flush. Atomic flush would add nothing but flushes of families that need none.
-        Native.OptionsSetAtomicFlush(database, 0);
+        // While the WAL is skipped, only a flush of all families at one moment keeps batches whole.
+        Native.OptionsSetAtomicFlush(database, 1);
 
         // The kernel starts writing early, so that a sync or the end of a compaction does not find megabytes waiting.
         Native.OptionsSetWalBytesPerSync(database, 512 << 10);
@@ -213,6 +215,21 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetMaxBytesForLevelBase(family, (ulong)shape.BaseLevelBytes);
         Native.OptionsSetLevel0CompactionFiles(family, shape.Level0Files);
         Native.OptionsSetLevel0SlowdownFiles(family, shape.Level0SlowdownFiles);
+    }
+
+    private void ApplyData(RocksDbEngineOptions options)
+    {
+        Native.OptionsSetWriteBufferSize(_families[0].Pointer, (nuint)DataShape.MemtableBytes);
+        SetLevels(_families[0].Pointer, DataShape);
+        Native.OptionsSetBlobCache(_families[0].Pointer, _cache.Pointer);
+        Native.OptionsSetBlobCompression(_families[0].Pointer, (int)options.Compression);
+
+        // A table with a run of mostly tombstones is compacted at once: scans would have to step over them.
+        foreach (NativeObject family in _families[..2])
+        {
+            Native.OptionsCompactOnDeletions(
+                family.Pointer, 2 * SpaceReclaimer.TombstonesMin, SpaceReclaimer.TombstonesMin);
+        }
     }
 
     private NativeObject Family(

@@ -1,7 +1,6 @@
 // Owns the options of the data family that change while it is open: its shape follows its size, and level 0 is
 // compacted early when reads dominate (decision 0027).
 // Invariant: only speed depends on it, so a step that fails is simply tried again.
-using System.Globalization;
 using Kv.Engine.Files;
 
 namespace Kv.Engine.RocksDb;
@@ -23,6 +22,7 @@ internal sealed class LevelTuner : IDisposable
 
     private readonly DatabaseHandle _database;
     private readonly RocksDbEngineOptions _options;
+    private readonly SpaceReclaimer _reclaimer;
     private readonly Func<bool> _hasFailed;
     private readonly ManualResetEventSlim _closed = new(initialState: false, spinCount: 0);
     private readonly Thread _thread;
@@ -31,15 +31,20 @@ internal sealed class LevelTuner : IDisposable
     private long _looks;
     private bool _compacts;
 
-    public LevelTuner(DatabaseHandle database, RocksDbEngineOptions options, Func<bool> hasFailed)
+    public LevelTuner(
+        DatabaseHandle database, RocksDbEngineOptions options, SpaceReclaimer reclaimer, Func<bool> hasFailed)
     {
         _database = database;
         _options = options;
+        _reclaimer = reclaimer;
         _hasFailed = hasFailed;
         _applied = (database.NameOf(ColumnFamily.Data), database.Options.DataShape);
         _thread = new Thread(Run) { Name = "kv-tune", IsBackground = true };
         _thread.Start();
     }
+
+    /// <summary>Any thread may read it.</summary>
+    public long MemtableBytes => _applied.Shape.MemtableBytes;
 
     public void Dispose()
     {
@@ -51,34 +56,40 @@ internal sealed class LevelTuner : IDisposable
     /// <summary>Adapts to the load since the last step.</summary>
     internal void Step(long freeBytes)
     {
+        if (!_hasFailed())
+        {
+            using DatabaseHandle.Use use = _database.Enter();
+            ShapeLevels(use, freeBytes);
+            _database.Options.Blobs.Step(use, freeBytes, _reclaimer);
+        }
+    }
+
+    private void ShapeLevels(DatabaseHandle.Use use, long freeBytes)
+    {
         (long reads, long writes) = _counted;
         _counted = (_database.Options.Load.Reads, _database.Options.Load.Writes);
         (reads, writes) = (_counted.Reads - reads, _counted.Writes - writes);
-        if (_hasFailed() || (reads == 0 && writes == 0 && !_compacts))
+        if (reads == 0 && writes == 0 && !_compacts)
         {
             return;
         }
 
-        using DatabaseHandle.Use use = _database.Enter();
-        long dataBytes = Number(use, "rocksdb.estimate-live-data-size");
+        long dataBytes = use.Number("rocksdb.estimate-live-data-size");
         var shape = LevelShape.For(_options, dataBytes);
-        long files = Number(use, "rocksdb.num-files-at-level0");
+        long files = use.Number("rocksdb.num-files-at-level0");
         bool flushes = reads > ReadsPerWriteToFlush * writes
-            && Number(use, "rocksdb.cur-size-active-mem-table") > FlushBytesMin;
+            && use.Number("rocksdb.cur-size-active-mem-table") > FlushBytesMin;
         long runs = files + (flushes ? 1 : 0);
         _looks = runs == 0 || reads < ReadsPerWriteMin * writes ? 0 : _looks + (reads * runs);
         long bytes = (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
         _compacts = _looks * BytesPerLook > bytes && freeBytes > FreeTimesMin * bytes;
         if (_compacts && flushes)
         {
-            use.Flush(ColumnFamily.Data);
+            use.Flush();
         }
 
         Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);
     }
-
-    private static long Number(DatabaseHandle.Use use, string name) =>
-        long.Parse(use.Property(ColumnFamily.Data, name), CultureInfo.InvariantCulture);
 
     private void Run()
     {
@@ -89,7 +100,8 @@ internal sealed class LevelTuner : IDisposable
             {
                 Step(files.FreeBytes(_database.Folder));
             }
-            catch (Exception e) when (e is EngineException or StorageException)
+            catch (Exception e) when (e is EngineException or StorageException or IOException
+                or UnauthorizedAccessException)
             {
                 // Writes and reads meet the same failure and report it.
             }

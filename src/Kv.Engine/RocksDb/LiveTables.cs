@@ -5,7 +5,7 @@ namespace Kv.Engine.RocksDb;
 
 /// <summary>One table file of the newest state. The keys are the first and the last that it may hold.</summary>
 internal readonly record struct LiveTable(
-    string FamilyName, string File, int Level, long Bytes, byte[] FirstKey, byte[] LastKey);
+    string FamilyName, string File, int Level, long Bytes, byte[] FirstKey, byte[] LastKey, long RowCount);
 
 internal static unsafe class LiveTables
 {
@@ -33,7 +33,8 @@ internal static unsafe class LiveTables
                     byte[] last = Copy(Native.LiveFilesLargestKey(files, i, &length), length);
                     tables.Add(new LiveTable(
                         Text(Native.LiveFilesFamily(files, i)), file, Native.LiveFilesLevel(files, i),
-                        (long)Native.LiveFilesSize(files, i), first, last));
+                        (long)Native.LiveFilesSize(files, i), first, last,
+                        (long)(Native.LiveFilesEntries(files, i) - Native.LiveFilesDeletions(files, i))));
                 }
             }
 

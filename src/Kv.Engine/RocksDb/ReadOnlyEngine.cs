@@ -70,6 +70,9 @@ public sealed unsafe class ReadOnlyEngine : IEngineReader, IDisposable
         }
     }
 
+    /// <summary><see cref="FindDamage"/> does not read them.</summary>
+    public bool HasBlobFiles => Directory.EnumerateFiles(_folder, "*.blob").Any();
+
     public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key)
     {
         byte[]? value = null;

@@ -68,7 +68,7 @@ internal static unsafe class ReadView
         {
             return RocksDbError.IsIncomplete(error)
                 ? CachedRead.NotInMemory
-                : throw use.Database.Damage.Explain(use.Database, RocksDbError.Take(error), DamageLog.Read, "get");
+                : throw Explain(use, error, family, key);
         }
 
         if (slice == 0)
@@ -103,10 +103,13 @@ internal static unsafe class ReadView
         {
             nint slice = Native.GetPinned(
                 use.Pointer, readOptions, use.Family(family), Native.OrEmpty(k), (nuint)key.Length, &error);
-            DamageLog.Check(use.Database, error, DamageLog.Read, "get");
-            return slice;
+            return error is null ? slice : throw Explain(use, error, family, key);
         }
     }
+
+    private static EngineException Explain(
+        DatabaseHandle.Use use, byte* error, ColumnFamily family, ReadOnlySpan<byte> key) =>
+        use.Database.Damage.ExplainRead(use.Database, error, "get", family, key.ToArray(), [.. key, 0]);
 
     private static ReadOnlySpan<byte> Value(nint slice)
     {

@@ -11,10 +11,13 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     private const int RecordBytes = 8;
 
     private readonly NativeBatch _handle;
+    private readonly SortedPuts _run = new();
+    private readonly long _blobBytesMin;
 
     internal RocksDbBatch(DatabaseHandle database)
     {
         _handle = new NativeBatch(database);
+        _blobBytesMin = database.Options.Blobs.ValueBytesMin;
         ByteCount = HeaderBytes;
     }
 
@@ -31,6 +34,8 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     /// <summary>Of data.</summary>
     internal long LongKeyBytes { get; private set; }
 
+    internal long LargeValueBytes { get; private set; }
+
     internal DatabaseHandle Database => _handle.Database;
 
     private nint Pointer
@@ -45,26 +50,33 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     /// <summary>The native batch, with its records for the families of this generation.</summary>
     internal nint For(DatabaseHandle database)
     {
-        ObjectDisposedException.ThrowIf(_handle.IsClosed, this);
+        EndRun(ColumnFamily.Data);
         _handle.MoveTo(database, keepRecords: true);
         return _handle.Pointer;
     }
 
     public void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        fixed (byte* k = key, v = value)
+        ObjectDisposedException.ThrowIf(_handle.IsClosed, this);
+        if (family != ColumnFamily.Data || !_run.TryAdd(key, value))
         {
-            Native.BatchPut(
-                Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length, Native.OrEmpty(v),
-                (nuint)value.Length);
+            EndRun(family);
+            fixed (byte* k = key, v = value)
+            {
+                Native.BatchPut(
+                    Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length, Native.OrEmpty(v),
+                    (nuint)value.Length);
+            }
         }
 
         CountKey(family, key.Length);
+        LargeValueBytes += family == ColumnFamily.Data && value.Length >= _blobBytesMin ? value.Length : 0;
         Added(key.Length + value.Length);
     }
 
     public void Delete(ColumnFamily family, ReadOnlySpan<byte> key)
     {
+        EndRun(family);
         fixed (byte* k = key)
         {
             Native.BatchDelete(Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length);
@@ -78,6 +90,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     public void DeleteRange(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         Invariant.Require(start.SequenceCompareTo(end) < 0);
+        EndRun(family);
         fixed (byte* s = start, e = end)
         {
             Native.BatchDeleteRange(
@@ -96,14 +109,25 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     {
         Native.BatchClear(Pointer);
         _handle.MoveToNewest();
+        _run.Clear();
         Deleted = null;
         TombstoneCount = 0;
         LongKeyBytes = 0;
+        LargeValueBytes = 0;
         Count = 0;
         ByteCount = HeaderBytes;
     }
 
     public void Dispose() => _handle.Dispose();
+
+    /// <summary>Before a record of this family that does not join the run.</summary>
+    private void EndRun(ColumnFamily family)
+    {
+        if (family == ColumnFamily.Data)
+        {
+            _run.MoveTo(Pointer, Database.Family(family));
+        }
+    }
 
     private void CountKey(ColumnFamily family, int bytes) =>
         LongKeyBytes += bytes >= LongKeys.KeyBytesMin && family == ColumnFamily.Data ? bytes : 0;

@@ -1,6 +1,7 @@
 // Owns the RocksDB engine of a store: the contract of IEngine over one database with the column families data, aux and
 // meta.
-// Invariants: the WAL is on for every write; nothing is written after a failed write, flush or sync (Cut, Sync laws);
+// Invariants: a write with the WAL follows one without it only after a flush, so that a crash keeps a prefix of the
+// batches; nothing is written after a failed write, flush or sync (Cut, Sync laws);
 // the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
@@ -17,19 +18,20 @@ namespace Kv.Engine.RocksDb;
 /// </summary>
 public sealed unsafe class RocksDbEngine : IEngine
 {
-    // Beside the tables made of the log: manifest, options, a new log's head.
-    private const long OpenBytesMin = 2 << 20;
-
     // An estimate walks at most this many keys of the memory tables, about a millisecond.
     private const int EstimateKeysMax = 4096;
 
     // Memtables that are not walked count for at most this: large ones would have busy regions split too early.
     private const ulong UnwalkedBytesMax = 16 << 20;
 
+    // The WAL is skipped only while writes fill a memtable in so many seconds.
+    private const int FlushSecondsMax = 8;
+
     private readonly string _folder;
     private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
     private readonly TableDrop _drop;
+    private readonly TableRowCounts _rowCounts = new();
     private EngineManifest _manifest;
     private bool _disposed;
 
@@ -41,6 +43,10 @@ public sealed unsafe class RocksDbEngine : IEngine
     private DatabaseHandle _database;
     private readonly ReaderWriterLockSlim _writes = new();
 
+    // Changed only while that gate is held.
+    private volatile bool _skipsWal;
+    private bool _neededWal;
+
     private RocksDbEngine(string folder, DatabaseHandle database, RocksDbEngineOptions options)
     {
         _folder = folder;
@@ -48,7 +54,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         _options = database.Options;
         _drop = new TableDrop(CheckWrite);
         _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.TombstoneFlushDelay);
-        Tuner = new LevelTuner(database, options, () => Volatile.Read(ref _failure) is not null);
+        Tuner = new LevelTuner(database, options, _reclaimer, () => Volatile.Read(ref _failure) is not null);
     }
 
     internal LevelTuner Tuner { get; }
@@ -82,8 +88,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         RocksDbLibrary.EnsureLoaded();
         // RocksDB's messages name files by it.
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.Folder));
-        PrepareFolder(folder, options.CreateIfMissing);
-        RequireRoom(folder);
+        DirectoryChecks.PrepareFolder(folder, options.CreateIfMissing);
+        DirectoryChecks.RequireRoom(folder);
         EngineManifest found = ManifestFile.Find(folder);
         return new RocksDbEngine(
             folder,
@@ -153,10 +159,10 @@ public sealed unsafe class RocksDbEngine : IEngine
             return;
         }
 
-        using WriteTurn turn = new(this);
+        using WriteTurn turn = sync ? EnterWithWal() : new WriteTurn(this);
+        NativeObject how = sync ? Options.WriteSynced : _skipsWal ? Options.WriteWithoutWal : Options.WriteUnsynced;
         byte* error = null;
-        Native.Write(
-            turn.Pointer, (sync ? Options.WriteSynced : Options.WriteUnsynced).Pointer, own.For(turn.Database), &error);
+        Native.Write(turn.Pointer, how.Pointer, own.For(turn.Database), &error);
         CheckWrite(error, sync ? "synced write" : "write");
         if (own.Deleted is { } deleted)
         {
@@ -165,6 +171,7 @@ public sealed unsafe class RocksDbEngine : IEngine
 
         _reclaimer.AddTombstones(own.TombstoneCount);
         Options.Load.AddWrites(own.Count);
+        Options.Blobs.CountWrite(own.ByteCount, own.LargeValueBytes);
         Options.LongKeys.Add(turn.Use, own.LongKeyBytes);
 
         GC.KeepAlive(own);
@@ -172,6 +179,13 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void SyncWal()
     {
+        if (_skipsWal)
+        {
+            // Other writers wait only for the second flush, which is small.
+            Flush();
+            Exclusively(ResumeWal);
+        }
+
         lock (_syncing)
         {
             using DatabaseHandle.Use use = EnterWritable();
@@ -183,12 +197,26 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void Flush()
     {
-        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
-        {
-            FlushFamily(family);
-        }
+        using DatabaseHandle.Use use = EnterWritable();
+        CheckWrite(use.TryFlush(), "flush");
     }
 
+    public ulong FlushedPosition => Options.Flushed.Sequence;
+
+    public ulong? TrySkipWal(long bytesPerSecond)
+    {
+        // What needs the WAL tends to come in series, as splits do. One flush then serves them all.
+        bool isCalm = !Interlocked.Exchange(ref _neededWal, false);
+        if (!_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.MemtableBytes)
+        {
+            Exclusively(() => _skipsWal = true);
+        }
+
+        using DatabaseHandle.Use use = EnterWritable();
+        return _skipsWal ? Native.LatestSequence(use.Pointer) : null;
+    }
+
+    /// <summary>For tests, and only while the WAL is on.</summary>
     internal void FlushFamily(ColumnFamily family)
     {
         using DatabaseHandle.Use use = EnterWritable();
@@ -205,9 +233,23 @@ public sealed unsafe class RocksDbEngine : IEngine
     public ulong EstimateBytes(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> endOrEmpty)
     {
         using DatabaseHandle.Use use = Database.Enter();
-        return SpaceReclaimer.TableBytes(use, family, start, endOrEmpty.IsEmpty ? AfterLastKey : endOrEmpty)
-            + EstimateMemoryTables(use, family, start, endOrEmpty);
+        ReadOnlySpan<byte> end = endOrEmpty.IsEmpty ? KeyBounds.AfterLast : endOrEmpty;
+        return SpaceReclaimer.TableBytes(use, family, start, end)
+            + EstimateMemoryTables(use, family, start, endOrEmpty)
+            + (family == ColumnFamily.Data ? Options.Blobs.LiveBytes(use.Database, start, end) : 0);
     }
+
+    public ulong? EstimateKeys(byte[] start, byte[] end)
+    {
+        using DatabaseHandle.Use use = Database.Enter();
+        return _rowCounts.Estimate(use, start, end);
+    }
+
+    public IEngineIterator WalkKeys(byte[] start, byte[] end) =>
+        new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.Keys);
+
+    /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
+    public void AllowBlobFiles(Func<bool> when) => Options.Blobs.AreAllowed = when;
 
     public void Checkpoint(string folder)
     {
@@ -250,7 +292,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         string copy = TableCopy.Make(path);
         SyncWal();
-        using WriteTurn turn = new(this);
+        using WriteTurn turn = EnterWithWal();
         byte* error = null;
         var name = (byte*)Marshal.StringToCoTaskMemUTF8(copy);
         try
@@ -277,7 +319,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         return null;
     }
 
-    public IReadOnlyList<TableDamage> DamagedTables => Options.Damage.Tables(Database);
+    public IReadOnlyList<TableDamage> DamagedTables =>
+        [.. Options.Damage.Tables(Database), .. Options.Damage.Values.All];
 
     /// <remarks>
     /// A table of the youngest level, or one that shares a key with its neighbour, costs a new family (see
@@ -287,16 +330,12 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         ArgumentNullException.ThrowIfNull(table);
         SyncWal();
-        _writes.EnterWriteLock();
-        try
+        Exclusively(() =>
         {
+            ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             Volatile.Write(ref _database, _drop.Run(use.Database, table));
-        }
-        finally
-        {
-            _writes.ExitWriteLock();
-        }
+        });
     }
 
     public string Statistics()
@@ -333,13 +372,6 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
     }
 
-    // Longer and higher than any key the layers above make; only used to ask for an estimate without an end.
-    private static ReadOnlySpan<byte> AfterLastKey =>
-    [
-        0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF,
-        0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF,
-    ];
-
     /// <summary>For tests: a property of RocksDB.</summary>
     internal string Property(ColumnFamily family, string name)
     {
@@ -354,65 +386,6 @@ public sealed unsafe class RocksDbEngine : IEngine
         string name = use.Database.NameOf(family);
         return LiveTables.Where(use.Pointer, static _ => true).Single(table => table.FamilyName == name
             && table.FirstKey.AsSpan().SequenceEqual(firstKey) && table.LastKey.AsSpan().SequenceEqual(lastKey)).File;
-    }
-
-    /// <summary>
-    /// Opening writes the log's rows into tables. Running out of space in that would leave the disk full and nothing
-    /// opened, so the room is looked for first.
-    /// </summary>
-    private static void RequireRoom(string folder)
-    {
-        long free;
-        long needed = OpenBytesMin;
-        try
-        {
-            free = new DriveInfo(folder).AvailableFreeSpace;
-            needed += new DirectoryInfo(folder).EnumerateFiles("*.log").Sum(static file => file.Length);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new EngineException($"cannot read engine directory {folder}: {e.Message}", e);
-        }
-
-        if (free < needed)
-        {
-            throw new EngineException(
-                $"engine directory {folder} has no space left: {free} bytes are free, and opening it may take "
-                    + $"{needed}; free disk space");
-        }
-    }
-
-    private static void PrepareFolder(string folder, bool createIfMissing)
-    {
-        if (File.Exists(Path.Combine(folder, "CURRENT")))
-        {
-            return;
-        }
-
-        // RocksDB writes CURRENT last when it makes a database, and logs and tables only after that. A folder that has
-        // them and no CURRENT has lost it; making a new database there would bury what is left.
-        string? remains = Directory.Exists(folder)
-            ? Directory.EnumerateFiles(folder).FirstOrDefault(f => Path.GetExtension(f) is ".sst" or ".log")
-            : null;
-        if (remains is not null)
-        {
-            throw new EngineException(
-                $"engine directory {folder} is corrupt: it holds {Path.GetFileName(remains)} but no CURRENT file");
-        }
-
-        if (!createIfMissing)
-        {
-            throw new EngineException($"engine directory {folder} holds no engine, and creating one was not asked for");
-        }
-
-        try
-        {
-            Directory.CreateDirectory(folder);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new EngineException($"cannot create engine directory {folder}: {e.Message}", e);
-        }
     }
 
     private static ulong EstimateMemoryTables(
@@ -436,6 +409,45 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         return bytes;
+    }
+
+    private WriteTurn EnterWithWal()
+    {
+        while (true)
+        {
+            Volatile.Write(ref _neededWal, true);
+            var turn = new WriteTurn(this);
+            if (!_skipsWal)
+            {
+                return turn;
+            }
+
+            turn.Dispose();
+            SyncWal();
+        }
+    }
+
+    /// <summary>While no write is in progress.</summary>
+    private void ResumeWal()
+    {
+        if (_skipsWal)
+        {
+            Flush();
+            _skipsWal = false;
+        }
+    }
+
+    private void Exclusively(Action action)
+    {
+        _writes.EnterWriteLock();
+        try
+        {
+            action();
+        }
+        finally
+        {
+            _writes.ExitWriteLock();
+        }
     }
 
     private DatabaseHandle.Use EnterWritable()

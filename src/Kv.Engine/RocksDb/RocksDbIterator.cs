@@ -16,6 +16,9 @@ internal enum WalkKind : byte
 
     /// <summary>No table file.</summary>
     MemoryTables = 2,
+
+    /// <summary>No blob file: the values that lie there are empty.</summary>
+    Keys = 3,
 }
 
 internal sealed unsafe class RocksDbIterator : IEngineIterator
@@ -129,7 +132,10 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         {
             byte* error = null;
             Native.IteratorError(_handle.Pointer, &error);
-            DamageLog.Check(_handle.Database, error, DamageLog.Read, "iterate");
+            if (error is not null)
+            {
+                throw _handle.Explain(error);
+            }
         }
 
         GC.KeepAlive(_handle);
@@ -142,6 +148,7 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         private readonly DatabaseHandle _database;
         private readonly nint _readOptions;
         private readonly byte* _bounds;
+        private readonly (ColumnFamily Family, WalkKind Kind, int StartBytes, int EndBytes) _walk;
 
         internal IteratorHandle(
             DatabaseHandle database,
@@ -161,7 +168,8 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
             }
 
             // Checksums are looked at by every read of a file.
-            Native.ReadOptionsSetFillCache(_readOptions, kind == WalkKind.Long ? (byte)0 : (byte)1);
+            Native.ReadOptionsSetFillCache(_readOptions, kind is WalkKind.Long or WalkKind.Keys ? (byte)0 : (byte)1);
+            Native.ReadOptionsSetSkipBlobs(_readOptions, kind == WalkKind.Keys ? (byte)1 : (byte)0);
             if (kind == WalkKind.MemoryTables)
             {
                 Native.ReadOptionsSetReadTier(_readOptions, MemoryTableTier);
@@ -170,6 +178,7 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
             // The C API keeps pointers to the bounds, so they are copied to memory that lives as long as the iterator.
             ReadOnlySpan<byte> endSpan = end.GetValueOrDefault().Span;
             _bounds = (byte*)NativeMemory.Alloc((nuint)(start.Length + endSpan.Length + 1));
+            _walk = (family, kind, start.Length, endSpan.Length);
             if (start.Length > 0)
             {
                 start.CopyTo(new Span<byte>(_bounds, start.Length));
@@ -189,7 +198,17 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
 
         internal nint Pointer => handle;
 
-        internal DatabaseHandle Database => _database;
+        internal EngineException Explain(byte* error)
+        {
+            if (_walk.Kind == WalkKind.Keys)
+            {
+                return _database.Damage.Explain(_database, RocksDbError.Take(error), DamageLog.Read, "iterate");
+            }
+
+            byte[] bounds = new ReadOnlySpan<byte>(_bounds, _walk.StartBytes + _walk.EndBytes).ToArray();
+            return _database.Damage.ExplainRead(
+                _database, error, "iterate", _walk.Family, bounds[.._walk.StartBytes], bounds[_walk.StartBytes..]);
+        }
 
         protected override bool ReleaseHandle()
         {

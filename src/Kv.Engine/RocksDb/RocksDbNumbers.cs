@@ -10,7 +10,10 @@ public sealed record RocksDbNumbers(
     long CacheMissCount,
     long CacheBytes,
     long MemtableBytes,
-    long PendingCompactionBytes)
+    long PendingCompactionBytes,
+    long BlobBytes,
+    long BlobGarbageBytes,
+    long WalWrittenBytes)
 {
     /// <exception cref="ObjectDisposedException">The engine is closed.</exception>
     public static unsafe RocksDbNumbers Read(RocksDbEngine engine)
@@ -31,7 +34,10 @@ public sealed record RocksDbNumbers(
             Counter("rocksdb.block.cache.miss"),
             (long)options.CacheUsage,
             Sum(use, "rocksdb.size-all-mem-tables"),
-            Sum(use, "rocksdb.estimate-pending-compaction-bytes"));
+            Sum(use, "rocksdb.estimate-pending-compaction-bytes"),
+            use.Number("rocksdb.live-blob-file-size"),
+            use.Number("rocksdb.live-blob-file-garbage-size"),
+            Counter("rocksdb.wal.bytes"));
     }
 
     private static long Sum(DatabaseHandle.Use use, string name) => Parse(use.Property(ColumnFamily.Data, name))

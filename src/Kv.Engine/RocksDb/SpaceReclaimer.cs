@@ -120,9 +120,9 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
                 using DatabaseHandle.Use use = _database.Enter();
                 if (next is not { } range)
                 {
-                    Flush(use);
+                    use.Flush();
                 }
-                else if (TableBytes(use, range.Family, range.Start, range.End) >= _bytesMin)
+                else if (TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
                 {
                     Compact(use, range);
                 }
@@ -133,6 +133,9 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
         }
     }
+
+    private ulong BlobBytes(DeletedRange range) =>
+        range.Family == ColumnFamily.Data ? _database.Options.Blobs.StoredBytes(range.Start, range.End) : 0;
 
     /// <summary>Waits for a range to compact, or for null, which asks for a flush. False = closed.</summary>
     private bool TryTake(out DeletedRange? range)
@@ -151,15 +154,6 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
 
             return !_closed;
-        }
-    }
-
-    /// <summary>Flushes every family, so that the write-ahead log can be deleted too.</summary>
-    private static void Flush(DatabaseHandle.Use use)
-    {
-        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
-        {
-            use.Flush(family);
         }
     }
 

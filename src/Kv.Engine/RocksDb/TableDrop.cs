@@ -1,7 +1,7 @@
 // Takes a table file out of a database that is in use. RocksDB drops a file without reading it only below its youngest
 // level and where no neighbour shares its outer keys. For any other the family is made anew: its files are linked into
 // a family of the next name (FamilyNames), an empty table standing in for the damaged one, and then the old family is
-// dropped.
+// dropped. RocksDB cannot link blob files into another family, so a family that may have some is made anew empty.
 // Invariants: the drop of the old family is the one step that counts, before it the old one is whole and after it the
 // new one, whatever ends the process; nothing is written to either meanwhile (the engine sees to that).
 using Kv.Engine.Files;
@@ -29,6 +29,12 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
     /// <summary>Returns the generation that holds the families from now on.</summary>
     internal DatabaseHandle Run(DatabaseHandle database, TableDamage table)
     {
+        if (BlobDamage.IsValue(table))
+        {
+            DeleteValue(database, table.FirstKey);
+            return database;
+        }
+
         List<LiveTable> live = LiveOf(database, table);
         foreach (LiveTable file in live.Where(static file => file.Level > 0))
         {
@@ -38,8 +44,19 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         live = LiveOf(database, table);
         if (live.Count > 0)
         {
-            _givenUp.AddRange(live.Select(static file => file.File).Except(_givenUp));
-            database = MakeAnew(database, table.Family);
+            lock (database.Options.Blobs.Beginning)
+            {
+                bool keepsNothing = table.Family == ColumnFamily.Data && database.Options.Blobs.MayExist;
+                if (keepsNothing && table.LastKey != KeyBounds.AfterLast)
+                {
+                    throw new EngineDamagedException(
+                        "beside blob files, it can go only with all data",
+                        database.Damage.Widen(table with { File = live[0].File }));
+                }
+
+                _givenUp.AddRange(live.Select(static file => file.File).Except(_givenUp));
+                database = MakeAnew(database, table.Family, keepsNothing);
+            }
         }
 
         database.Damage.Release(database, table.Family);
@@ -73,6 +90,27 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         RocksDbError.Check(error, "table drop", file.File);
     }
 
+    private static nint CreateEmpty(DatabaseHandle database, ColumnFamily family, string name)
+    {
+        byte* error = null;
+        nint made = Native.CreateFamily(database.Pointer, database.Options.FamilyPointer((int)family), name, &error);
+        RocksDbError.Check(error, "table drop", database.Folder);
+        return made;
+    }
+
+    private void DeleteValue(DatabaseHandle database, byte[] key)
+    {
+        if (database.Damage.Values.Check(database, key) is not null)
+        {
+            using var batch = new RocksDbBatch(database);
+            batch.Delete(ColumnFamily.Data, key);
+            byte* error = null;
+            Native.Write(database.Pointer, database.Options.WriteSynced.Pointer, batch.For(database), &error);
+            checkWrite(error, "table drop");
+            database.Damage.Values.Check(database, key);
+        }
+    }
+
     private List<LiveTable> LiveOf(DatabaseHandle database, TableDamage table)
     {
         var names = new HashSet<string>(StringComparer.Ordinal) { table.File };
@@ -89,7 +127,7 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
             .Where(file => database.FamilyOf(file.FamilyName) == table.Family)];
     }
 
-    private DatabaseHandle MakeAnew(DatabaseHandle database, ColumnFamily family)
+    private DatabaseHandle MakeAnew(DatabaseHandle database, ColumnFamily family, bool keepsNothing)
     {
         string folder = Path.Combine(database.Folder, FolderName);
         string name = FamilyNames.Next(database.NameOf(family));
@@ -97,7 +135,9 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         try
         {
             Clean(database.Folder);
-            nint made = Import(database, family, name, folder, before.Where(file => _givenUp.Contains(file.File)));
+            nint made = keepsNothing
+                ? CreateEmpty(database, family, name)
+                : Import(database, family, name, folder, before.Where(file => _givenUp.Contains(file.File)));
             byte* error = null;
             try
             {

@@ -16,9 +16,14 @@ internal static class TableErrors
         || (text.StartsWith("IO error", StringComparison.Ordinal)
             && ((text.Contains("While pread", StringComparison.Ordinal)
                     && text.Contains("Input/output error", StringComparison.Ordinal))
-                || (text.Contains("for random read", StringComparison.Ordinal)
+                || ((text.Contains("for random read", StringComparison.Ordinal)
+                        || (text.Contains("stat a file", StringComparison.Ordinal) && IsOfBlob(text)))
                     && (text.Contains("No such file", StringComparison.Ordinal)
                         || text.Contains("Input/output error", StringComparison.Ordinal)))));
+
+    /// <summary>Whether a text about damage is one of those of RocksDB's reader of blob files.</summary>
+    internal static bool IsOfBlob(string text) => text.Contains("blob", StringComparison.OrdinalIgnoreCase)
+        || text.Contains("Column family ID mismatch", StringComparison.Ordinal);
 
     /// <summary>The name of the table file in the folder that the text speaks of; null when there is none.</summary>
     internal static string? FileOf(string text, string folder)
