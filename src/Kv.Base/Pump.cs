@@ -30,6 +30,15 @@ public abstract class Pump
     /// </summary>
     public void SetWake(Action wake) => _wake = wake;
 
+    /// <summary>Whether its turns are short now, so that a thread that wakes it may run one. Any thread asks.</summary>
+    public virtual bool HasShortTurns => false;
+
+    /// <summary>
+    /// Set by the driver before the first turn. A pump hands out responses and completions inside this, which may then
+    /// run what they have woken on the same thread.
+    /// </summary>
+    public Action<Action> RespondTogether { get; set; } = static respond => respond();
+
     /// <summary>
     /// While true, mail gathers without waking the pump. Set inside a turn only, by a pump that has something under way
     /// whose completion wakes it, or a due time that does: batches grow, and turns become few. Cleared at the start of

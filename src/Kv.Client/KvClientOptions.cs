@@ -72,6 +72,12 @@ public sealed record KvClientOptions : KvClientOptionsBase
     public bool TraceKeys { get; set; }
 
     /// <summary>
+    /// Gets or sets whether the client uses only gRPC. If false, it uses the faster framed protocol on the same port,
+    /// and falls back to gRPC for older stores and for proxies.
+    /// </summary>
+    public bool GrpcOnly { get; set; }
+
+    /// <summary>
     /// Gets or sets the maximum number of operations in progress or waiting. Further operations throw
     /// <see cref="KvUnavailableException"/>.
     /// </summary>

@@ -13,9 +13,13 @@ internal sealed class StoreConnection : IAsyncDisposable
     // A scan page and a value have limits of their own far below this.
     private const int ResponseBytesMax = 32 * 1024 * 1024;
 
-    // Unbounded by itself: the pump's window per store bounds what can be in it.
-    private readonly Channel<PipelineRequest> _outgoing =
-        Channel.CreateUnbounded<PipelineRequest>(new UnboundedChannelOptions { SingleReader = true });
+    /// <summary>Longer than a watch's poll waits.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(12);
+
+    // Unbounded by itself: the pump's window per store bounds what can be in it. The pump itself hands a message to
+    // the socket, which never blocks.
+    private readonly Channel<PipelineRequest> _outgoing = Channel.CreateUnbounded<PipelineRequest>(
+        new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = true });
 
     private readonly CancellationTokenSource _stop = new();
     private readonly string _address;
@@ -65,6 +69,7 @@ internal sealed class StoreConnection : IAsyncDisposable
             Tls = _tls,
             ReceiveMessageBytesMax = ResponseBytesMax,
             ConnectTimeout = _options.AttemptTimeout,
+            FramedSilenceMax = SilenceMax + _options.AttemptTimeout,
         });
         while (await HasMoreAsync().ConfigureAwait(false))
         {
@@ -89,21 +94,25 @@ internal sealed class StoreConnection : IAsyncDisposable
     {
         // Ends the call; disposing it while it is being read would pull the ground from under the reader.
         using var lost = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        using GrpcDuplexCall<PipelineRequest, PipelineResponse> call =
-            channel.OpenDuplex(GrpcClientTransport.Pipeline, lost.Token);
         try
         {
+            using IDuplexCall<PipelineRequest, PipelineResponse> call = await channel.OpenStreamAsync(
+                GrpcClientTransport.Pipeline, prefersFraming: !_options.GrpcOnly, lost.Token).ConfigureAwait(false);
+
             // A store answers with its headers before it has read anything. Until then nothing is written, so that
             // whatever waits when no connection comes about was surely not sent.
             await call.OpenAsync().ConfigureAwait(false);
+            await RunOpenAsync(call, lost).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
             _log?.LogDebug("store at {Address}: cannot connect: {Detail}", _address, e.Detail);
             RefuseWaiting(e.Detail);
-            return;
         }
+    }
 
+    private async Task RunOpenAsync(IDuplexCall<PipelineRequest, PipelineResponse> call, CancellationTokenSource lost)
+    {
         _log?.LogDebug("store at {Address}: connected", _address);
         Task<string> reading = ReadAsync(call);
         Task<string> writing = WriteAsync(call, lost.Token);
@@ -123,7 +132,7 @@ internal sealed class StoreConnection : IAsyncDisposable
         _sink.OnDisconnected(_address, reason);
     }
 
-    private async Task<string> ReadAsync(GrpcDuplexCall<PipelineRequest, PipelineResponse> call)
+    private async Task<string> ReadAsync(IDuplexCall<PipelineRequest, PipelineResponse> call)
     {
         try
         {
@@ -141,7 +150,7 @@ internal sealed class StoreConnection : IAsyncDisposable
     }
 
     private async Task<string> WriteAsync(
-        GrpcDuplexCall<PipelineRequest, PipelineResponse> call, CancellationToken lost)
+        IDuplexCall<PipelineRequest, PipelineResponse> call, CancellationToken lost)
     {
         try
         {

@@ -14,6 +14,7 @@ internal static class ClientConfiguration
             ["AttemptTimeout"] = Time(static (options, value) => options.AttemptTimeout = value),
             ["ConnectLazily"] = Flag(static (options, value) => options.ConnectLazily = value),
             ["TraceKeys"] = Flag(static (options, value) => options.TraceKeys = value),
+            ["GrpcOnly"] = Flag(static (options, value) => options.GrpcOnly = value),
             ["CancelsAsCanceled"] = Flag(static (options, value) => options.CancelsAsCanceled = value),
             ["OperationsMax"] = Number(static (options, value) => options.OperationsMax = value),
             ["InFlightPerStoreMax"] = Number(static (options, value) => options.InFlightPerStoreMax = value),

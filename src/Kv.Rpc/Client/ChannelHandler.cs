@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
+using Grpc.Core;
 
 namespace Kv.Rpc.Client;
 
@@ -33,6 +35,67 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
     };
 
     /// <summary>
+    /// Connects and exchanges the prefaces of a framed stream. Null = what listens there does not speak it, or the TLS
+    /// handshake failed: a gRPC call tells why.
+    /// </summary>
+    /// <exception cref="RpcException">Nothing listens there.</exception>
+    public async ValueTask<Stream?> TryOpenFramedAsync(CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(options.ConnectTimeout);
+        Socket socket = await DialAsync(timeout.Token).ConfigureAwait(false);
+        Stream? stream = null;
+        try
+        {
+            string serverName = options.Tls?.ServerName ?? address.IdnHost;
+            stream = await OpenAsync(socket, serverName, timeout.Token).ConfigureAwait(false);
+            if (await EchoesPrefaceAsync(stream, timeout.Token).ConfigureAwait(false))
+            {
+                return stream;
+            }
+        }
+        catch (Exception e) when (e is IOException or SocketException or AuthenticationException
+            or OperationCanceledException or ObjectDisposedException)
+        {
+            // The gRPC call meets the same failure, if it is one.
+        }
+
+        await (stream?.DisposeAsync() ?? default).ConfigureAwait(false);
+        return null;
+    }
+
+    private static async ValueTask<bool> EchoesPrefaceAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        await stream.WriteAsync(Framing.Preface, cancellationToken).ConfigureAwait(false);
+        byte[] echo = new byte[Framing.Preface.Length];
+        for (int filled = 0; filled < echo.Length;)
+        {
+            int count = await stream.ReadAsync(echo.AsMemory(filled), cancellationToken).ConfigureAwait(false);
+            filled += count;
+            if (count == 0 || !Framing.Preface.Span.StartsWith(echo.AsSpan(0, filled)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private async ValueTask<Socket> DialAsync(CancellationToken timeout)
+    {
+        try
+        {
+            return await HostDialer.ConnectAsync(address.IdnHost, address.Port, timeout).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException or ArgumentException)
+        {
+            string why = e is OperationCanceledException ? "no response in time" : e.Message;
+            throw new RpcException(
+                new Status(StatusCode.Unavailable, $"{address.Authority}: cannot connect: {why}", e));
+        }
+    }
+
+    /// <summary>
     /// The handler would keep the TLS options of its first connection. With the handshake here, each connection uses
     /// the current certificates.
     /// </summary>
@@ -42,6 +105,13 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         // Not the call's authority, which may be the name in the server's certificate.
         Socket socket = await HostDialer.ConnectAsync(address.IdnHost, address.Port, cancellationToken)
             .ConfigureAwait(false);
+        Stream stream = await OpenAsync(socket, context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
+        _newest = stream as TlsConnection;
+        return stream;
+    }
+
+    private async ValueTask<Stream> OpenAsync(Socket socket, string serverName, CancellationToken cancellationToken)
+    {
         try
         {
             Stream stream = Watch(socket);
@@ -50,8 +120,8 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
                 return stream;
             }
 
-            return _newest = await TlsConnection.OpenAsync(
-                stream, context.DnsEndPoint.Host.Trim('[', ']'), options.Tls, cancellationToken).ConfigureAwait(false);
+            return await TlsConnection.OpenAsync(
+                stream, serverName.Trim('[', ']'), options.Tls, cancellationToken).ConfigureAwait(false);
         }
         catch
         {

@@ -13,6 +13,7 @@ public sealed class GrpcChannel : IDisposable
 {
     private readonly Grpc.Net.Client.GrpcChannel _channel;
     private readonly ChannelHandler _handler;
+    private readonly GrpcChannelOptions _options;
 
     /// <summary>Throws <see cref="ArgumentException"/> for an address that is not of the form http://name:port or
     /// https://name:port.</summary>
@@ -27,6 +28,7 @@ public sealed class GrpcChannel : IDisposable
 
         Address = address;
         options ??= new GrpcChannelOptions();
+        _options = options;
         Uri authority = options.Tls?.ServerName is { } name ? new UriBuilder(address) { Host = name }.Uri : address;
         _handler = new ChannelHandler(address, options);
         _channel = Grpc.Net.Client.GrpcChannel.ForAddress(authority, new Grpc.Net.Client.GrpcChannelOptions
@@ -94,6 +96,24 @@ public sealed class GrpcChannel : IDisposable
         {
             throw Closed(e);
         }
+    }
+
+    /// <summary>
+    /// The same as a framed stream, if that is wanted and the server speaks it. A port has one method that it serves
+    /// that way. A framed stream ends by its token or its own Dispose, not with the channel.
+    /// </summary>
+    public async ValueTask<IDuplexCall<TRequest, TResponse>> OpenStreamAsync<TRequest, TResponse>(
+        GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken)
+        where TRequest : class, IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse>
+    {
+        if (prefersFraming && await _handler.TryOpenFramedAsync(cancellationToken).ConfigureAwait(false) is { } stream)
+        {
+            var parser = (MessageParser<TResponse>)method.Descriptor.OutputType.Parser;
+            return new FramedCall<TRequest, TResponse>(stream, parser, Address.Authority, _options, cancellationToken);
+        }
+
+        return OpenDuplex(method, cancellationToken);
     }
 
     /// <summary>Ends all calls and closes the connection.</summary>

@@ -31,6 +31,11 @@ public sealed record GrpcChannelOptions
     /// </summary>
     public Action<uint, uint>? OnSegmentsSent { get; init; }
 
+    /// <summary>
+    /// A framed stream has no pings. It is closed when nothing arrives for so long after a request; null = never.
+    /// </summary>
+    public TimeSpan? FramedSilenceMax { get; init; }
+
     /// <summary>A connection without calls for this long is closed; the next call opens a new one.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 

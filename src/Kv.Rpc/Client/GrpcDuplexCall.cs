@@ -8,7 +8,7 @@ namespace Kv.Rpc.Client;
 /// is an <see cref="RpcException"/>. Dispose ends the call; one that has not ended by itself is cancelled, on the
 /// server too.
 /// </summary>
-public sealed class GrpcDuplexCall<TRequest, TResponse> : IDisposable
+public sealed class GrpcDuplexCall<TRequest, TResponse> : IDuplexCall<TRequest, TResponse>
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {

@@ -1,0 +1,16 @@
+namespace Kv.Rpc;
+
+/// <summary>
+/// A framed stream is one gRPC call on a connection of its own, without HTTP/2 (decision 0036). Each side sends the
+/// preface, inside TLS if there is any, and then messages with gRPC's prefix: a flag and a big-endian length.
+/// </summary>
+public static class Framing
+{
+    public const int PrefixBytes = 5;
+
+    /// <summary>Of the server's last message: a byte with the status code, then its text in UTF-8.</summary>
+    public const byte StatusFlag = 0x80;
+
+    /// <summary>As long as that of HTTP/2, and no valid HTTP/1 request, so other servers reject it at once.</summary>
+    public static ReadOnlyMemory<byte> Preface { get; } = "kvstore framed rpc/1\r\n\r\n"u8.ToArray();
+}
