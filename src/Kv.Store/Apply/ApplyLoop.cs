@@ -31,6 +31,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private readonly RegionTable _table;
     private readonly GuardedWrite _guarded = new();
     private readonly Action<ApplyDone> _done;
+    private readonly Action _answerAll;
     private readonly Mailbox<ApplyWork> _mailbox;
     private readonly List<RegionApplier> _touched = [];
     private readonly List<CommandResult> _results = [];
@@ -57,6 +58,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         _memories = memories;
         _table = table;
         _done = done;
+        _answerAll = AnswerAll;
 
         // Bounded by proposals' credits, and for other entries by ApplyDelays (Queue law).
         _mailbox = new Mailbox<ApplyWork>(this, int.MaxValue);
@@ -404,15 +406,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         }
 
         _touched.Clear();
-        foreach ((ProposalBatch proposal, RegionApplier applier, int firstResult) in _answers)
-        {
-            for (int i = 0; i < proposal.Writes.Length; i++)
-            {
-                Answer(proposal.Writes[i], applier.Handle, _results[firstResult + i]);
-                proposal.Writes[i].ReleaseValues();
-            }
-        }
-
+        RespondTogether(_answerAll);
         _answers.Clear();
         _results.Clear();
         foreach (ApplyDone report in _reports)
@@ -441,6 +435,18 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         else
         {
             _done(new ApplyDone(null, default, default, ping.Number, null));
+        }
+    }
+
+    private void AnswerAll()
+    {
+        foreach ((ProposalBatch proposal, RegionApplier applier, int firstResult) in _answers)
+        {
+            for (int i = 0; i < proposal.Writes.Length; i++)
+            {
+                Answer(proposal.Writes[i], applier.Handle, _results[firstResult + i]);
+                proposal.Writes[i].ReleaseValues();
+            }
         }
     }
 

@@ -17,6 +17,7 @@ internal sealed class DataHealing(LoopParts loop)
 
     private readonly Dictionary<string, Instant> _tablesSeen = new(StringComparer.Ordinal);
     private readonly HashSet<RegionId> _damaged = [];
+    private readonly List<TableDamage> _dropping = [];
     private Instant _dataAskedAt;
 
     /// <summary>Peers here whose data is damaged and not yet made anew.</summary>
@@ -25,9 +26,13 @@ internal sealed class DataHealing(LoopParts loop)
     /// <summary>Damaged data that was made anew since the start.</summary>
     public long HealedCount { get; private set; }
 
+    public bool IsDroppingIn(Protocol.RegionDescriptor region) =>
+        _dropping.Exists(table => DataDamage.Touches(table, region));
+
     public void Tick()
     {
-        foreach (TableDamage table in loop.Context.Engine.DamagedTables)
+        // A peer that is being installed is in no table of regions, so it would not hear that its data has gone.
+        foreach (TableDamage table in loop.Context.Engine.DamagedTables.Where(one => !loop.Installs.Touch(one)))
         {
             if (!_tablesSeen.TryGetValue(table.File, out Instant seen) || loop.Now.MsSince(seen) >= GiveUpAgainMs)
             {
@@ -80,8 +85,10 @@ internal sealed class DataHealing(LoopParts loop)
             return;
         }
 
+        _dropping.Add(table);
         loop.Apply.Post(new GiveUpTable(table, why =>
         {
+            loop.Post(_ => _dropping.Remove(table));
             if (why is not null)
             {
                 StoreLog.TableStays(loop.Context.Logger, table.File, why);

@@ -17,6 +17,10 @@ internal sealed class LogHandOver(LoopParts loop)
     /// </summary>
     private const int HoldMsMax = 2;
 
+    private const int SmallWriteBytesMax = 2 * 1024;
+    private const int SmallWritesMin = 32;
+
+    private long _smallWritesInARow;
     private Instant _logHandedAt;
     private LogWork _building = new();
     private LogWork? _spare = new();
@@ -33,6 +37,9 @@ internal sealed class LogHandOver(LoopParts loop)
 
     /// <summary>What joins the next write.</summary>
     public LogBatch Batch => _building.Batch;
+
+    /// <summary>Whether the last writes had hardly anything to batch. Any thread may read it.</summary>
+    public bool AreWritesSmall => Volatile.Read(ref _smallWritesInARow) >= SmallWritesMin;
 
     public bool IsBusy => _logBusy;
 
@@ -144,6 +151,8 @@ internal sealed class LogHandOver(LoopParts loop)
         }
 
         LogWork work = _building;
+        bool isSmall = work.Batch.PayloadBytes is > 0 and <= SmallWriteBytesMax;
+        _smallWritesInARow = isSmall ? _smallWritesInARow + 1 : 0;
         Invariant.Require(_spare is not null);
         _building = _spare;
         _spare = null;

@@ -76,7 +76,7 @@ internal sealed class LogWriter : Pump
             }
 
             _purgeTarget = Math.Max(_purgeTarget, work.PurgeTarget);
-            _done(work);
+            RespondTogether(() => _done(work));
 
             // After the acknowledgements, and one segment at a time: what is written next should not wait long.
             if (_purgeTarget > 0 && !_log.Purge(_purgeTarget))

@@ -56,6 +56,9 @@ internal sealed class RaftLoop : Pump
 
     public override string Name => "raft";
 
+    /// <summary>Under load its own thread is better: mail gathers while that wakes.</summary>
+    public override bool HasShortTurns => Parts.Log.AreWritesSmall;
+
     public override Instant NextDue
     {
         get
@@ -232,6 +235,7 @@ internal sealed class RaftLoop : Pump
         Parts.Removals.Tick();
         Parts.Newcomers.Tick();
         Parts.Healing.Tick();
+        Parts.Installs.IngestAgainWhenDue();
         Parts.Comparisons.Tick();
         Parts.Reports.Tick();
         Parts.Traces.Tick(Parts.Now);

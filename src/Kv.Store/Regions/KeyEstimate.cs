@@ -1,5 +1,5 @@
-// Owns the estimate of how many keys a region has. The engine knows bytes only: some stretches of rows tell how many
-// bytes a key takes there, with what old versions and compression make of it. The region is never walked.
+// Owns the estimate of how many keys a region has. A region with tables of its own has their counts. Otherwise some
+// stretches of rows tell how many bytes a key takes, with old versions and compression. The region is never walked.
 using Kv.Engine;
 using Kv.Protocol;
 
@@ -17,12 +17,20 @@ internal static class KeyEstimate
     private const int CountedRowsMax = 32_768;
     private const long CountedBytesMax = 4 * 1024 * 1024;
 
+    /// <summary>Of a smaller region, much may be in memory and in no table.</summary>
+    private const ulong TabledBytesMin = 32 * 1024 * 1024;
+
     /// <summary>
     /// Keys of a region that takes about so many bytes; exact when it is small.
     /// </summary>
     public static ulong Of(IEngine engine, RegionDescriptor region, ulong bytes)
     {
-        using IEngineIterator rows = engine.Walk(ColumnFamily.Data, region.Start, region.End);
+        if (bytes > TabledBytesMin && engine.EstimateKeys(region.Start, region.End) is { } tabled)
+        {
+            return tabled;
+        }
+
+        using IEngineIterator rows = engine.WalkKeys(region.Start, region.End);
         rows.SeekToFirst();
         ulong least = Walk(rows, CountedRowsMax, CountedBytesMax);
         if (!rows.Valid)

@@ -39,6 +39,9 @@ internal interface ISnapshotOwner
     /// </summary>
     void OnSnapshotIngested(ReceivedSnapshot snapshot);
 
+    /// <summary>A corrupt table or a full disk is in the way. Wants <see cref="SnapshotLoop.IngestAgain"/>.</summary>
+    void OnIngestFailed(ReceivedSnapshot snapshot);
+
     /// <summary>All of it is durable: the peer may be made of these and live.</summary>
     void OnSnapshotInstalled(ReceivedSnapshot snapshot, PeerRecord record, AppliedState applied);
 }

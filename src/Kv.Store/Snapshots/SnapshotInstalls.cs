@@ -11,11 +11,32 @@ namespace Kv.Store.Snapshots;
 /// </summary>
 internal sealed class SnapshotInstalls(LoopParts loop) : ISnapshotOwner
 {
+    private const int IngestAgainMs = 500;
+
     /// <summary>Regions whose peer is being replaced.</summary>
     private readonly Dictionary<RegionId, InstallUnderWay> _installs = [];
 
     /// <summary>Whether the region's peer is being replaced.</summary>
     public bool IsUnderWay(RegionId region) => _installs.ContainsKey(region);
+
+    /// <summary>Whether an install may rely on keys of the table. One whose ingest has failed begins again.</summary>
+    public bool Touch(Engine.TableDamage table) => _installs.Values.Any(install =>
+        install.IngestDue == Instant.Never && install.Ranges.Any(region => DataDamage.Touches(table, region)));
+
+    public void IngestAgainWhenDue()
+    {
+        foreach (InstallUnderWay install in _installs.Values)
+        {
+            if (loop.Now >= install.IngestDue && !install.Ranges.Any(loop.Healing.IsDroppingIn))
+            {
+                install.IngestDue = Instant.Never;
+                loop.Snapshots!.IngestAgain(install.Snapshot);
+            }
+        }
+    }
+
+    void ISnapshotOwner.OnIngestFailed(ReceivedSnapshot snapshot) =>
+        loop.Post(now => _installs[snapshot.Region].IngestDue = now.PlusMs(IngestAgainMs));
 
     void ISnapshotOwner.OnSnapshotSent(RegionId region, PeerId to, LogIndex index, bool ok) => loop.Post(_ =>
     {
@@ -67,6 +88,13 @@ internal sealed class SnapshotInstalls(LoopParts loop) : ISnapshotOwner
         if (peer?.Handle.Damage is not null && peer.Handle.Applied > snapshot.Index)
         {
             loop.Snapshots!.Decline(snapshot, alreadyHeld: false, "the peer had applied more of it than that");
+            return;
+        }
+
+        if (loop.Healing.IsDroppingIn(snapshot.Descriptor)
+            || (peer is not null && loop.Healing.IsDroppingIn(peer.Handle.Descriptor)))
+        {
+            loop.Snapshots!.Decline(snapshot, alreadyHeld: false, "a corrupt table of its range is being removed");
             return;
         }
 
@@ -233,9 +261,12 @@ internal sealed class SnapshotInstalls(LoopParts loop) : ISnapshotOwner
     private sealed record InstallUnderWay(
         ReceivedSnapshot Snapshot, LogHardState? Known, RegionDescriptor? Before, IReadOnlyList<PeerRecord> Absorbed)
     {
-        public bool Overlaps(RegionDescriptor region) =>
-            Snapshot.Descriptor.Overlaps(region)
-            || (Before is not null && Before.Overlaps(region))
-            || Absorbed.Any(ended => ended.Descriptor.Overlaps(region));
+        /// <summary>When a failed ingest is tried again; never = none waits.</summary>
+        public Instant IngestDue { get; set; } = Instant.Never;
+
+        public IEnumerable<RegionDescriptor> Ranges =>
+            [Snapshot.Descriptor, Before ?? Snapshot.Descriptor, .. Absorbed.Select(static ended => ended.Descriptor)];
+
+        public bool Overlaps(RegionDescriptor region) => Ranges.Any(region.Overlaps);
     }
 }

@@ -90,6 +90,9 @@ internal sealed class SnapshotLoop : Pump, IDisposable
     /// <summary>The reset of the region's log is durable.</summary>
     public void Finish(ReceivedSnapshot snapshot) => _mail.Post(() => _receives.Finish(snapshot));
 
+    /// <summary>After <see cref="ISnapshotOwner.OnIngestFailed"/>.</summary>
+    public void IngestAgain(ReceivedSnapshot snapshot) => _mail.Post(() => _receives.Ingest(snapshot));
+
     public override bool RunOnce()
     {
         _turn.Begin();
@@ -100,7 +103,6 @@ internal sealed class SnapshotLoop : Pump, IDisposable
         }
 
         _receives.DropSilent();
-        _receives.IngestBlocked();
         bool worked = _sends.Run() || mail.Count > 0;
         foreach (RegionId region in _sends.Pins.DropEnded(_turn.Now))
         {

@@ -17,16 +17,12 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
     /// holds.
     /// </summary>
     private const int EndsMax = 256;
-    private const int IngestAgainMs = 500;
 
     private readonly SortedDictionary<RegionId, IncomingSnapshot> _incoming = [];
     private readonly Dictionary<(StoreId From, ulong SendId), (SnapshotOutcome Outcome, string Reason)> _ends = [];
     private readonly Queue<(StoreId From, ulong SendId)> _endOrder = new();
     private readonly SortedDictionary<StoreId, StoreEnvelope> _answers = [];
     private readonly SnapshotInstall _install = new(turn.Context.Engine, turn.Files);
-
-    /// <summary>Snapshots that damaged data keeps out, each with when it is tried again.</summary>
-    private readonly List<(ReceivedSnapshot Snapshot, Instant Due)> _blocked = [];
 
     public int Count => _incoming.Count;
 
@@ -278,7 +274,7 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
     /// The engine looks at what lies below the region's keys, which may be damaged. That table goes once the raft loop
     /// has heard of it from the engine (Damage law); then there is nothing in the way. A full disk may have room later.
     /// </summary>
-    private void Ingest(ReceivedSnapshot snapshot)
+    public void Ingest(ReceivedSnapshot snapshot)
     {
         try
         {
@@ -286,23 +282,11 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
         }
         catch (EngineException e) when (e is EngineDamagedException or EngineFullException)
         {
-            _blocked.Add((snapshot, turn.Now.PlusMs(IngestAgainMs)));
+            turn.Owner.OnIngestFailed(snapshot);
             return;
         }
 
         turn.Owner.OnSnapshotIngested(snapshot);
-    }
-
-    public void IngestBlocked()
-    {
-        foreach ((ReceivedSnapshot Snapshot, Instant Due) one in _blocked.ToArray())
-        {
-            if (one.Due <= turn.Now)
-            {
-                _blocked.Remove(one);
-                Ingest(one.Snapshot);
-            }
-        }
     }
 
     public void Finish(ReceivedSnapshot snapshot)

@@ -75,6 +75,7 @@ public sealed class SnapshotFaultTests
         Assert.Empty(rig[2].Installed);
 
         rig[2].Files.CapacityBytes = long.MaxValue - 1;
+        rig[2].Loop.IngestAgain(Assert.Single(rig[2].NotIngested));
         rig.PassUntil(() => rig[2].Installed.Count > 0, msMax: 1_000);
         Assert.Equal(rig[1].Hash(region), rig[2].Hash(region));
     }

@@ -297,6 +297,10 @@ internal sealed class SnapshotStore : ISnapshotOwner, ITransport, ILogger, IDisp
         Loop.Install(snapshot, []);
     }
 
+    public List<ReceivedSnapshot> NotIngested { get; } = [];
+
+    void ISnapshotOwner.OnIngestFailed(ReceivedSnapshot snapshot) => NotIngested.Add(snapshot);
+
     void ISnapshotOwner.OnSnapshotIngested(ReceivedSnapshot snapshot)
     {
         var batch = new LogBatch();

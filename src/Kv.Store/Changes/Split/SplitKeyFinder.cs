@@ -31,7 +31,7 @@ internal static class SplitKeyFinder
     internal static List<byte[]> Bisect(IEngine engine, RegionDescriptor region, int count)
     {
         var chosen = new List<byte[]>(count);
-        using IEngineIterator rows = engine.Iterate(ColumnFamily.Data, region.Start, region.End);
+        using IEngineIterator rows = engine.WalkKeys(region.Start, region.End);
         rows.SeekToLast();
         if (!rows.Valid)
         {
