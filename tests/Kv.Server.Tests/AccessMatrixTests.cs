@@ -59,7 +59,8 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 }
             }
 
-            cells += await CheckPipelineAsync(server, user);
+            cells += await CheckPipelineAsync(server, user, isFramed: false);
+            await CheckPipelineAsync(server, user, isFramed: true);
             http.DefaultRequestHeaders.Authorization = user == "anonymous" ? null : new("Bearer", user);
             cells += await CheckApiAsync(http, $"http://{server.Options.HttpAddress}", user);
             foreach (string path in (await server.HttpAsync("/")).Body.Trim().Split(' ')
@@ -190,12 +191,15 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         return cases.Count;
     }
 
-    private static async Task<int> CheckPipelineAsync(RunningServer server, string user)
+    private static async Task<int> CheckPipelineAsync(RunningServer server, string user, bool isFramed)
     {
         var cases = Request.Descriptor.Oneofs[0].Fields.SelectMany(
             field => CasesOf(field.MessageType, user).Select(one => (Field: field, one.Message, one.Allowed))).ToList();
-        using var stream = server.Channel.OpenDuplex(
-            new Rpc.GrpcMethod<PipelineRequest, PipelineResponse>(KvReflection.Descriptor.Services[0], "Pipeline"));
+        using var stream = await server.Channel.OpenStreamAsync(
+            new Rpc.GrpcMethod<PipelineRequest, PipelineResponse>(KvReflection.Descriptor.Services[0], "Pipeline"),
+            isFramed,
+            TestContext.Current.CancellationToken);
+        Assert.Equal(isFramed, stream is not Rpc.Client.GrpcDuplexCall<PipelineRequest, PipelineResponse>);
         foreach (int[] ids in Enumerable.Range(0, cases.Count).Chunk(500))
         {
             var message = new PipelineRequest { Token = user == "anonymous" ? "" : user };

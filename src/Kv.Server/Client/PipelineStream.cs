@@ -6,6 +6,7 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Kv.Protocol.V1;
 using Kv.Server.Admission;
+using Kv.Server.Hosting;
 using Kv.Server.Options;
 using Kv.Server.Ports;
 using Kv.Server.Requests;
@@ -21,8 +22,11 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
 
     private const int ResponsesPerMessageMax = 1_024;
 
-    /// <summary>As many as the .NET client puts into one message.</summary>
-    private const int RequestsPerTurn = 256;
+    /// <summary>After so many requests the stream lets others use its thread.</summary>
+    private const int RequestsPerTurn = 512;
+
+    /// <summary>A message counts as so many requests, even an empty one.</summary>
+    private const int MessageWeight = 4;
 
     /// <summary>While memory is short, a stream is read only if its client reads: errors take memory too.</summary>
     private const int ShortWaitingBytesMax = 32 * 1024;
@@ -46,6 +50,8 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private readonly SemaphoreSlim _room = new(0, 1);
     private readonly TaskCompletionSource _tooSlow = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly StreamContext _context;
+    private readonly WriterWake _wake = new();
+    private int _requestsInTurn;
 
     // Touched by reader, writer and responders, atomically. Starts at 1 for the reader itself: whoever brings it to
     // zero ends the stream.
@@ -68,13 +74,13 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         _context = context;
     }
 
-    /// <summary>One more than are allowed: the reader counts as well.</summary>
+    /// <summary>For one more request. The reader counts as one in flight.</summary>
     private bool HasRoom
     {
         get
         {
             long waitingBytes = Volatile.Read(ref _waitingBytes);
-            return Volatile.Read(ref _inFlight) <= _inFlightMax + 1 && waitingBytes <= _waitingBytesMax / 8
+            return Volatile.Read(ref _inFlight) <= _inFlightMax && waitingBytes <= _waitingBytesMax / 8
                 && (waitingBytes <= ShortWaitingBytesMax || !IsShortOfMemory);
         }
     }
@@ -106,7 +112,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         }
         finally
         {
-            _ready.Writer.TryComplete();
+            EndResponses();
             await EndAsync(reading, writing);
             while (_ready.Reader.TryRead(out Unsent unsent))
             {
@@ -136,9 +142,17 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         {
             _tooSlow.TrySetResult();
         }
+
+        _wake.Set();
     }
 
     public void Dispose() => _room.Dispose();
+
+    private void EndResponses()
+    {
+        _ready.Writer.TryComplete();
+        _wake.Set();
+    }
 
     private async Task CutOffAsync()
     {
@@ -190,29 +204,52 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     private async ValueTask SubmitAsync(PipelineRequest batch, CancellationToken cancellationToken)
     {
         RegionError? noShare = BeginMessage(batch.Requests.Count, batch.Token);
-        bool isReserved = _call.HasReservedRequest;
-        for (int i = 0; i < batch.Requests.Count; i++)
+        _requestsInTurn += MessageWeight;
+        for (int next = 0; ;)
         {
-            if (i > 0 && i % RequestsPerTurn == 0)
+            next = SubmitWhileFree(batch, next, noShare);
+            if (_requestsInTurn >= RequestsPerTurn)
             {
+                _requestsInTurn = 0;
                 await _call.WaitForTurnAsync();
             }
-
-            Request request = batch.Requests[i];
-            Interlocked.Increment(ref _inFlight);
-            if (!HasRoom)
+            else if (next < batch.Requests.Count)
             {
                 await WaitForRoomAsync(cancellationToken);
             }
-
-            if (noShare is null)
-            {
-                _caller.Submit(_door, request, isReserved);
-            }
             else
             {
-                OnResponse(new Response { Id = request.Id, Error = noShare });
+                return;
             }
+        }
+    }
+
+    /// <summary>Returns the index of the first request that has to wait.</summary>
+    private int SubmitWhileFree(PipelineRequest batch, int next, RegionError? noShare)
+    {
+        bool isReserved = _call.HasReservedRequest;
+        OwnWakes.Gather();
+        try
+        {
+            for (; next < batch.Requests.Count && _requestsInTurn++ < RequestsPerTurn && HasRoom; next++)
+            {
+                Request request = batch.Requests[next];
+                Interlocked.Increment(ref _inFlight);
+                if (noShare is null)
+                {
+                    _caller.Submit(_door, request, isReserved);
+                }
+                else
+                {
+                    OnResponse(new Response { Id = request.Id, Error = noShare });
+                }
+            }
+
+            return next;
+        }
+        finally
+        {
+            OwnWakes.Run();
         }
     }
 
@@ -226,17 +263,20 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         BeginMessage(ids.Requests.Count, ids.Token ?? "");
         foreach ((ulong id, bool isAsk) in ids.Requests)
         {
-            Interlocked.Increment(ref _inFlight);
             if (!HasRoom)
             {
                 await WaitForRoomAsync(cancellationToken);
             }
+
+            Interlocked.Increment(ref _inFlight);
 
             // A transaction asks for its status when its commit is in doubt, and stays so (Access law).
             bool isInDoubt = isAsk && error.InvalidRequest is not null;
             RegionError own = isInDoubt ? new RegionError(error) { MaybeApplied = true } : error;
             OnResponse(new Response { Id = id, Error = own });
         }
+
+        await _call.WaitForTurnAsync();
     }
 
     /// <summary>Null = the connection may have requests in progress.</summary>
@@ -285,7 +325,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     {
         if (Interlocked.Add(ref _inFlight, -count) == 0)
         {
-            _ready.Writer.TryComplete();
+            EndResponses();
         }
 
         if (Interlocked.Exchange(ref _readerWaits, 0) == 1 && _room.CurrentCount == 0)
@@ -299,8 +339,11 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
     {
         ChannelReader<Unsent> ready = _ready.Reader;
         var message = new PipelineResponse();
-        while (await ready.WaitToReadAsync(cancellationToken))
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(_wake.Set);
+        while (!ready.Completion.IsCompleted)
         {
+            await _wake.WaitAsync();
+            cancellationToken.ThrowIfCancellationRequested();
             long bytes = 0;
             while (message.Responses.Count < ResponsesPerMessageMax && ready.TryPeek(out Unsent next)
                 && (bytes == 0 || bytes + next.Bytes <= MessageBytesTarget))
@@ -309,6 +352,16 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
                 _sending.Add(next);
                 message.Responses.Add(next.Response);
                 bytes += next.Bytes;
+            }
+
+            if (message.Responses.Count == 0)
+            {
+                continue;
+            }
+
+            if (ready.TryPeek(out _))
+            {
+                _wake.Set();
             }
 
             message.ClusterId = _door.ClusterId;

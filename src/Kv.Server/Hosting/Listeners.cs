@@ -58,6 +58,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             {
                 EndPoint = options.ListenPeer,
                 Name = "peer",
+                FramedPath = options.FramesPeers ? "/raft.v1.Raft/Exchange" : null,
                 Services = services,
                 Switch = options.Switch,
                 Meters = meters,
@@ -76,6 +77,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             {
                 EndPoint = options.ListenClient,
                 Name = "client",
+                FramedPath = options.FramesClients ? "/kv.v1.Kv/Pipeline" : null,
                 Services = services,
                 Switch = options.Switch,
                 Meters = meters,

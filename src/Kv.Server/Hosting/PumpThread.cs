@@ -5,12 +5,21 @@ using Kv.Base;
 namespace Kv.Server.Hosting;
 
 /// <summary>A dedicated, named thread for one pump.</summary>
-internal sealed class PumpThread
+internal sealed class PumpThread : IThreadPoolWorkItem
 {
     /// <summary>
     /// Longest sleep without looking at the due time again; only a bound, not a period anything depends on.
     /// </summary>
     private const long SleepMsMax = 60_000;
+
+    /// <summary>With more, each thread keeps to its own work: its time is scarcer than a thread switch.</summary>
+    private const int FewCores = 4;
+
+    /// <summary>While other threads run turns, this one looks so often, so that they need not wake it.</summary>
+    private const int LentSleepMs = 3;
+
+    /// <summary>By so much it may miss a due time that such a turn has set.</summary>
+    private const int LateMsMax = 1;
 
     private readonly Pump _pump;
     private readonly TimeProvider _clock;
@@ -24,7 +33,12 @@ internal sealed class PumpThread
     private volatile bool _stopping;
     private bool _started;
 
-    /// <param name="pump">Driven by this thread alone.</param>
+    // Held during each turn, and for the two fields below.
+    private readonly Lock _turn = new();
+    private Instant _sleepsUntil;
+    private bool _wasLent;
+
+    /// <param name="pump">Driven by this thread, or by one that has woken it; never by two at once.</param>
     /// <param name="clock">For due times.</param>
     /// <param name="onFailure">Called on the thread when a turn throws; the pump is not run again.</param>
     /// <param name="hostSwitch">For tests, which stop the loops for a while.</param>
@@ -36,7 +50,12 @@ internal sealed class PumpThread
         _clock = clock;
         _onFailure = onFailure;
         _thread = new Thread(Run) { Name = $"kv-{pump.Name}", IsBackground = true };
-        pump.SetWake(_parker.Unpark);
+        bool hasFewCores = Environment.ProcessorCount <= FewCores;
+        pump.SetWake(hasFewCores && hostSwitch is null ? WakeOrLend : _parker.Unpark);
+        if (hasFewCores)
+        {
+            pump.RespondTogether = OwnWakes.RunAfter;
+        }
     }
 
     public string Name => _pump.Name;
@@ -62,42 +81,88 @@ internal sealed class PumpThread
         }
     }
 
+    /// <summary>A turn on the thread that has woken the pump. What it leaves is for the pump's own thread.</summary>
+    void IThreadPoolWorkItem.Execute()
+    {
+        if (_turn.IsHeldByCurrentThread || !_turn.TryEnter())
+        {
+            _parker.Unpark();
+            return;
+        }
+
+        try
+        {
+            _wasLent = true;
+            if ((TakeTurn() && TakeTurn()) || _pump.NextDue < _sleepsUntil.PlusMs(-LateMsMax))
+            {
+                _parker.Unpark();
+            }
+        }
+        finally
+        {
+            _turn.Exit();
+        }
+    }
+
+    private void WakeOrLend()
+    {
+        if (!_pump.HasShortTurns || !OwnWakes.TryAdd(this))
+        {
+            _parker.Unpark();
+        }
+    }
+
     private void Run()
+    {
+        while (!_stopping)
+        {
+            _switch?.WaitWhilePaused();
+            long sleepMs;
+            lock (_turn)
+            {
+                sleepMs = TakeTurn() || _stopping ? 0 : PlanSleep();
+            }
+
+            if (sleepMs > 0)
+            {
+                _parker.Park(sleepMs);
+            }
+        }
+
+        // A turn on another thread ends before this one counts as stopped.
+        _turn.Enter();
+        _turn.Exit();
+    }
+
+    /// <summary>True = the pump wants another at once.</summary>
+    private bool TakeTurn()
     {
         try
         {
-            while (!_stopping)
-            {
-                _switch?.WaitWhilePaused();
-                if (!_pump.RunOnce() || _pump.Holds)
-                {
-                    Sleep();
-                }
-            }
+            return !_stopping && _pump.RunOnce() && !_pump.Holds;
         }
 #pragma warning disable CA1031 // Whatever a turn throws ends the process; the host decides how.
         catch (Exception e)
 #pragma warning restore CA1031
         {
+            _stopping = true;
             _onFailure(_pump, e);
+            return false;
         }
     }
 
-    private void Sleep()
+    private long PlanSleep()
     {
+        Instant now = Instant.Now(_clock);
         Instant due = _pump.NextDue;
-        long ms = SleepMsMax;
+        long ms = _wasLent ? LentSleepMs : SleepMsMax;
         if (due != Instant.Never)
         {
-            long nanoseconds = due.Nanoseconds - Instant.Now(_clock).Nanoseconds;
-            if (nanoseconds <= 0)
-            {
-                return;
-            }
-
-            ms = Math.Min(SleepMsMax, (nanoseconds + 999_999) / 1_000_000);
+            ms = Math.Clamp((due.Nanoseconds - now.Nanoseconds + 999_999) / 1_000_000, 0, ms);
         }
 
-        _parker.Park(ms);
+        _wasLent = false;
+        _sleepsUntil = now.PlusMs(ms);
+        return ms;
     }
 }

@@ -30,9 +30,15 @@ internal static partial class Scheduling
     /// up all the same, as a name that is slow to resolve does, .NET adds one every half second. The project file
     /// keeps the pool from growing otherwise. Called before anything uses the pool, or it has no effect.
     /// </summary>
-    public static void SizePool() => AppContext.SetData(
-        "System.Threading.ThreadPool.MinThreads",
-        Math.Max(1, Environment.ProcessorCount / 2).ToString(CultureInfo.InvariantCulture));
+    public static void SizePool()
+    {
+        string count = Math.Max(1, Environment.ProcessorCount / 2).ToString(CultureInfo.InvariantCulture);
+        AppContext.SetData("System.Threading.ThreadPool.MinThreads", count);
+
+        // The threads that poll sockets serve framed streams themselves, so they have to be as many.
+        const string Pollers = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
+        Environment.SetEnvironmentVariable(Pollers, Environment.GetEnvironmentVariable(Pollers) ?? count);
+    }
 
     /// <summary>
     /// Takes back the threads that .NET has added to the pool when its threads were held up: as it is set here it never

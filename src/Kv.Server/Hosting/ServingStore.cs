@@ -2,6 +2,7 @@
 // apart in the opposite one.
 using Kv.Base;
 using Kv.Engine.Log;
+using Kv.Engine.RocksDb;
 using Kv.Placement;
 using Kv.Placement.Driver;
 using Kv.Placement.Founding;
@@ -85,6 +86,7 @@ internal sealed class ServingStore : IAsyncDisposable
         IdentityRecord record = folder.Meta.LoadIdentity();
         Invariant.Require(record.ClusterId != 0 && record.StoreId != 0);
         ProtocolInForce protocol = folder.Meta.LoadProtocol();
+        (folder.Engine as RocksDbEngine)?.AllowBlobFiles(() => protocol.Current >= Protocol.ProtocolVersion.BlobFiles);
         ISharedLog log = folder.OpenLog(record, loggers.CreateLogger("store"));
         record.Incarnation = LocalStore.NextIncarnation(record.Incarnation, folder.Engine, log, DateTimeOffset.UtcNow);
         folder.Meta.SaveIdentity(record);
@@ -166,7 +168,11 @@ internal sealed class ServingStore : IAsyncDisposable
 
     private static GrpcTransport NewTransport(
         ServerOptions options, StoreIdentity identity, StoreTls? tls, ILoggerFactory loggers) =>
-        new(identity, loggers.CreateLogger("transport"), tls: tls?.Calls) { Switch = options.Switch };
+        new(identity, loggers.CreateLogger("transport"), tls: tls?.Calls)
+        {
+            Switch = options.Switch,
+            PrefersFraming = options.FramesPeers,
+        };
 
     /// <summary>The store's numbers now; null when the loop does not answer in time.</summary>
     public async Task<Kv.Store.StoreStatus?> StatusAsync(TimeSpan patience)

@@ -47,6 +47,15 @@ public sealed record ServerOptions
 
     public bool HasHttpApi { get; init; }
 
+    /// <inheritdoc cref="Engine.RocksDb.RocksDbEngineOptions.BlobBytesMin"/>
+    public long BlobBytesMin { get; init; } = 32 << 10;
+
+    /// <summary>Whether the client port accepts framed streams beside gRPC.</summary>
+    public bool FramesClients { get; init; } = true;
+
+    /// <summary>Whether appends to and from other stores may use framed streams.</summary>
+    public bool FramesPeers { get; init; } = true;
+
     /// <summary>What others are told to call; null = the listening address.</summary>
     public string? AdvertiseClient { get; init; }
 

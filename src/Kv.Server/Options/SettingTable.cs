@@ -26,6 +26,10 @@ internal static class SettingTable
             (o, v) => o with { ListenHttp = SettingText.Listen(v) }),
         One("listen.allowPlaintext", "listen beyond loopback without TLS",
             (o, v) => o with { AllowPlaintext = SettingText.Flag(v) }),
+        One("transport.clients", "framed: the .NET client may use a framed stream; grpc: only gRPC",
+            (o, v) => o with { FramesClients = SettingText.OneOf(v, "framed", "grpc") == "framed" }),
+        One("transport.peers", "framed: raft appends may use a framed stream; grpc: only gRPC",
+            (o, v) => o with { FramesPeers = SettingText.OneOf(v, "framed", "grpc") == "framed" }),
         One("http.api", "serve reads and writes under /v1 on the HTTP port",
             (o, v) => o with { HasHttpApi = SettingText.Flag(v) }),
         One("tls.certificate", "PEM file with this store's certificate: TLS on all ports",
@@ -86,6 +90,10 @@ internal static class SettingTable
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
         One("rocksdb.cacheBytes", "block cache; 0 = an eighth of memory.bytesMax", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
+        One("rocksdb.blobBytesMin", "values of this size go into blob files, once they are most writes; 0 = never",
+            (o, v) => o with { BlobBytesMin = v == "0" ? 0 : SettingText.Bytes(v, 4 << 10, 8 * Mebi) }),
+        One("rocksdb.wal", "auto: under heavy writes, only the raft log logs them; always: RocksDB does too", (o, v) =>
+            o with { Store = o.Store with { SkipsEngineWal = SettingText.OneOf(v, "auto", "always") == "auto" } }),
         One("cpu.scheduling", "batch: highest throughput on dedicated cores; normal: lower latency on shared cores",
             (o, v) => o with { UsesBatchClass = SettingText.OneOf(v, "batch", "normal") == "batch" }),
         One("memory.bytesMax", "memory budget of the process; 0 = the limit of its cgroup, or the machine's memory",

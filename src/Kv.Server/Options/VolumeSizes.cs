@@ -38,6 +38,8 @@ internal static class VolumeSizes
         long write = EntryCodec.WriteBytesMax(store.Limits);
         long proposals = Math.Max(write, volumeBytes / 16);
         long tight = (2 * segment) + WriteBuffersBytes(volumeBytes) + WalBytes(volumeBytes);
+        int jobs = EngineSizes.BackgroundJobs(Environment.ProcessorCount, long.MaxValue, volumeBytes);
+        long furtherCompactions = (jobs - EngineSizes.JobsMin) * CompactionTables * TableBytes(volumeBytes);
         return options with
         {
             VolumeBytes = volumeBytes,
@@ -52,7 +54,7 @@ internal static class VolumeSizes
                 ProposalBytesPerRegionMax = Follow(
                     "raft.proposalBytesPerRegionMax", store.ProposalBytesPerRegionMax, proposals),
                 DiskTightBytes = Math.Min(tight, volumeBytes / 4),
-                DiskCompactionBytesMax = Math.Max(
+                DiskCompactionBytesMax = furtherCompactions + Math.Max(
                     CompactionTables * TableBytes(volumeBytes),
                     (NewTables(volumeBytes) + RocksDbEngineOptions.Level0FilesMax) * MemtableBytesMax(volumeBytes)),
                 DiskCrowdedBytes = store.DiskCrowdedBytes > 0

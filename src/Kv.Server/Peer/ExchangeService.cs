@@ -80,10 +80,13 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
             await responses.WriteAsync(identity.Welcome(hello, receiver.Remembered(from)), current.Token);
             var incarnation = new Incarnation(hello.FromIncarnation);
             _onCalled?.Invoke(from, incarnation);
+
+            // Dropped when a bound is reached: raft sends again (Wire law).
+            Action deliver = () => receiver.OnEnvelope(from, incarnation, requests.Current);
+            Action<Action> run = hello.Lane == Lane.Append ? Hosting.OwnWakes.RunAfter : static plain => plain();
             while (await requests.MoveNext(current.Token))
             {
-                // Dropped when a bound is reached: raft sends again (Wire law).
-                receiver.OnEnvelope(from, incarnation, requests.Current);
+                run(deliver);
             }
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)

@@ -28,6 +28,9 @@ internal sealed class GrpcTransport(
     /// <summary>For tests, which take the network away; null in every other life.</summary>
     public HostSwitch? Switch { get; init; }
 
+    /// <summary>Whether appends use a framed stream where the other store speaks it.</summary>
+    public bool PrefersFraming { get; init; } = true;
+
     public bool TrySend(StoreId to, Lane lane, StoreEnvelope envelope) =>
         Switch is not { IsCutOff: true }
         && _links.TryGetValue(to, out Link? link) && link.Lanes[(int)lane].TrySend(envelope);
@@ -61,7 +64,10 @@ internal sealed class GrpcTransport(
             }
 
             var loss = new PacketLoss(BootTimeProvider.Instance);
-            PeerLane NewLane(Lane lane) => new(identity, store, lane, log, backOffMsMin, OnWelcome, tls, loss);
+            PeerLane NewLane(Lane lane) => new(identity, store, lane, log, backOffMsMin, OnWelcome, tls, loss)
+            {
+                PrefersFraming = PrefersFraming,
+            };
             _links[id] = new Link(store, [.. Lanes.Select(NewLane)], loss);
             if (known is not null)
             {

@@ -78,6 +78,8 @@ internal sealed class PeerLane : IAsyncDisposable
         _running = RunAsync(_ended.Token);
     }
 
+    public bool PrefersFraming { get; init; }
+
     /// <summary>In the queue, and in the message that is being written.</summary>
     public long UnsentBytes => Volatile.Read(ref _bytes);
 
@@ -164,8 +166,8 @@ internal sealed class PeerLane : IAsyncDisposable
                 // Nothing to say, nothing to open: the first envelope asks for the connection.
                 await _queue.Reader.WaitToReadAsync(cancellationToken);
                 using var broken = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                using GrpcDuplexCall<StoreEnvelope, Welcome> call =
-                    _channel.OpenDuplex(PeerMethods.Exchange, broken.Token);
+                using IDuplexCall<StoreEnvelope, Welcome> call = await _channel.OpenStreamAsync(
+                    PeerMethods.Exchange, PrefersFraming && _lane == Lane.Append, broken.Token);
                 await OpenAsync(call);
                 wasOpen = true;
                 backOff = _backOffMsMin;
@@ -207,7 +209,7 @@ internal sealed class PeerLane : IAsyncDisposable
         }
     }
 
-    private async Task OpenAsync(GrpcDuplexCall<StoreEnvelope, Welcome> call)
+    private async Task OpenAsync(IDuplexCall<StoreEnvelope, Welcome> call)
     {
         var to = new StoreId(_to.Id);
         await call.WriteAsync(new StoreEnvelope { Hello = _identity.Hello(to, _lane) });
@@ -233,7 +235,7 @@ internal sealed class PeerLane : IAsyncDisposable
         }
     }
 
-    private async Task PumpAsync(GrpcDuplexCall<StoreEnvelope, Welcome> call, CancellationTokenSource broken)
+    private async Task PumpAsync(IDuplexCall<StoreEnvelope, Welcome> call, CancellationTokenSource broken)
     {
         Task watching = WatchAsync(call, broken);
         try
@@ -290,7 +292,7 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>
     /// The answering side sends nothing after the welcome: a read that ends tells of the stream's end.
     /// </summary>
-    private static async Task WatchAsync(GrpcDuplexCall<StoreEnvelope, Welcome> call, CancellationTokenSource broken)
+    private static async Task WatchAsync(IDuplexCall<StoreEnvelope, Welcome> call, CancellationTokenSource broken)
     {
         try
         {

@@ -42,14 +42,20 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
         }
     }
 
-    private async ValueTask<bool> SpeaksInTimeAsync(ConnectionContext connection)
+    /// <summary>It is also cancelled when the connection or its port closes.</summary>
+    public static CancellationTokenSource NewTimeout(ConnectionContext connection, TimeSpan timeout)
     {
         CancellationToken closing =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested
             ?? CancellationToken.None;
-        using CancellationTokenSource source =
-            CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, closing);
-        source.CancelAfter(firstBytesTimeout);
+        var source = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, closing);
+        source.CancelAfter(timeout);
+        return source;
+    }
+
+    private async ValueTask<bool> SpeaksInTimeAsync(ConnectionContext connection)
+    {
+        using CancellationTokenSource source = NewTimeout(connection, firstBytesTimeout);
         string reason = "idle for too long";
         try
         {
@@ -82,7 +88,7 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
     /// Until the other side closes. Closed with something unread, a connection is reset, and the other side loses an
     /// answer that it has not read yet.
     /// </summary>
-    private static async ValueTask ReadToEndAsync(PipeReader input, CancellationToken cancellationToken)
+    public static async ValueTask ReadToEndAsync(PipeReader input, CancellationToken cancellationToken)
     {
         ReadResult result;
         do
@@ -104,7 +110,7 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
             int length = (int)first.Length;
             bool isSoFarGood = isTls
                 ? length == 0 || first.FirstSpan[0] == Handshake
-                : first.ToArray().AsSpan().SequenceEqual(Preface.AsSpan(0, length));
+                : Preface.StartsWith(first.ToArray()) || Rpc.Framing.Preface.Span.StartsWith(first.ToArray());
             bool isEnough = length >= (isTls ? 1 : Preface.Length);
             if (!isSoFarGood || isEnough || result.IsCompleted)
             {

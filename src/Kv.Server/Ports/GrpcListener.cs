@@ -58,29 +58,20 @@ internal sealed class GrpcListener : IAsyncDisposable
         builder.Services.AddConnectionLimits(
             [new ConnectionLimit(port.EndPoint, port.Name, port.ConnectionsMax, TimeProvider.System)]);
         ListenOptions? listen = null;
+        FramedStreams? framed = null;
         ILogger log = loggers.CreateLogger("Kv.Rpc");
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             SetLimits(kestrel, port.StreamWindowBytes);
-            kestrel.Listen(port.EndPoint, options => Configure(listen = options, port, log));
+            kestrel.Listen(port.EndPoint, options => Configure(listen = options, port, () => framed!, log));
         });
         WebApplication application = builder.Build();
         try
         {
-            GrpcService[] services = [.. port.HasReflection ? WithReflection(port.Services) : port.Services];
-            GrpcCalls calls = new(
-                Map(application, services, log), port.ReceiveMessageBytesMax, port.MessageLimitSetting);
-            if (port.Tls?.WhyNotCaller is { } whyNotCaller)
-            {
-                application.Use((http, next) => whyNotCaller(http.Connection.ClientCertificate!) is { } whyNot
-                    ? RejectCallerAsync(http, whyNot, log)
-                    : next(http));
-            }
-
-            var admission = new GrpcAdmission(
-                port.Admission, services.Select(static service => service.Descriptor), port.ReceiveMessageBytesMax);
-            application.Use(admission.RunAsync);
-            application.Run(calls.AnswerAsync);
+            RequestDelegate handler = HandlerOf(application, port, log);
+            application.Run(handler);
+            framed = new FramedStreams(port, handler, application.Services);
+            framed.Begin();
             await application.StartAsync(cancellationToken);
         }
         catch
@@ -101,6 +92,18 @@ internal sealed class GrpcListener : IAsyncDisposable
         using CancellationTokenSource patience = new(StopPatience);
         await StopAsync(patience.Token);
         await _application.DisposeAsync();
+    }
+
+    private static RequestDelegate HandlerOf(WebApplication application, GrpcPort port, ILogger log)
+    {
+        GrpcService[] services = [.. port.HasReflection ? WithReflection(port.Services) : port.Services];
+        GrpcCalls calls = new(Map(application, services, log), port.ReceiveMessageBytesMax, port.MessageLimitSetting);
+        RequestDelegate answer = calls.AnswerAsync;
+        var admission = new GrpcAdmission(
+            port.Admission, services.Select(static service => service.Descriptor), port.ReceiveMessageBytesMax);
+        return http => port.Tls?.WhyNotCaller?.Invoke(http.Connection.ClientCertificate!) is { } whyNot
+            ? RejectCallerAsync(http, whyNot, log)
+            : admission.RunAsync(http, answer);
     }
 
     private static Task RejectCallerAsync(HttpContext http, string whyNot, ILogger log)
@@ -162,7 +165,7 @@ internal sealed class GrpcListener : IAsyncDisposable
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(10);
     }
 
-    private static void Configure(ListenOptions listen, GrpcPort port, ILogger log)
+    private static void Configure(ListenOptions listen, GrpcPort port, Func<FramedStreams> framed, ILogger log)
     {
         listen.Protocols = HttpProtocols.Http2;
         if (port.Switch is { } hostSwitch)
@@ -173,6 +176,7 @@ internal sealed class GrpcListener : IAsyncDisposable
         ConnectionGuard guard = new(port.FirstBytesTimeout, isTls: port.Tls is not null, log);
         listen.Use(next => connection => guard.RunAsync(connection, next));
         port.Tls?.Apply(listen, log);
+        listen.Use(next => connection => framed().RunAsync(connection, next));
 
         // Only stores call a port without users.
         if (port.Admission.Callers is not null)

@@ -19,6 +19,9 @@ internal sealed record GrpcPort
 
     public required IReadOnlyList<GrpcService> Services { get; init; }
 
+    /// <summary>The method that a framed stream calls; null = the port serves only gRPC.</summary>
+    public string? FramedPath { get; init; }
+
     /// <summary>Whether clients may ask which services there are and what their messages look like.</summary>
     public bool HasReflection { get; init; }
 

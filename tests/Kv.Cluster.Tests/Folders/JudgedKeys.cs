@@ -13,7 +13,6 @@ namespace Kv.Cluster.Tests.Folders;
 internal sealed class JudgedKeys
 {
     private const int VersionBytes = sizeof(long);
-    private const int BatchKeys = 250;
 
     private readonly KeyState[] _keys;
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
@@ -52,10 +51,11 @@ internal sealed class JudgedKeys
     /// <summary>Writes every key once.</summary>
     public async Task FillAsync(KvClient client)
     {
-        for (int first = 0; first < _keys.Length; first += BatchKeys)
+        int batchKeys = Math.Min(250, (1 << 20) / _valueBytes);
+        for (int first = 0; first < _keys.Length; first += batchKeys)
         {
             var batch = new WriteBatch();
-            KeyState[] part = _keys[first..Math.Min(first + BatchKeys, _keys.Length)];
+            KeyState[] part = _keys[first..Math.Min(first + batchKeys, _keys.Length)];
             foreach (KeyState key in part)
             {
                 key.Written++;

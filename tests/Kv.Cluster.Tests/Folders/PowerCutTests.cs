@@ -29,38 +29,45 @@ public sealed class PowerCutTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public async Task PowerGoesUnderALoad_AllStart_AndNothingAcknowledgedIsLost(int stores)
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    public async Task PowerGoesUnderALoad_AllStart_AndNothingAcknowledgedIsLost(int stores, bool isLarge)
     {
         ulong seed = TestVariables.Seed();
         int ofThree = Math.Max(1, Cuts / CutsOfThreeStoresPart);
-        int cuts = stores == 1 ? Math.Max(1, Cuts - ofThree) : ofThree;
+        int cuts = stores == 1 && !isLarge ? Math.Max(1, Cuts - ofThree) : ofThree;
         int clusters = cuts > CutsOfOneCluster ? 2 : 1;
         output.WriteLine($"{cuts} of {Cuts} cuts (KV_TEST_POWER)");
         await Task.WhenAll(Enumerable.Range(0, clusters).Select(i => CutAsync(
             $"seed {seed}, cluster {i}",
             stores,
+            isLarge,
             (cuts + i) / clusters,
             new DeterministicRandom(seed + (ulong)i))));
     }
 
     /// <summary>One cluster loses its power again and again, each time on what the cut before has left.</summary>
-    private async Task CutAsync(string name, int stores, int cuts, DeterministicRandom random)
+    private async Task CutAsync(string name, int stores, bool isLarge, int cuts, DeterministicRandom random)
     {
-        await using var disks = new Disks();
+        await using var disks = new Disks(isLarge ? 4 * DiskMebi : DiskMebi);
         await using TestCluster cluster = TestCluster.Prepare(stores, JudgedCluster.Arguments());
         await disks.MountAsync(cluster);
         try
         {
             await cluster.FoundAsync(regions: 4);
             await using KvClient client = await cluster.ConnectAsync(TimeSpan.FromSeconds(30));
-            var keys = new JudgedKeys(count: 2_000, valueBytes: 500);
+            JudgedKeys keys = isLarge ? new(count: 200, valueBytes: 40_000) : new(count: 2_000, valueBytes: 500);
             await keys.FillAsync(client);
             using var stop = new CancellationTokenSource();
             Task load = keys.RunAsync(client, writers: 16, TimeSpan.FromMilliseconds(2), stop.Token);
             for (int i = 0; i < cuts; i++)
             {
+                if (isLarge)
+                {
+                    await UntilBlobsAreWrittenWithoutWalAsync(cluster.Stores[0], keys);
+                }
+
                 await Task.Delay(random.Next(LoadMsMax), Token);
                 int only = random.Next(2 * stores);
                 int[] victims = only < stores ? [only] : [.. Enumerable.Range(0, stores)];
@@ -91,6 +98,19 @@ public sealed class PowerCutTests(ITestOutputHelper output)
         }
     }
 
+    private static Task UntilBlobsAreWrittenWithoutWalAsync(LocalStoreProcess store, JudgedKeys keys)
+    {
+        var engine = new DirectoryInfo(Path.Combine(store.DataFolder, "engine"));
+        long WalBytes() => engine.GetFiles("*.log").Sum(static file => file.Exists ? file.Length : 0);
+        return Wait.UntilAsync(async () =>
+        {
+            (long bytes, long writes) = (WalBytes(), keys.Acknowledged);
+            await Task.Delay(LoadMsMax, Token);
+            bool skipsWal = keys.Acknowledged > writes + 32 && WalBytes() == bytes;
+            return !skipsWal ? "the WAL is on" : engine.GetFiles("*.blob").Length == 0 ? "no blob file" : null;
+        });
+    }
+
     private static string? WhyNotServing(TestCluster cluster)
     {
         foreach (LocalStoreProcess store in cluster.Stores)
@@ -106,7 +126,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
     }
 
     /// <summary>One disk for each store.</summary>
-    private sealed class Disks : IAsyncDisposable
+    private sealed class Disks(int mebi) : IAsyncDisposable
     {
         private const int SignalStop = 19;
 
@@ -116,7 +136,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
         {
             foreach (LocalStoreProcess store in cluster.Stores)
             {
-                _all.Add(await LoopDisk.MountAsync(LoopDisk.NewFolder(), store.DataFolder, DiskMebi));
+                _all.Add(await LoopDisk.MountAsync(LoopDisk.NewFolder(), store.DataFolder, mebi));
             }
         }
 
