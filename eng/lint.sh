@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
-# The dashboard's scripts go through Biome and TypeScript's checker, the Python package through Ruff and mypy.
+# The dashboard's scripts go through Biome and TypeScript's checker, Python through Ruff and mypy.
 # The compiler's analyzers run in every build.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
@@ -15,5 +15,7 @@ artifacts/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --
   --module es2022 src/Kv.Server/Dashboard/{types.d.ts,web/*.js}
 PATH=$PWD/artifacts/tools/lint/bin:$PATH
 hash ruff mypy || stop "install ruff, mypy and types-protobuf, or micromamba"
-(cd clients/python && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)
+for folder in clients/python bench/turns; do
+  (cd "$folder" && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)
+done
 say "the linters and formatters found nothing, after $SECONDS s"

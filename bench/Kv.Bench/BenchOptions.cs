@@ -11,7 +11,7 @@ internal sealed record BenchOptions
         + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
-        + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] | --report FOLDER";
+        + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS] | --report FOLDER";
 
     public int Regions { get; private init; } = 8;
 
@@ -64,6 +64,9 @@ internal sealed record BenchOptions
 
     public string? Folder { get; private init; }
 
+    /// <summary>The running cluster of a <see cref="DrivenLoad"/>; null = there is none.</summary>
+    public string? DrivenSeeds { get; private init; }
+
     public string? JsonPath { get; private init; }
 
     /// <summary>
@@ -106,6 +109,7 @@ internal sealed record BenchOptions
                 "--gets" => options with { EngineGets = Number(value, 1_000, 100_000_000) },
                 "--engine" => options with { EngineKeys = Number(value, 1_000, 100_000_000) },
                 "--data" => options with { Folder = value },
+                "--drive" => options with { DrivenSeeds = value },
                 "--json" => options with { JsonPath = value },
                 "--report" => options with { ReportFolder = value },
                 "--etcd" => options with { Etcd = value.Split(',') },

@@ -36,6 +36,12 @@ if (options.ReportFolder is { } results)
     }
 }
 
+if (options.DrivenSeeds is not null)
+{
+    await DrivenLoad.RunAsync(options);
+    return 0;
+}
+
 if (options.EngineGets + options.EngineKeys > 0)
 {
     RunEngine(options);

@@ -30,9 +30,10 @@ internal sealed class Workload(ITarget target, Records records)
     /// <summary>Key and value bytes of all puts so far.</summary>
     public long WrittenBytes => Interlocked.Read(ref _putCount) * (Records.KeyBytes + records.ValueBytes);
 
-    public async Task LoadAsync(int concurrency)
+    public async Task LoadAsync(int concurrency, bool inBatches = false)
     {
-        int rows = records.LoadedCount <= SingleLoadsMax ? 1 : Math.Clamp(LoadBatchBytes / records.ValueBytes, 1, 100);
+        inBatches |= records.LoadedCount > SingleLoadsMax;
+        int rows = inBatches ? Math.Clamp(LoadBatchBytes / records.ValueBytes, 1, 100) : 1;
         int next = -rows;
         await Task.WhenAll(Enumerable.Range(0, concurrency).Select(async _ =>
         {

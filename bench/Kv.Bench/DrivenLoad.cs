@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json;
+using Kv.Base;
+using Kv.Bench.Loads;
+using Kv.Bench.Results;
+using Kv.Client;
+
+namespace Kv.Bench;
+
+/// <summary>
+/// A load on a running cluster, for the scripts in bench/turns. Each line of input gets one line of output:
+/// <c>fill</c> loads the keys, <c>KIND CALLERS</c> replaces the callers, and <c>take</c> returns the latencies since
+/// the last take, as counts by <see cref="BucketsPerDoubling"/> times the binary logarithm of their microseconds.
+/// </summary>
+internal sealed class DrivenLoad(Workload workload)
+{
+    private const int BucketsPerDoubling = 32;
+
+    private readonly long[] _latencies = new long[32 * BucketsPerDoubling];
+    private Task _callers = Task.CompletedTask;
+    private ulong _lastSeed;
+    private volatile bool _stops;
+
+    public static async Task RunAsync(BenchOptions options)
+    {
+        ITarget target = options.Etcd.Count > 0
+            ? await EtcdTarget.ConnectAsync(options.Etcd, TimeSpan.FromSeconds(30))
+            : new KvTarget(await KvClient.ConnectAsync(new KvClientOptions
+            {
+                Seeds = [options.DrivenSeeds!],
+                OperationTimeout = TimeSpan.FromMinutes(1),
+                TokenFile = Environment.GetEnvironmentVariable("KVCTL_TOKEN_FILE"),
+                Tls = Environment.GetEnvironmentVariable("KVCTL_CA") is { } ca ? new() { CaFile = ca } : null,
+            }));
+        var load = new DrivenLoad(new Workload(target, new Records(options.Keys, options.ValueBytes)));
+        while (await ReadLineOffThePoolAsync() is { } line)
+        {
+            Console.WriteLine(JsonSerializer.Serialize(await load.ObeyAsync(line.Split(' '))));
+        }
+    }
+
+    private static Task<string?> ReadLineOffThePoolAsync() => Task.Factory.StartNew(
+        Console.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private async Task<long[]> ObeyAsync(string[] words)
+    {
+        if (words is ["take"])
+        {
+            return [.. _latencies.Select((_, i) => Interlocked.Exchange(ref _latencies[i], 0))];
+        }
+
+        // A failed operation ends the program here.
+        _stops = true;
+        await _callers;
+        _stops = false;
+        if (words is [string name, string callers])
+        {
+            var kind = Enum.Parse<LoadKind>(name, ignoreCase: true);
+            int count = int.Parse(callers, CultureInfo.InvariantCulture);
+            _callers = Task.WhenAll(Enumerable.Range(0, count).Select(_ => CallAsync(kind, ++_lastSeed)));
+        }
+        else
+        {
+            await workload.LoadAsync(concurrency: 32, inBatches: true);
+        }
+
+        return [];
+    }
+
+    private async Task CallAsync(LoadKind kind, ulong seed)
+    {
+        var random = new DeterministicRandom(seed * 7919);
+        await Task.Yield();
+        while (!_stops)
+        {
+            long began = Stopwatch.GetTimestamp();
+            await workload.StepAsync(kind, random);
+            double microseconds = Math.Max(1, Stopwatch.GetElapsedTime(began).TotalMicroseconds);
+            Interlocked.Increment(ref _latencies[(int)(BucketsPerDoubling * Math.Log2(microseconds))]);
+        }
+    }
+}

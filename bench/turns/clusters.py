@@ -1,0 +1,199 @@
+"""A cluster on loopback with its load generator: one side of a comparison."""
+
+import itertools
+import json
+import os
+import shlex
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+BENCH = "bench/Kv.Bench/bin/Release/net10.0"
+
+# Outgoing connections use higher ports.
+_ports = itertools.count(10_000 + os.getpid() % 64 * 300)
+
+
+class BenchError(Exception):
+    """The measurement cannot continue."""
+
+
+@dataclass(frozen=True)
+class Shape:
+    regions: int
+    keys: int
+    value_bytes: int
+    secure: bool = False
+
+
+def new_address() -> str:
+    while True:
+        port = next(_ports)
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+        return f"127.0.0.1:{port}"
+
+
+def is_listening(address: str) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", int(address.rpartition(":")[2]))) == 0
+
+
+def wait_until(what: str, holds: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + 240
+    while not holds():
+        if time.monotonic() > deadline:
+            raise BenchError(f"timed out waiting until {what}")
+        time.sleep(0.3)
+
+
+def load_generator(checkout: Path) -> Path:
+    """This checkout's loads, with the client library of the given one."""
+    if not (checkout / BENCH).is_dir():
+        raise BenchError(f"{checkout} has no load generator: dotnet build bench/Kv.Bench -c Release")
+    if checkout == ROOT:
+        return ROOT / BENCH / "Kv.Bench"
+    output = ROOT / "artifacts/turns" / "-".join(checkout.parts[1:])
+    command = ["dotnet", "build", str(ROOT / "bench/Kv.Bench"), "-c", "Release", "--artifacts-path", str(output)]
+    command += [f"-p:KvLibraries={checkout / BENCH}", "-p:RunAnalyzers=false"]
+    built = subprocess.run(command, capture_output=True, text=True, check=False)
+    if built.returncode != 0:
+        raise BenchError(f"the loads do not build with the client of {checkout}:\n{built.stdout[-1500:]}")
+    return output / "bin/Kv.Bench/release/Kv.Bench"
+
+
+class Cluster:
+    """The description is a checkout or "etcd", and then any environment variables as NAME=VALUE."""
+
+    def __init__(self, description: str, shape: Shape) -> None:
+        self.name = description
+        self.target, *variables = shlex.split(description)
+        self.shape = shape
+        self.folder = Path(tempfile.mkdtemp(prefix="kvturns-"))
+        self.stores: list[subprocess.Popen[bytes]] = []
+        self.load: subprocess.Popen[str] | None = None
+        self._checkout = ROOT if self.target == "etcd" else Path(self.target).resolve()
+        self._environment = {name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")}
+        self._environment.update(variable.partition("=")[::2] for variable in variables)
+        self._clients = [new_address() for _ in range(3)]
+        self._peers = [new_address() for _ in range(3)]
+        self._seeds = ",".join(self._clients)
+
+    def start(self) -> None:
+        if self.target == "etcd":
+            self._start_etcd()
+            return
+        if self.shape.secure:
+            self.kvctl("cert", "ca")
+            self.kvctl("cert", "store", "127.0.0.1")
+            self._environment["KVCTL_CA"] = str(next(self.folder.rglob("ca.crt")))
+        for client, peer in zip(self._clients, self._peers):
+            self._start_store(client, peer, "--wait-init")
+        wait_until("the stores listen", self._is_listening)
+        boundaries = [f"--split-key=0x{2**64 * i // self.shape.regions:016x}" for i in range(1, self.shape.regions)]
+        self.kvctl("cluster", "init", "--founders", ",".join(self._peers), *boundaries)
+        if self.shape.secure:
+            self._enable_access_control()
+
+    def add_store(self) -> None:
+        self._start_store(new_address(), new_address(), "--join", self._peers[0])
+
+    def start_load(self) -> None:
+        command = [str(load_generator(self._checkout)), "--drive", self._seeds]
+        command += ["--keys", str(self.shape.keys), "--value", str(self.shape.value_bytes)]
+        command += ["--etcd", self._seeds] if self.target == "etcd" else []
+        # The client has its final code and number of threads from the start.
+        steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
+        self.load = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=steady | self._environment
+        )
+        self.ask("fill")
+
+    def ask(self, command: str) -> list[int]:
+        """Sends a line to the load generator (DrivenLoad.cs)."""
+        assert self.load and self.load.stdin and self.load.stdout
+        print(command, file=self.load.stdin, flush=True)
+        line = self.load.stdout.readline()
+        self._require_running()
+        if not line:
+            raise BenchError(f"the load on {self.name} has failed")
+        return list(json.loads(line))
+
+    def kvctl(self, *words: str) -> Any:
+        program = self._checkout / "artifacts/native/kvctl"
+        if not program.exists():
+            program = self._checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
+        command = [str(program), *words, "--seeds", self._seeds, "--output", "json", "--timeout", "1m"]
+        done = subprocess.run(
+            command, capture_output=True, text=True, check=False, cwd=self.folder, env=self._environment
+        )
+        if done.returncode != 0:
+            raise BenchError(f"{self.name}: {done.stderr}")
+        return json.loads(done.stdout)
+
+    def signal(self, number: int) -> None:
+        for store in self.stores:
+            store.send_signal(number)
+        if self.load:
+            self.load.send_signal(number)
+
+    def close(self) -> None:
+        self.signal(9)
+        for store in self.stores:
+            store.wait()
+        if self.load:
+            self.load.wait()
+        shutil.rmtree(self.folder)
+
+    def _require_running(self) -> None:
+        if any(store.poll() is not None for store in self.stores):
+            raise BenchError(f"a store of {self.name} has ended:\n{(self.folder / 'log').read_text()[-2000:]}")
+
+    def _is_listening(self) -> bool:
+        self._require_running()
+        return all(is_listening(client) for client in self._clients)
+
+    def _spawn(self, command: list[str]) -> None:
+        with (self.folder / "log").open("a") as log:
+            self.stores.append(
+                subprocess.Popen(
+                    command, stdout=log, stderr=log, cwd=self.folder, env=self._environment, start_new_session=True
+                )
+            )
+
+    def _start_store(self, client: str, peer: str, *more: str) -> None:
+        program = self._environment.get("KVSERVER_PATH", str(self._checkout / "artifacts/native/kvserver"))
+        command = [program, "--data", f"store{len(self.stores)}", "--listen-http", new_address()]
+        command += ["--listen-client", client, "--listen-peer", peer, *more]
+        if self.shape.secure:
+            certificate = next(file for file in self.folder.rglob("*.crt") if file.name != "ca.crt")
+            command += ["--tls-cert", str(certificate), "--tls-key", str(certificate.with_suffix(".key"))]
+            command += ["--tls-ca", self._environment["KVCTL_CA"]]
+        self._spawn(command)
+
+    def _start_etcd(self) -> None:
+        if self.shape.secure:
+            raise BenchError("--tls is not available for etcd")
+        everyone = ",".join(f"m{i}=http://{peer}" for i, peer in enumerate(self._peers))
+        for i, (client, peer) in enumerate(zip(self._clients, self._peers)):
+            command = ["etcd", f"--name=m{i}", f"--initial-cluster={everyone}", f"--quota-backend-bytes={8 << 30}"]
+            command += [f"--{name}-client-urls=http://{client}" for name in ("listen", "advertise")]
+            command += [f"--{name}-peer-urls=http://{peer}" for name in ("listen", "initial-advertise")]
+            self._spawn([*command, "--log-level=error"])
+
+    def _enable_access_control(self) -> None:
+        self.kvctl("role", "grant", "load", "write", "--prefix", "")
+        for name in ("admin", "load"):
+            (self.folder / name).write_text(self.kvctl("user", "add", name, "--role", name)["token"])
+        self.kvctl("access", "mode", "on", "--token-file", "admin")
+        self._environment["KVCTL_TOKEN_FILE"] = str(self.folder / "load")

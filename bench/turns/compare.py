@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""Compares up to four builds or settings, or a build and etcd. README.md describes the method."""
+
+import argparse
+import contextlib
+import json
+import random
+import re
+import signal
+import sys
+import time
+
+from clusters import BenchError, Cluster, Shape
+from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times
+
+# With more, a side would be frozen for half of its leases.
+SIDES_MAX = 4
+
+
+def read_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("sides", nargs="+", help="a built checkout or etcd, and any variables: 'PATH NAME=VALUE'")
+    parser.add_argument("--loads", default="put:256", help="KIND:CALLERS or import:ROWS, separated by commas")
+    parser.add_argument("--seconds", type=float, default=60, help="frozen turns per side and load; 0: none")
+    parser.add_argument("--unfrozen", type=float, default=0, help="seconds of a further run without freezing")
+    parser.add_argument("--regions", type=int, default=8, help="initial regions")
+    parser.add_argument("--keys", type=int, default=100_000, help="keys that are loaded first, at least 1000")
+    parser.add_argument("--value", type=int, default=256, help="bytes of a value")
+    parser.add_argument("--tls", action="store_true", help="with TLS and access control")
+    parser.add_argument("--threads", action="store_true", help="also print the stores' CPU time by thread")
+    options = parser.parse_args()
+    if len(options.sides) > SIDES_MAX:
+        parser.error(f"at most {SIDES_MAX} sides can take turns")
+    for load in options.loads.split(","):
+        if not re.fullmatch(r"(put|get|scan|grow|pair|apart|lock|import|[a-f]):[1-9][0-9]*", load):
+            parser.error(f"'{load}' is no load such as put:64")
+    return options
+
+
+def measure_import(clusters: list[Cluster], rows: int) -> list[Tally]:
+    """Each block is one run of kvctl, with its start, on a file of random keys."""
+    path = clusters[0].folder / "rows.jsonl"
+    draw = random.Random(1)
+    with path.open("w") as file:
+        for _ in range(rows):
+            value = draw.randbytes(clusters[0].shape.value_bytes // 2).hex()
+            print(json.dumps({"key": draw.randbytes(8).hex(), "value": value}), file=file)
+    tallies = [Tally() for _ in clusters]
+    for _ in range(BLOCKS):
+        for cluster, tally in zip(clusters, tallies):
+            before = thread_times(cluster)
+            began = time.monotonic()
+            tally.operations.append(cluster.kvctl("import", str(path))["imported"])
+            tally.seconds.append(time.monotonic() - began)
+            tally.thread_ns += thread_times(cluster) - before
+            tally.resident_mb.append(resident_mb(cluster))
+    return tallies
+
+
+def main() -> None:
+    options = read_options()
+    shape = Shape(options.regions, options.keys, options.value, options.tls)
+    with contextlib.ExitStack() as stack:
+        clusters = [stack.enter_context(contextlib.closing(Cluster(side, shape))) for side in options.sides]
+        for cluster in clusters:
+            cluster.start()
+        for cluster in clusters:
+            cluster.start_load()
+        for load in options.loads.split(","):
+            kind, _, count = load.partition(":")
+            if kind == "import":
+                report(load, options.sides, measure_import(clusters, int(count)), False, options.threads)
+                continue
+            loads = dict.fromkeys(clusters, f"{kind} {count}")
+            if options.seconds > 0:
+                report(load, options.sides, measure(loads, options.seconds, freezes=True), False, options.threads)
+            if options.unfrozen > 0:
+                tallies = measure(loads, options.unfrozen, freezes=False)
+                report(f"{load}, unfrozen", options.sides, tallies, True, options.threads)
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    try:
+        main()
+    except (BenchError, OSError) as error:
+        sys.exit(f"compare.py: {error}")
