@@ -60,7 +60,11 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
             // The gRPC call meets the same failure, if it is one.
         }
 
-        await (stream?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (stream is not null)
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+        }
+
         return null;
     }
 

@@ -18,7 +18,8 @@ internal sealed class StoreAccess : IAsyncDisposable
     private readonly string? _tokenPath;
     private readonly ILogger _log;
     private readonly AuditLog? _audit;
-    private readonly Lazy<Task> _flushing;
+    private readonly Task _flushing;
+    private bool _isFlushing;
     private volatile bool _isStopping;
 
     public StoreAccess(ServerOptions options, DataFolder folder, ILogger log)
@@ -29,8 +30,7 @@ internal sealed class StoreAccess : IAsyncDisposable
         _audit = auditPath is null ? null : new AuditLog(auditPath, TimeProvider.System, log);
 
         // A write can block, so it does not run on the thread pool.
-        _flushing = new(() => Task.Factory.StartNew(
-            FlushUntilStopped, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+        _flushing = new Task(FlushUntilStopped, TaskCreationOptions.LongRunning);
         Policy = new LocalPolicy
         {
             IsExposed = options.IsExposed,
@@ -61,9 +61,9 @@ internal sealed class StoreAccess : IAsyncDisposable
     public bool BeginAudit()
     {
         bool audits = _audit is not null && Policy.Current is not { Version: 0, Mode: AccessMode.Off };
-        if (audits)
+        if (audits && !Interlocked.Exchange(ref _isFlushing, true))
         {
-            _ = _flushing.Value;
+            _flushing.Start(TaskScheduler.Default);
         }
 
         return audits;
@@ -80,7 +80,7 @@ internal sealed class StoreAccess : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _isStopping = true;
-        if (_flushing.IsValueCreated && await Task.WhenAny(_flushing.Value, Task.Delay(LastFlushMs)) != _flushing.Value)
+        if (Volatile.Read(ref _isFlushing) && await Task.WhenAny(_flushing, Task.Delay(LastFlushMs)) != _flushing)
         {
             _log.LogError("the last lines of the audit log were not written within {Ms} ms", LastFlushMs);
         }
