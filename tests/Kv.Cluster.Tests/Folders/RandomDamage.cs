@@ -70,7 +70,7 @@ internal static class RandomDamage
     /// <summary>Not reserved space, spare segments, locks, and what the engine writes for people.</summary>
     private static bool IsLive(string name) =>
         name is "CURRENT" or "IDENTITY" or "FORMAT" || name.StartsWith("MANIFEST-", StringComparison.Ordinal)
-        || Path.GetExtension(name) is ".sst" or ".log";
+        || Path.GetExtension(name) is ".sst" or ".blob" or ".log";
 
     /// <summary>Up to the last byte that is not 0: segments are laid out before they are written.</summary>
     private static long UsedBytes(string path)

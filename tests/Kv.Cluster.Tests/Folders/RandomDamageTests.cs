@@ -24,6 +24,14 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     [Long]
     public Task BitsFlipAndSectorsAreLost_NoAnswerIsWrong_AndNoWriteIsLost() => HealedShareAsync(places: 200);
 
+    [Fact]
+    [Long]
+    public Task BitsFlipAndSectorsAreLost_AmongBlobFiles_NoAnswerIsWrong_AndNoWriteIsLost()
+    {
+        ulong seed = TestVariables.Seed();
+        return DamageAsync($"seed {seed}", places: 50, new DeterministicRandom(seed), hasBlobs: true);
+    }
+
     /// <summary>
     /// A share needs thousands of places: a few hundred are a round or two, which one bit in the store's identity would
     /// decide.
@@ -50,9 +58,17 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     }
 
     /// <summary>Damages one cluster until so many places counted; how many those were, and how many healed.</summary>
-    private async Task<(int Done, int Healed)> DamageAsync(string name, int places, DeterministicRandom random)
+    private async Task<(int Done, int Healed)> DamageAsync(
+        string name, int places, DeterministicRandom random, bool hasBlobs = false)
     {
-        await using JudgedCluster cluster = await JudgedCluster.StartAsync(keys: 4_000, valueBytes: 700);
+        await using JudgedCluster cluster = hasBlobs
+            ? await JudgedCluster.StartAsync(keys: 300, valueBytes: 40_000)
+            : await JudgedCluster.StartAsync(keys: 4_000, valueBytes: 700);
+        while (hasBlobs && Directory.GetFiles(Path.Combine(cluster.Folder, "engine"), "*.blob").Length == 0)
+        {
+            await cluster.Keys.FillAsync(cluster.Client);
+        }
+
         using var stop = new CancellationTokenSource();
         Task load = cluster.Keys.RunAsync(cluster.Client, writers: 4, TimeSpan.FromMilliseconds(20), stop.Token);
         int done = 0;

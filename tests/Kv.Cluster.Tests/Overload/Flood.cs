@@ -1,12 +1,16 @@
 // Owns the callers of one case. They speak plain HTTP with bytes that are encoded once, so that the test's own CPU time
-// does not slow the flood, and they count what they get.
+// does not slow the flood, and they count what they get. Every second caller of a pipeline uses a framed stream.
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Text;
+using Google.Protobuf;
 using Kv.Ctl.Playground;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Rpc;
 
 namespace Kv.Cluster.Tests.Overload;
 
@@ -71,8 +75,14 @@ internal sealed class Flood(Load load, Reader reader, string? token)
             LocalStoreProcess store = stores[load.IsRouted && caller % 2 == 1 ? (leader + 1) % stores.Count : leader];
             for (int round = 0; round < load.Rounds; round++)
             {
-                HttpRequestMessage request =
-                    NewRequest(store, bodies[((round * load.Callers) + caller) % bodies.Length]);
+                byte[] body = bodies[((round * load.Callers) + caller) % bodies.Length];
+                if (load.IsPipeline && caller % 2 == 1)
+                {
+                    await CountLeavingAsync(CallFramedAsync(store, body, leaving.Token), leaving.Token);
+                    continue;
+                }
+
+                HttpRequestMessage request = NewRequest(store, body);
                 if (load.HasIdempotencyKeys)
                 {
                     request.Headers.Add("Idempotency-Key", $"{caller}-{round}");
@@ -124,18 +134,48 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         };
     }
 
-    private async Task CallAsync(HttpClient client, HttpRequestMessage request, CancellationToken leaving)
+    private Task CallAsync(HttpClient client, HttpRequestMessage request, CancellationToken leaving) =>
+        CountLeavingAsync(CallHttpAsync(client, request, leaving), leaving);
+
+    private async Task CallHttpAsync(HttpClient client, HttpRequestMessage request, CancellationToken leaving)
+    {
+        using HttpResponseMessage response = await client.SendAsync(
+            request, HttpCompletionOption.ResponseHeadersRead, leaving);
+        await Task.Delay(reader == Reader.Quick ? 0 : Timeout.Infinite, leaving);
+        await (load.IsHttp ? ReadHttpAsync(response, leaving) : ReadGrpcAsync(response, leaving));
+    }
+
+    private async Task CallFramedAsync(LocalStoreProcess store, byte[] body, CancellationToken leaving)
+    {
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(IPEndPoint.Parse(store.Addresses.Client), leaving);
+        NetworkStream stream = connection.GetStream();
+        await stream.WriteAsync(Framing.Preface, leaving);
+        await stream.ReadExactlyAsync(new byte[Framing.Preface.Length], leaving);
+        await stream.WriteAsync(Framed(new PipelineRequest { Token = token ?? "" }.ToByteArray()), leaving);
+        await stream.WriteAsync(body, leaving);
+        await Task.Delay(reader == Reader.Quick ? 0 : Timeout.Infinite, leaving);
+        byte[] prefix = new byte[Framing.PrefixBytes];
+        for (int responses = 0; responses < load.RequestCount;)
+        {
+            await stream.ReadExactlyAsync(prefix, leaving);
+            byte[] message = new byte[BinaryPrimitives.ReadInt32BigEndian(prefix.AsSpan(1))];
+            await stream.ReadExactlyAsync(message, leaving);
+            if (prefix[0] == Framing.StatusFlag)
+            {
+                End("limited", Encoding.UTF8.GetString(message.AsSpan(1)));
+                return;
+            }
+
+            responses += CountPipelined(message);
+        }
+    }
+
+    private async Task CountLeavingAsync(Task call, CancellationToken leaving)
     {
         try
         {
-            using HttpResponseMessage response = await client.SendAsync(
-                request, HttpCompletionOption.ResponseHeadersRead, leaving);
-            if (reader != Reader.Quick)
-            {
-                await Task.Delay(Timeout.Infinite, leaving);
-            }
-
-            await (load.IsHttp ? ReadHttpAsync(response, leaving) : ReadGrpcAsync(response, leaving));
+            await call;
         }
         catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
         {
