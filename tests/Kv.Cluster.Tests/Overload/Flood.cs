@@ -16,6 +16,9 @@ namespace Kv.Cluster.Tests.Overload;
 
 internal sealed class Flood(Load load, Reader reader, string? token)
 {
+    /// <summary>A busy store does not read the stored values that would show a write to be beyond its limit.</summary>
+    private const string Unmeasured = "unmeasured";
+
     /// <summary>How long slow readers hold their calls, and watchers read.</summary>
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(1_200);
 
@@ -37,6 +40,10 @@ internal sealed class Flood(Load load, Reader reader, string? token)
 
     public string Outcomes =>
         string.Join(' ', _outcomes.OrderBy(static one => one.Key).Select(static one => $"{one.Key}={one.Value}"));
+
+    private bool WasKeptOut => load.Limit is null
+        ? !load.IsEndless && !Served.Any(_outcomes.ContainsKey)
+        : _outcomes.ContainsKey(Unmeasured) && _outcomes.Count == 1;
 
     public static byte[] Framed(byte[] message)
     {
@@ -98,8 +105,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         })));
 
         // The rest of an earlier flood may have kept all callers out. One that retries alone has to be served.
-        while (reader == Reader.Quick && load is { Limit: null, IsEndless: false }
-            && !Served.Any(_outcomes.ContainsKey) && _faults.IsEmpty && !limit.IsCancellationRequested)
+        while (reader == Reader.Quick && WasKeptOut && _faults.IsEmpty && !limit.IsCancellationRequested)
         {
             await Task.Delay(Hold / 4, CancellationToken.None);
             leader = _outcomes.TryRemove("not_leader", out _) ? (leader + 1) % stores.Count : leader;
@@ -256,6 +262,12 @@ internal sealed class Flood(Load load, Reader reader, string? token)
 
     private void End(string outcome, string text)
     {
+        if (load.Limit == "limits.rewriteBytesMax" && Limited.Contains(outcome))
+        {
+            Count(Unmeasured);
+            return;
+        }
+
         // Placement leads the system region.
         outcome = text.StartsWith("placement runs on another store", StringComparison.Ordinal) ? "not_leader" : outcome;
         Count(outcome);
