@@ -83,17 +83,6 @@ public interface IEngine : IEngineReader, IDisposable
     void SyncWal();
 
     /// <summary>
-    /// Lets an engine that flushes often at this rate of writes skip its write-ahead log, until the next sync, which
-    /// then costs a flush. The end of the process loses what a power cut would.
-    /// </summary>
-    /// <returns>
-    /// All batches so far are durable once <see cref="FlushedPosition"/> has reached this; null = the log is on.
-    /// </returns>
-    ulong? TrySkipWal(long bytesPerSecond) => null;
-
-    ulong FlushedPosition => 0;
-
-    /// <summary>
     /// Writes memory tables of every column family to sorted files. For tests and shutdown, not needed for durability.
     /// </summary>
     void Flush();

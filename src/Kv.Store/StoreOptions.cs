@@ -113,9 +113,6 @@ public sealed record StoreOptions
     /// </summary>
     public int ReadLoops { get; init; } = 4;
 
-    /// <summary>Whether the raft log may be the only log while the engine flushes often (Cut law).</summary>
-    public bool SkipsEngineWal { get; init; } = true;
-
     /// <summary>Loops that apply committed entries, each for a part of the regions.</summary>
     public int ApplyLoops { get; init; } = 1;
 

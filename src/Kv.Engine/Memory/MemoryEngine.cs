@@ -109,10 +109,6 @@ public sealed class MemoryEngine : IEngine
         }
     }
 
-    public ulong? TrySkipWal(long bytesPerSecond) => _disk.TrySkipWal();
-
-    public ulong FlushedPosition => _disk.FlushedPosition;
-
     public void Flush()
     {
         lock (_writeLock)

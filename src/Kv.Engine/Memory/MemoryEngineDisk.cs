@@ -5,8 +5,7 @@
 // The model, checked against RocksDB by the conformance suite: a write reaches the log unsynced; a sync makes
 // everything before it durable; a flush does so too (RocksDB syncs every log it closes before it installs what it
 // flushed); an ingest is durable at once and the engines sync the log before it; opening makes durable what it found,
-// because RocksDB flushes what it replays. A killed process loses nothing; a power cut keeps a prefix. While
-// the log is skipped, a killed process keeps only a prefix too.
+// because RocksDB flushes what it replays. A killed process loses nothing; a power cut keeps a prefix.
 using Kv.Base;
 using Kv.Engine.Files;
 
@@ -35,8 +34,6 @@ public sealed class MemoryEngineDisk
     // The state a failed write or sync was to make: it may or may not have reached the disk.
     private MemoryState? _doubtful;
     private MemoryEngine? _engine;
-    private ulong _writtenCount;
-    private bool _skipsWal;
 
     /// <param name="files">Where table files are written and read; checkpoints stay in this object.</param>
     public MemoryEngineDisk(IFileSystem files)
@@ -69,8 +66,6 @@ public sealed class MemoryEngineDisk
             }
         }
     }
-
-    internal ulong FlushedPosition { get; private set; }
 
     internal IFileSystem Files { get; }
 
@@ -136,11 +131,6 @@ public sealed class MemoryEngineDisk
         lock (_lock)
         {
             Detach("the process was killed");
-            if (_skipsWal)
-            {
-                PowerCut(random);
-            }
-
             if (_doubtful is not null && random.Next(2) == 0)
             {
                 _unsynced.Enqueue(_doubtful);
@@ -204,7 +194,6 @@ public sealed class MemoryEngineDisk
             }
 
             _written = state;
-            _writtenCount++;
             _unsynced.Enqueue(state);
             if (sync)
             {
@@ -214,26 +203,6 @@ public sealed class MemoryEngineDisk
             {
                 _durable = _unsynced.Dequeue();
             }
-        }
-    }
-
-    /// <summary>Only in a simulation, which also decides when a memtable is full.</summary>
-    internal ulong? TrySkipWal()
-    {
-        lock (_lock)
-        {
-            _skipsWal = _skipsWal || Buggify.At("engine.wal.skip");
-            if (_skipsWal && Buggify.At("engine.flush"))
-            {
-                while (_unsynced.Count > 1)
-                {
-                    _durable = _unsynced.Dequeue();
-                }
-
-                FlushedPosition = _writtenCount - (ulong)_unsynced.Count;
-            }
-
-            return _skipsWal ? _writtenCount : null;
         }
     }
 
@@ -302,8 +271,6 @@ public sealed class MemoryEngineDisk
         _written = state;
         _doubtful = null;
         _unsynced.Clear();
-        _skipsWal = false;
-        FlushedPosition = _writtenCount;
     }
 
     private void ThrowFault(MemoryEngineSite site, string operation)

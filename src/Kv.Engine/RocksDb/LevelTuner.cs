@@ -43,9 +43,6 @@ internal sealed class LevelTuner : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Any thread may read it.</summary>
-    public long MemtableBytes => _applied.Shape.MemtableBytes;
-
     public void Dispose()
     {
         _closed.Set();
@@ -85,7 +82,7 @@ internal sealed class LevelTuner : IDisposable
         _compacts = _looks * BytesPerLook > bytes && freeBytes > FreeTimesMin * bytes;
         if (_compacts && flushes)
         {
-            use.Flush();
+            use.Flush(ColumnFamily.Data);
         }
 
         Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);

@@ -1,7 +1,6 @@
 // Owns the RocksDB engine of a store: the contract of IEngine over one database with the column families data, aux and
 // meta.
-// Invariants: a write with the WAL follows one without it only after a flush, so that a crash keeps a prefix of the
-// batches; nothing is written after a failed write, flush or sync (Cut, Sync laws);
+// Invariants: the WAL is on for every write; nothing is written after a failed write, flush or sync (Cut, Sync laws);
 // the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
@@ -24,9 +23,6 @@ public sealed unsafe class RocksDbEngine : IEngine
     // Memtables that are not walked count for at most this: large ones would have busy regions split too early.
     private const ulong UnwalkedBytesMax = 16 << 20;
 
-    // The WAL is skipped only while writes fill a memtable in so many seconds.
-    private const int FlushSecondsMax = 8;
-
     private readonly string _folder;
     private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
@@ -42,10 +38,6 @@ public sealed unsafe class RocksDbEngine : IEngine
     // Replaced by DropTable alone, while it holds the gate that every write passes.
     private DatabaseHandle _database;
     private readonly ReaderWriterLockSlim _writes = new();
-
-    // Changed only while that gate is held.
-    private volatile bool _skipsWal;
-    private bool _neededWal;
 
     private RocksDbEngine(string folder, DatabaseHandle database, RocksDbEngineOptions options)
     {
@@ -159,10 +151,10 @@ public sealed unsafe class RocksDbEngine : IEngine
             return;
         }
 
-        using WriteTurn turn = sync ? EnterWithWal() : new WriteTurn(this);
-        NativeObject how = sync ? Options.WriteSynced : _skipsWal ? Options.WriteWithoutWal : Options.WriteUnsynced;
+        using WriteTurn turn = new(this);
         byte* error = null;
-        Native.Write(turn.Pointer, how.Pointer, own.For(turn.Database), &error);
+        Native.Write(
+            turn.Pointer, (sync ? Options.WriteSynced : Options.WriteUnsynced).Pointer, own.For(turn.Database), &error);
         CheckWrite(error, sync ? "synced write" : "write");
         if (own.Deleted is { } deleted)
         {
@@ -179,13 +171,6 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void SyncWal()
     {
-        if (_skipsWal)
-        {
-            // Other writers wait only for the second flush, which is small.
-            Flush();
-            Exclusively(ResumeWal);
-        }
-
         lock (_syncing)
         {
             using DatabaseHandle.Use use = EnterWritable();
@@ -197,26 +182,12 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void Flush()
     {
-        using DatabaseHandle.Use use = EnterWritable();
-        CheckWrite(use.TryFlush(), "flush");
-    }
-
-    public ulong FlushedPosition => Options.Flushed.Sequence;
-
-    public ulong? TrySkipWal(long bytesPerSecond)
-    {
-        // What needs the WAL tends to come in series, as splits do. One flush then serves them all.
-        bool isCalm = !Interlocked.Exchange(ref _neededWal, false);
-        if (!_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.MemtableBytes)
+        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
         {
-            Exclusively(() => _skipsWal = true);
+            FlushFamily(family);
         }
-
-        using DatabaseHandle.Use use = EnterWritable();
-        return _skipsWal ? Native.LatestSequence(use.Pointer) : null;
     }
 
-    /// <summary>For tests, and only while the WAL is on.</summary>
     internal void FlushFamily(ColumnFamily family)
     {
         using DatabaseHandle.Use use = EnterWritable();
@@ -292,7 +263,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         string copy = TableCopy.Make(path);
         SyncWal();
-        using WriteTurn turn = EnterWithWal();
+        using WriteTurn turn = new(this);
         byte* error = null;
         var name = (byte*)Marshal.StringToCoTaskMemUTF8(copy);
         try
@@ -330,12 +301,16 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         ArgumentNullException.ThrowIfNull(table);
         SyncWal();
-        Exclusively(() =>
+        _writes.EnterWriteLock();
+        try
         {
-            ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             Volatile.Write(ref _database, _drop.Run(use.Database, table));
-        });
+        }
+        finally
+        {
+            _writes.ExitWriteLock();
+        }
     }
 
     public string Statistics()
@@ -409,45 +384,6 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         return bytes;
-    }
-
-    private WriteTurn EnterWithWal()
-    {
-        while (true)
-        {
-            Volatile.Write(ref _neededWal, true);
-            var turn = new WriteTurn(this);
-            if (!_skipsWal)
-            {
-                return turn;
-            }
-
-            turn.Dispose();
-            SyncWal();
-        }
-    }
-
-    /// <summary>While no write is in progress.</summary>
-    private void ResumeWal()
-    {
-        if (_skipsWal)
-        {
-            Flush();
-            _skipsWal = false;
-        }
-    }
-
-    private void Exclusively(Action action)
-    {
-        _writes.EnterWriteLock();
-        try
-        {
-            action();
-        }
-        finally
-        {
-            _writes.ExitWriteLock();
-        }
     }
 
     private DatabaseHandle.Use EnterWritable()

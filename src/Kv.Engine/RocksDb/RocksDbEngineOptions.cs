@@ -43,7 +43,7 @@ public sealed record RocksDbEngineOptions
     public TimeSpan TuneInterval { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>One memory table of <c>meta</c>, which takes a small write with every applied batch.</summary>
-    public long MetaWriteBufferBytes { get; init; } = 8L << 20;
+    public long MetaWriteBufferBytes { get; init; } = 4L << 20;
 
     /// <summary>One memory table of <c>aux</c>.</summary>
     public long AuxWriteBufferBytes { get; init; } = 8L << 20;
