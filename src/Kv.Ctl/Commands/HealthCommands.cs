@@ -106,7 +106,7 @@ internal static class HealthCommands
         ClusterSurvey survey = await context.SurveyAsync(cancellationToken);
         return survey.Answers.Count > 0
             ? survey
-            : throw new KvUnavailableException("no store responded with its status: "
+            : throw new KvUnavailableException("no store responded: "
                 + string.Join("; ", survey.Failures.Select(static one => $"{one.Key}: {one.Value}")));
     }
 }

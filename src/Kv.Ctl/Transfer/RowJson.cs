@@ -175,7 +175,8 @@ internal static partial class RowJson
                 "key" + EncodingSuffix => Take(ref reader, name, ref keyEncoding),
                 "value" + EncodingSuffix => Take(ref reader, name, ref valueEncoding),
                 "expires" => Take(ref reader, name, ref expires),
-                _ => $"it has a property '{name}'; a row has \"key\", \"value\", their encodings and \"expires\"",
+                _ => $"it has a property '{name}'; only \"key\" and \"value\" are known, "
+                    + "with their encodings and \"expires\"",
             };
             if (error is not null)
             {

@@ -90,7 +90,8 @@ internal sealed class ReadinessCheck(
             : now.MsSince(_startedAt) < context.Options.LeaseMs + context.Options.LeaseDriftMs
                 ? "it does not vote yet"
             : _unreplaced is null ? "it has not heard from placement yet"
-            : _unreplaced > 0 ? $"replicas of the store that it replaces are not re-created yet: {_unreplaced}"
+            : _unreplaced == 1 ? "1 replica of the store that it replaces is not re-created yet"
+            : _unreplaced > 1 ? $"{_unreplaced} replicas of the store that it replaces are not re-created yet"
             : null;
     }
 
