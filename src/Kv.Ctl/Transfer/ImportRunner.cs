@@ -251,20 +251,31 @@ internal sealed class ImportRunner : IDisposable
     {
         await foreach (ImportLine first in lines.ReadAllAsync(CancellationToken.None))
         {
-            List<ImportLine> batch = [first];
-            for (int bytes = first.Bytes; bytes < BatchBytesTarget && batch.Count < LinesPerWorkerMax
-                && first.FitsBatch && lines.TryPeek(out ImportLine next) && next.FitsBatch; bytes += next.Bytes)
-            {
-                lines.TryRead(out _);
-                batch.Add(next);
-            }
-
-            await PutLinesAsync(batch, stop);
+            await PutLinesAsync(first.FitsBatch ? TakeBatch(first, lines) : [first], stop);
             if (first.IsLarge)
             {
                 _largeRows.Release();
             }
         }
+    }
+
+    private static List<ImportLine> TakeBatch(ImportLine first, ChannelReader<ImportLine> waiting)
+    {
+        List<ImportLine> batch = [first];
+        int bytes = first.Bytes;
+        while (bytes < BatchBytesTarget && batch.Count < LinesPerWorkerMax)
+        {
+            if (!waiting.TryPeek(out ImportLine next) || !next.FitsBatch)
+            {
+                break;
+            }
+
+            waiting.TryRead(out _);
+            batch.Add(next);
+            bytes += next.Bytes;
+        }
+
+        return batch;
     }
 
     private async Task PutLinesAsync(List<ImportLine> lines, CancellationTokenSource stop)

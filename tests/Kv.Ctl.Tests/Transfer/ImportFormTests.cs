@@ -57,8 +57,26 @@ public sealed class ImportFormTests : IDisposable
         byte[] input = Encoding.UTF8.GetBytes(
             "key,value\n" + string.Concat(Enumerable.Range(0, 5_000).Select(static i => $"k{i % 2},{i}\n")));
 
+        _ctl.Data.BeforePut = (_, _) => SlowUntilABatchFormsAsync();
+
         await AssertRowsAsync(await RunAsync(input, "import", Write(input)), ("k0", "4998"), ("k1", "4999"));
-        Assert.InRange(_ctl.Data.LargestBatch, 0, 128);
+        Assert.InRange(_ctl.Data.LargestBatch, 2, 128);
+    }
+
+    [Fact]
+    public async Task Import_BatchInDoubt_IsRetriedAsASinglePutIs()
+    {
+        byte[] input = Encoding.UTF8.GetBytes(
+            "key,value\n" + string.Concat(Enumerable.Range(0, 5_000).Select(static i => $"k,{i}\n")));
+        int putsSinceTheBatch = 0;
+        _ctl.Data.BeforePut = (_, _) => _ctl.Data.LargestBatch > 0 && ++putsSinceTheBatch == 1
+            ? throw new Client.KvUndeterminedException("no response")
+            : SlowUntilABatchFormsAsync();
+
+        CtlResult result = await RunAsync(input, "import", Write(input));
+
+        Assert.True(putsSinceTheBatch > 1);
+        await AssertRowsAsync(result, ("k", "4999"));
     }
 
     /// <summary>What 'consul kv export' writes: its values are base64.</summary>
@@ -186,6 +204,9 @@ public sealed class ImportFormTests : IDisposable
         _ctl.Input = input;
         return _ctl.RunAsync(args);
     }
+
+    private ValueTask SlowUntilABatchFormsAsync() =>
+        new(Task.Delay(_ctl.Data.LargestBatch == 0 ? 5 : 0, TestContext.Current.CancellationToken));
 
     private async Task AssertRowsAsync(CtlResult result, params (string Key, string Value)[] rows)
     {
