@@ -1,7 +1,7 @@
 // Takes a table file out of a database that is in use. RocksDB drops a file without reading it only below its youngest
 // level and where no neighbour shares its outer keys. For any other the family is made anew: its files are linked into
 // a family of the next name (FamilyNames), an empty table standing in for the damaged one, and then the old family is
-// dropped. RocksDB cannot link blob files into another family, so a family that may have some is made anew empty.
+// dropped. RocksDB cannot link blob files into another family, so a family that may have some is re-created empty.
 // Invariants: the drop of the old family is the one step that counts, before it the old one is whole and after it the
 // new one, whatever ends the process; nothing is written to either meanwhile (the engine sees to that).
 using Kv.Engine.Files;
@@ -47,10 +47,10 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
             lock (database.Options.Blobs.Beginning)
             {
                 bool keepsNothing = table.Family == ColumnFamily.Data && database.Options.Blobs.MayExist;
-                if (keepsNothing && table.LastKey != KeyBounds.AfterLast)
+                if (keepsNothing && !table.LastKey.SequenceEqual(KeyBounds.AfterLast))
                 {
                     throw new EngineDamagedException(
-                        "beside blob files, it can go only with all data",
+                        "the engine has blob files, so this table can be removed only with all data",
                         database.Damage.Widen(table with { File = live[0].File }));
                 }
 

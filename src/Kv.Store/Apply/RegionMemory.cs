@@ -26,8 +26,14 @@ internal sealed class RegionMemory(long outcomeBytesMax, FairPool requests, int 
 
     public long UnloadCount => Volatile.Read(ref _unloadCount);
 
-    public bool HasTooManyOutcomes =>
-        (_outcomeBytes * loopCount) - outcomeBytesMax is > 0 and long excess && excess > requests.Limit - requests.Used;
+    public bool HasTooManyOutcomes
+    {
+        get
+        {
+            long excessBytes = (_outcomeBytes * loopCount) - outcomeBytesMax;
+            return excessBytes > 0 && excessBytes > requests.Limit - requests.Used;
+        }
+    }
 
     /// <summary>After the region has applied entries.</summary>
     public void Count(RegionApplier region)
