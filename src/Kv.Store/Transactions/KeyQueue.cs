@@ -13,6 +13,12 @@ internal sealed class KeyQueue(RegionHandle region)
     private const int ReservationMs = 1_000;
 
     /// <summary>
+    /// When an admitted request has had no response for so long, nothing waits here. The store may hang and have lost
+    /// the leadership without knowing it, and rejections from this queue would keep callers from trying another store.
+    /// </summary>
+    private const int UnansweredMsMax = 3_000;
+
+    /// <summary>
     /// Waiting requests must not fill a client's window, through which the end of the hold may have to come. Each
     /// counts at least the minimum, so 256 of one stream wait.
     /// </summary>
@@ -84,11 +90,12 @@ internal sealed class KeyQueue(RegionHandle region)
         _admitted.ForEach(one => Take(one, isAdmitted: true));
         HoldSet? holds = region.Holds;
         bool leads = region.Leader.Peer == region.Self && !region.IsGone;
+        bool hangs = _admitted.Exists(one => now.MsSince(one.AdmittedAt) >= UnansweredMsMax);
         KeyWaiter[] waiters = [.. _waiting];
         _waiting.Clear();
         foreach (KeyWaiter waiter in waiters)
         {
-            if (!leads || FindObstacle(waiter, holds) is not (ByteString key, var hold))
+            if (!leads || hangs || FindObstacle(waiter, holds) is not (ByteString key, var hold))
             {
                 _admitted.Add(waiter);
                 ready.Add(waiter);

@@ -54,6 +54,9 @@ internal sealed class KeyWaiter(
         Math.Min(request.Wait?.MaxMs ?? (TakesHolds ? 0 : WaitMsMax), WaitMsMax),
         request.TimeoutMs == 0 ? WaitMsMax : Math.Max(request.TimeoutMs, MarginMs) - MarginMs));
 
+    /// <summary>When it left the queue to be executed.</summary>
+    public Instant AdmittedAt { get; private set; }
+
     /// <summary>When its reservation expires; null until a reservation is granted.</summary>
     public Instant? ReservedUntil { get; set; }
 
@@ -76,6 +79,7 @@ internal sealed class KeyWaiter(
 
     public void Admit(Action<Request, IResponseSink> admit, Instant now)
     {
+        AdmittedAt = now;
         _waitedMs = (uint)now.MsSince(ArrivedAt);
         Times?.Admitted = now;
         Request admitted = request;
