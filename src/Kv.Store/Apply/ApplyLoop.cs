@@ -44,6 +44,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
     // Raised by the raft loop, lowered by this one.
     private long _waitingBytes;
+    private int _waitingCount;
 
     public ApplyLoop(
         int index, ApplyBatch batch, RegionMemory[] memories, RegionTable table, ContentPump content, ViewLoop views,
@@ -75,6 +76,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     /// <summary>Bytes of the entries that were posted and are not applied yet.</summary>
     public long WaitingBytes => Volatile.Read(ref _waitingBytes);
 
+    /// <summary>Whether all work that was posted is done and written.</summary>
+    public bool IsIdle => Volatile.Read(ref _waitingCount) == 0;
+
     /// <summary>Mutations beyond puts and deletes, and what became of their writes.</summary>
     public OperationCounts Operations => _guarded.Counts;
 
@@ -104,6 +108,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             Interlocked.Add(ref _waitingBytes, entries.Bytes);
         }
 
+        Interlocked.Increment(ref _waitingCount);
         _mailbox.Post(work);
     }
 
@@ -128,6 +133,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         }
 
         WriteBatch();
+        Interlocked.Add(ref _waitingCount, -works.Count);
         return true;
     }
 

@@ -12,6 +12,8 @@ namespace Kv.Store.Apply;
 /// <param name="inRaftLoop">Runs an action inside the raft loop.</param>
 internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRaftLoop) : IDisposable
 {
+    private readonly long[] _seenCommands = new long[loops.Length];
+
     // Bounded as the loops' mailboxes are.
     private List<ApplyWork> _held = [];
     private long _heldBytes;
@@ -35,6 +37,25 @@ internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRa
         }
 
         return sum;
+    }
+
+    /// <summary>Whether each loop is idle, or has applied a command since this last returned true.</summary>
+    public bool TakeProgress()
+    {
+        for (int i = 0; i < loops.Length; i++)
+        {
+            if (!loops[i].IsIdle && loops[i].CommandCount == _seenCommands[i])
+            {
+                return false;
+            }
+        }
+
+        for (int i = 0; i < loops.Length; i++)
+        {
+            _seenCommands[i] = loops[i].CommandCount;
+        }
+
+        return true;
     }
 
     public void ForEach(Action<ApplyLoop> action) => Array.ForEach(loops, action);

@@ -48,6 +48,12 @@ internal sealed class ProgressWatch(LoopParts loop)
     /// </summary>
     public void Check()
     {
+        // A ping can wait behind a burst of large entries for longer than the bound.
+        if (loop.Apply.TakeProgress())
+        {
+            _applyTurnedAt = loop.Now;
+        }
+
         bool logStalls = loop.Log.IsBusy && loop.Now.MsSince(loop.Log.HandedAt) >= loop.Options.ProgressMs;
         bool applyStalls = _pingAnswered != _pingSent && loop.Now.MsSince(_applyTurnedAt) >= loop.Options.ProgressMs;
         bool stalls = logStalls || applyStalls;

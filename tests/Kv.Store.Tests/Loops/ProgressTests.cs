@@ -101,6 +101,57 @@ public sealed class ProgressTests
         Assert.Equal("v", read.Value);
     }
 
+    [Fact]
+    public void ApplyLoopWorksThroughABurstOfSlowEntries_TheStoreIsNotStalled()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group[leader].Store!.SendOrders(new StoreId(leader), new PlacementOrders { PlacementTerm = 1 });
+        group[leader].Held.Add("apply");
+        var writes = new List<StoreGroup.Answer>();
+        for (int i = 0; i < 8; i++)
+        {
+            writes.Add(group.Put(leader, "k", "v"));
+            group.Pass(10);
+        }
+
+        group[leader].Store!.ApplyObserver = _ =>
+        {
+            group[leader].Held.Add("apply");
+            group.Pass(ProgressMs / 3);
+            group[leader].Held.Clear();
+        };
+        group[leader].Held.Clear();
+        group.Pass(100);
+
+        Assert.All(writes, static write => Assert.NotEqual(0ul, write.Revision));
+        Assert.NotEmpty(group[leader].Reports);
+        Assert.DoesNotContain(group[leader].Reports, static report => report.Stalled);
+    }
+
+    [Fact]
+    public void RaftLoopHangs_TheKeyQueueStopsRejecting_SoThatCallersTryAnotherStore()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group[leader].Held.Add("raft");
+        group.Pass(5_000);
+        StoreGroup.Answer Reserve(ulong reservation)
+        {
+            StoreGroup.Answer answer = group.Ask(leader, new Request
+            {
+                MultiGet = new MultiGetRequest { Keys = { Google.Protobuf.ByteString.CopyFromUtf8("k") } },
+                Wait = new KeyWait { Reservation = reservation, Action = ReservationAction.Reserve },
+            });
+            group.Pass(1_600);
+            return answer;
+        }
+
+        Assert.True(Reserve(1).IsOpen);
+        Assert.NotNull(Reserve(2).Error?.KeyHeld);
+        Assert.True(Reserve(3).IsOpen);
+    }
+
     private static bool SaysItStalls(StoreGroup group, ulong id) =>
         group[id].Reports.Last(report => report.StoreId == id).Stalled;
 
