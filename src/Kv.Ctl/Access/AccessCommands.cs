@@ -109,6 +109,7 @@ internal static class AccessCommands
             void Replace(PolicyEdit edit)
             {
                 edit.Request.DryRun = edit.Parsed.GetValue(dryRun);
+                WarnOfNewGrantsOnAllKeys(edit, wanted);
                 edit.Request.Policy = new(wanted) { Version = edit.Policy.Version, Mode = edit.Policy.Mode };
                 foreach (AccessUser user in edit.Request.Policy.Users)
                 {
@@ -117,6 +118,21 @@ internal static class AccessCommands
             }
         });
         return command;
+    }
+
+    /// <summary>An empty variable in a template gives an empty prefix, which an export also writes.</summary>
+    private static void WarnOfNewGrantsOnAllKeys(PolicyEdit edit, AccessPolicy wanted)
+    {
+        foreach (AccessRole role in wanted.Roles)
+        {
+            AccessRole present = edit.Policy.Roles.FirstOrDefault(one => one.Name == role.Name) ?? new AccessRole();
+            foreach (AccessGrant grant in role.Grants.Except(present.Grants))
+            {
+                edit.WarnIf(
+                    Need.IsOnKeys(grant.Right) && grant.StartKey.IsEmpty && grant.EndKey.IsEmpty,
+                    $"role {role.Name} gets {Need.NameOf(grant.Right)} on all keys, by an empty prefix or range");
+            }
+        }
     }
 
     private static Command BuildRecover(CommandRunner runner)

@@ -68,6 +68,22 @@ public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public async Task PolicyFile_WithAnEmptyPrefix_WarnsWhenTheGrantIsNew()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        string file = _folder["policy.json"];
+        await File.WriteAllTextAsync(
+            file, """{"roles": {"app": {"grants": [{"right": "write", "prefix": ""}]}}, "users": {}}""",
+            TestContext.Current.CancellationToken);
+
+        KvctlResult first = (await Kvctl.RunAsync(cluster.Seeds, "access", "apply", file)).Succeeded();
+        KvctlResult second = (await Kvctl.RunAsync(cluster.Seeds, "access", "apply", file)).Succeeded();
+
+        Assert.Contains("role app gets write on all keys", first.Error);
+        Assert.DoesNotContain("all keys", second.Error);
+    }
+
+    [Fact]
     public async Task ClosedFromTheStart_ItNamesAStoreThatIsDown_AndStaysClosedAfterARestart()
     {
         await using var cluster = TestCluster.Prepare(3);
