@@ -64,7 +64,7 @@ internal sealed record StoreRow(
         UnsafeSurveyResponse said = answer ?? new UnsafeSurveyResponse();
         return new StoreRow(
             status.Store,
-            answer is null ? "unreachable" : answer.NotReady.Length > 0 ? "not ready" : "up",
+            StateOf(status.Store, survey),
             answer is not null,
             status.Drain is null ? status.Troubles : [.. status.Troubles, "draining"],
             said.Peers.Count,
@@ -74,6 +74,16 @@ internal sealed record StoreRow(
             said.SilentStores,
             said.UnstableStores,
             diagnostics);
+    }
+
+    private static string StateOf(StoreInfo store, ClusterSurvey survey)
+    {
+        if (survey.AnswerOf(store.Id) is { } answer)
+        {
+            return answer.NotReady.Length > 0 ? "not ready" : "up";
+        }
+
+        return survey.Answers.Any(other => other.Store.Replaces(store)) ? "replaced" : "unreachable";
     }
 }
 
