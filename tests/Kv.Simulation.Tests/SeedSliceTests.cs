@@ -8,13 +8,19 @@ namespace Kv.Simulation.Tests;
 [Collection(typeof(AllCores))]
 public sealed class SeedSliceTests(ITestOutputHelper output)
 {
-    private const int SliceSeeds = 300;
+    private const int SliceSeeds = 150;
     private const int TwiceSeeds = 20;
 
+    [Long]
     [Fact(Timeout = 1_500_000)]
-    public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike()
+    public void Seeds_SecondSlice_AllGreenAndAllFaultsStrike() =>
+        Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1);
+
+    [Theory(Timeout = 1_500_000)]
+    [InlineData(1)]
+    public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike(ulong first)
     {
-        var settings = new RunSettings { Seed = 1, Count = SliceSeeds, Shrink = false };
+        var settings = new RunSettings { Seed = first, Count = SliceSeeds, Shrink = false };
         using var text = new StringWriter();
         var runner = new SeedRunner(settings, text);
 
