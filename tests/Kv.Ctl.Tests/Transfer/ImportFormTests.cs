@@ -55,11 +55,13 @@ public sealed class ImportFormTests : IDisposable
     public async Task Import_RepeatedKeysInBatches_KeepTheirLastValues()
     {
         byte[] input = Encoding.UTF8.GetBytes(
-            "key,value\n" + string.Concat(Enumerable.Range(0, 5_000).Select(static i => $"k{i % 2},{i}\n")));
+            "key,value\n" + string.Concat(Enumerable.Range(0, 5_000).Select(static i => $"k{i / 5:000},{i}\n")));
 
         _ctl.Data.BeforePut = (_, _) => SlowUntilABatchFormsAsync();
 
-        await AssertRowsAsync(await RunAsync(input, "import", Write(input)), ("k0", "4998"), ("k1", "4999"));
+        await AssertRowsAsync(
+            await RunAsync(input, "import", Write(input)),
+            [.. Enumerable.Range(0, 1_000).Select(static key => ($"k{key:000}", $"{(5 * key) + 4}"))]);
         Assert.InRange(_ctl.Data.LargestBatch, 2, 128);
     }
 
