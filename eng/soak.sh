@@ -16,7 +16,7 @@ backup      | KV_TEST_BACKUPS      | 20      | *.BackupTests.*                  
 backup-size | KV_TEST_BACKUP_MB    | 10240   | *_NeedLittleMemory                      | MiB restored and backed up
 bank        | KV_TEST_BANK         | 600     | *.Transfers_AfterTheFaults*             | seconds of transfers under faults
 contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*                     | seconds of 32 callers on 2, 10 and 100 keys
-damage      | KV_TEST_DAMAGE       | 10000   | *_TheStoreHealsWithoutAnOperator        | corrupted places in one store
+damage      | KV_TEST_DAMAGE       | 10000   | *.RandomDamageTests.*                   | corrupted places in one store
 disks       |                      |         | *.FreeSpaceChanges_*                    | volumes that fill up
 faults      | KV_TEST_FAULTS       | all     | *.DiskFaultTests.* *.EngineFaultTests.* | disk faults
 files       | KV_TEST_FILES        | all     | *.FileTableTests.*                      | accidents of files

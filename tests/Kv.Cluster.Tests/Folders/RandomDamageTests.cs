@@ -29,7 +29,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     public Task BitsFlipAndSectorsAreLost_AmongBlobFiles_NoAnswerIsWrong_AndNoWriteIsLost()
     {
         ulong seed = TestVariables.Seed();
-        return DamageAsync($"seed {seed}", places: 50, new DeterministicRandom(seed), hasBlobs: true);
+        int places = TestVariables.Number("KV_TEST_DAMAGE", 1_000) / 20;
+        return DamageAsync($"seed {seed}", places, new DeterministicRandom(seed), hasBlobs: true);
     }
 
     /// <summary>
