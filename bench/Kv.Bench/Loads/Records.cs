@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using Kv.Base;
 
 namespace Kv.Bench.Loads;
@@ -38,7 +39,12 @@ internal sealed record Records(int LoadedCount, int ValueBytes)
         byte[] value = new byte[ValueBytes];
         KeyOf(number).CopyTo(value, 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(16), salt);
-        new DeterministicRandom(salt + 1).Fill(value.AsSpan(ValueBytesMin));
+        var random = new DeterministicRandom(salt + 1);
+        foreach (ref ulong word in MemoryMarshal.Cast<byte, ulong>(value.AsSpan(ValueBytesMin)))
+        {
+            word = random.NextUInt64();
+        }
+
         BinaryPrimitives.WriteUInt32LittleEndian(value.AsSpan(24), Crc32C.Compute(value.AsSpan(ValueBytesMin)));
         return value;
     }
