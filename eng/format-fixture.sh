@@ -6,7 +6,7 @@
 #
 # The archive holds expected.jsonl and pg/, a playground of three stores without their reserve files: regions that were
 # split and merged, tables and write-ahead logs, a sequence, deletes and a label, a value that has ended, a transaction
-# over three regions, the deletes that a watch makes regions remember, a user;
+# over three regions, the deletes that a watch makes regions remember, a user, values in blob files;
 # one store was stopped, two were ended by SIGKILL.
 set -euo pipefail
 [[ $# == 1 ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz\n' >&2; exit 2; }
@@ -44,7 +44,26 @@ rows() {
   done
 }
 
+write_blobs() {
+  local store
+  for n in $(seq 200); do
+    printf '{"key":"large/%s","value":"%0100000d"}\n' $((n % 5)) "$n"
+  done >"$folder/large.jsonl"
+  for store in store1 store2 store3; do
+    until compgen -G "$folder/pg/$store/engine/*.blob" >/dev/null; do
+      "$kvctl" import "$folder/large.jsonl"
+      sleep 1
+    done
+  done
+
+  # These keys are written once, and the further rows fill the memtable that holds them.
+  head -n 5 "$folder/large.jsonl" | sed 's|large/|blob/|' >"$folder/blobs.jsonl"
+  "$kvctl" import "$folder/blobs.jsonl"
+  "$kvctl" import "$folder/large.jsonl"
+}
+
 start
+write_blobs
 rows 1 4000 "the first import" >"$folder/rows.jsonl"
 "$kvctl" import "$folder/rows.jsonl"
 "$kvctl" region split --key user/001000 --key user/002000 --key user/003000

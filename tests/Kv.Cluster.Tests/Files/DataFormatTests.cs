@@ -69,6 +69,12 @@ public sealed partial class DataFormatTests : IDisposable
     public Task DataOfProtocol7_OpensWithEveryKeyAndSequence() =>
         AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-7.tar.gz", 100);
 
+    /// <summary>Format 3 with what protocol 8 adds: blob files.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfProtocol8_OpensWithEveryKeyAndSequence() =>
+        AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-8.tar.gz", 100);
+
     /// <summary>With watched regions, transactions with an idempotency key, users and roles.</summary>
     [Long]
     [Fact]
