@@ -83,6 +83,23 @@ public interface IEngine : IEngineReader, IDisposable
     void SyncWal();
 
     /// <summary>
+    /// Lets an engine that flushes often at this rate of writes skip its write-ahead log, until the next sync, which
+    /// then costs a flush. The end of the process loses what a power cut would.
+    /// </summary>
+    /// <returns>
+    /// All batches so far are durable once <see cref="FlushedPosition"/> has reached this; null = the log is on.
+    /// </returns>
+    ulong? TrySkipWal(long bytesPerSecond) => null;
+
+    ulong FlushedPosition => 0;
+
+    /// <summary>
+    /// Writes a batch of puts durably, also while the write-ahead log is skipped. A crash may then keep it and lose
+    /// earlier batches, so it must not depend on them.
+    /// </summary>
+    void WriteAhead(IEngineBatch batch) => Write(batch, sync: true);
+
+    /// <summary>
     /// Writes memory tables of every column family to sorted files. For tests and shutdown, not needed for durability.
     /// </summary>
     void Flush();

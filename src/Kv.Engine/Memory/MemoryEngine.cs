@@ -109,6 +109,20 @@ public sealed class MemoryEngine : IEngine
         }
     }
 
+    public ulong? TrySkipWal(long bytesPerSecond) => _disk.TrySkipWal();
+
+    public void WriteAhead(IEngineBatch batch)
+    {
+        lock (_writeLock)
+        {
+            Write(batch, sync: false);
+            var writes = ((MemoryBatch)batch).Writes.ToList();
+            Latch(() => _disk.SyncLast(state => state.Apply(writes)));
+        }
+    }
+
+    public ulong FlushedPosition => _disk.FlushedPosition;
+
     public void Flush()
     {
         lock (_writeLock)

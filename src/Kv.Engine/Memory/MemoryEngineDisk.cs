@@ -5,7 +5,8 @@
 // The model, checked against RocksDB by the conformance suite: a write reaches the log unsynced; a sync makes
 // everything before it durable; a flush does so too (RocksDB syncs every log it closes before it installs what it
 // flushed); an ingest is durable at once and the engines sync the log before it; opening makes durable what it found,
-// because RocksDB flushes what it replays. A killed process loses nothing; a power cut keeps a prefix.
+// because RocksDB flushes what it replays. A killed process loses nothing; a power cut keeps a prefix. While
+// the log is skipped, a killed process keeps only a prefix too.
 using Kv.Base;
 using Kv.Engine.Files;
 
@@ -28,12 +29,17 @@ public sealed class MemoryEngineDisk
     private readonly Queue<MemoryState> _unsynced = new();
     private readonly Dictionary<string, MemoryState> _checkpoints = new(StringComparer.Ordinal);
     private readonly int[] _failAfter = [-1, -1, -1, -1, -1];
+
+    // Batches that are durable ahead of earlier ones, by their number.
+    private readonly List<(ulong Number, Func<MemoryState, MemoryState> Replay)> _ahead = [];
     private MemoryState _durable;
     private MemoryState _written;
 
     // The state a failed write or sync was to make: it may or may not have reached the disk.
     private MemoryState? _doubtful;
     private MemoryEngine? _engine;
+    private ulong _writtenCount;
+    private bool _skipsWal;
 
     /// <param name="files">Where table files are written and read; checkpoints stay in this object.</param>
     public MemoryEngineDisk(IFileSystem files)
@@ -66,6 +72,8 @@ public sealed class MemoryEngineDisk
             }
         }
     }
+
+    internal ulong FlushedPosition { get; private set; }
 
     internal IFileSystem Files { get; }
 
@@ -116,7 +124,14 @@ public sealed class MemoryEngineDisk
             Detach("the power was cut");
             MemoryState[] states = _doubtful is null ? [.. _unsynced] : [.. _unsynced, _doubtful];
             int kept = random.Next(states.Length + 1);
-            MakeDurable(kept == 0 ? _durable : states[kept - 1]);
+            ulong keptCount = _writtenCount - (ulong)_unsynced.Count + (ulong)kept;
+            MemoryState state = kept == 0 ? _durable : states[kept - 1];
+            foreach ((_, Func<MemoryState, MemoryState> replay) in _ahead.Where(batch => batch.Number > keptCount))
+            {
+                state = replay(state);
+            }
+
+            MakeDurable(state);
             return kept;
         }
     }
@@ -131,6 +146,11 @@ public sealed class MemoryEngineDisk
         lock (_lock)
         {
             Detach("the process was killed");
+            if (_skipsWal)
+            {
+                PowerCut(random);
+            }
+
             if (_doubtful is not null && random.Next(2) == 0)
             {
                 _unsynced.Enqueue(_doubtful);
@@ -194,6 +214,7 @@ public sealed class MemoryEngineDisk
             }
 
             _written = state;
+            _writtenCount++;
             _unsynced.Enqueue(state);
             if (sync)
             {
@@ -203,6 +224,36 @@ public sealed class MemoryEngineDisk
             {
                 _durable = _unsynced.Dequeue();
             }
+        }
+    }
+
+    /// <summary>Only in a simulation, which also decides when a memtable is full.</summary>
+    internal ulong? TrySkipWal()
+    {
+        lock (_lock)
+        {
+            _skipsWal = _skipsWal || Buggify.At("engine.wal.skip");
+            if (_skipsWal && Buggify.At("engine.flush"))
+            {
+                while (_unsynced.Count > 1)
+                {
+                    _durable = _unsynced.Dequeue();
+                }
+
+                FlushedPosition = _writtenCount - (ulong)_unsynced.Count;
+            }
+
+            return _skipsWal ? _writtenCount : null;
+        }
+    }
+
+    /// <summary>Only the last batch becomes durable.</summary>
+    internal void SyncLast(Func<MemoryState, MemoryState> replay)
+    {
+        lock (_lock)
+        {
+            ThrowFault(MemoryEngineSite.SyncWal, "WAL sync");
+            _ahead.Add((_writtenCount, replay));
         }
     }
 
@@ -271,6 +322,9 @@ public sealed class MemoryEngineDisk
         _written = state;
         _doubtful = null;
         _unsynced.Clear();
+        _ahead.Clear();
+        _skipsWal = false;
+        FlushedPosition = _writtenCount;
     }
 
     private void ThrowFault(MemoryEngineSite site, string operation)

@@ -40,7 +40,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         _cache = NewCache(cacheBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
-        ErrorListener.Add(Database.Pointer, Damage);
+        ErrorListener.Add(Database.Pointer, Damage, Flushed);
 
         LongKeys = new LongKeys(options.Folder);
         TableLayout data = LongKeys.AreMany ? TableLayout.ForLongKeys : TableLayout.Default;
@@ -71,10 +71,13 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         ReadCached = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
         Native.ReadOptionsSetReadTier(ReadCached.Pointer, BlockCacheTier);
         WriteUnsynced = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
+        WriteWithoutWal = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
+        Native.WriteOptionsSkipWal(WriteWithoutWal.Pointer, 1);
         WriteSynced = new NativeObject(Native.WriteOptionsCreate(), &Native.WriteOptionsDestroy);
         Native.WriteOptionsSetSync(WriteSynced.Pointer, 1);
         Flush = new NativeObject(Native.FlushOptionsCreate(), &Native.FlushOptionsDestroy);
         Native.FlushOptionsSetWait(Flush.Pointer, 1);
+        Native.FlushOptionsAllowStall(Flush.Pointer, 1);
         Compact = new NativeObject(Native.CompactOptionsCreate(), &Native.CompactOptionsDestroy);
 
         // RocksDB's own compactions go on beside it.
@@ -104,6 +107,10 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal NativeObject ReadCached { get; }
 
     internal NativeObject WriteUnsynced { get; }
+
+    internal NativeObject WriteWithoutWal { get; }
+
+    internal FlushedPosition Flushed { get; } = new();
 
     internal NativeObject WriteSynced { get; }
 
@@ -135,6 +142,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Read.Dispose();
         ReadCached.Dispose();
         WriteUnsynced.Dispose();
+        WriteWithoutWal.Dispose();
         WriteSynced.Dispose();
         Flush.Dispose();
         Compact.Dispose();
@@ -160,7 +168,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetCreateMissingColumnFamilies(database, options.CreateIfMissing ? (byte)1 : (byte)0);
         Native.OptionsSetParanoidChecks(database, 1);
 
-        // Cut law: WAL on for every write, replayed up to the first record that is not whole, written to the file (so
+        // Cut law: the WAL is replayed up to the first record that is not whole, written to the file (so
         // that a killed process loses nothing) and synced only when told.
         Native.OptionsSetWalRecoveryMode(
             database, options.IsLogCut ? CutTailRecovery : PointInTimeRecovery);
@@ -168,9 +176,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetTrackWals(database, options.IsLogCut ? (byte)0 : (byte)1);
         Native.OptionsSetMaxTotalWalSize(database, (ulong)options.WalBytesMax);
 
-        // With the WAL on, what a flush of one family leaves behind of a batch is in the WAL, which RocksDB syncs
-        // before it installs the flush. Atomic flush would add nothing but flushes of families that need none.
-        Native.OptionsSetAtomicFlush(database, 0);
+        // While the WAL is skipped, only a flush of all families at one moment keeps batches whole.
+        Native.OptionsSetAtomicFlush(database, options.MaySkipWal ? (byte)1 : (byte)0);
 
         // The kernel starts writing early, so that a sync or the end of a compaction does not find megabytes waiting.
         Native.OptionsSetWalBytesPerSync(database, 512 << 10);

@@ -1,5 +1,5 @@
-// Owns the callbacks that RocksDB's own threads call. Only errors are listened to; the C API wants a function for every
-// event.
+// Owns the callbacks that RocksDB's own threads call. Only errors and finished flushes are listened to; the C API wants
+// a function for every event.
 using System.Runtime.InteropServices;
 
 namespace Kv.Engine.RocksDb;
@@ -11,12 +11,12 @@ internal static unsafe class ErrorListener
     private const uint FileOpen = 7;
 
     /// <summary>Tells the log what background work meets. The options own the listener from now on.</summary>
-    internal static void Add(nint options, DamageLog log)
+    internal static void Add(nint options, DamageLog log, FlushedPosition flushed)
     {
-        nint state = GCHandle.ToIntPtr(GCHandle.Alloc(log));
+        nint state = GCHandle.ToIntPtr(GCHandle.Alloc(new State(log, flushed)));
         Native.OptionsAddListener(options, Native.ListenerCreate(
-            state, &Free, &Ignore, &Ignore, &Ignore, &Ignore, &IgnoreShort, &IgnoreShort, &Ignore, &OnBackgroundError,
-            &IgnoreShort, &IgnoreShort));
+            state, &Free, &Ignore, &OnFlushed, &Ignore, &Ignore, &IgnoreShort, &IgnoreShort, &Ignore,
+            &OnBackgroundError, &IgnoreShort, &IgnoreShort));
     }
 
     [UnmanagedCallersOnly]
@@ -32,13 +32,17 @@ internal static unsafe class ErrorListener
     {
     }
 
+    [UnmanagedCallersOnly]
+    private static void OnFlushed(nint state, nint database, nint info) =>
+        (GCHandle.FromIntPtr(state).Target as State)?.Flushed.RaiseTo(Native.FlushLargestSequence(info));
+
     /// <summary>RocksDB refuses writes after an error unless it is reset here.</summary>
     [UnmanagedCallersOnly]
     private static void OnBackgroundError(nint state, uint reason, nint status)
     {
         byte* error = null;
         Native.StatusError(status, &error);
-        if (error is null || GCHandle.FromIntPtr(state).Target is not DamageLog log)
+        if (error is null || GCHandle.FromIntPtr(state).Target is not State { Log: var log })
         {
             return;
         }
@@ -49,4 +53,6 @@ internal static unsafe class ErrorListener
             Native.ResetStatus(status);
         }
     }
+
+    private sealed record State(DamageLog Log, FlushedPosition Flushed);
 }

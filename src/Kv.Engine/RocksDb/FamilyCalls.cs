@@ -24,11 +24,20 @@ internal static unsafe class FamilyCalls
     public static long Number(this DatabaseHandle.Use use, string name) =>
         long.Parse(use.Property(ColumnFamily.Data, name), CultureInfo.InvariantCulture);
 
-    public static void Flush(this DatabaseHandle.Use use, ColumnFamily family)
+    public static void Flush(this DatabaseHandle.Use use) =>
+        DamageLog.Check(use.Database, use.TryFlush(), "flush", use.Database.Folder);
+
+    /// <summary>Flushes all families at one moment (Cut law). Returns RocksDB's error, or null.</summary>
+    public static byte* TryFlush(this DatabaseHandle.Use use)
     {
+        const int Count = 3;
+        nint* families = stackalloc nint[Count]
+        {
+            use.Family(ColumnFamily.Data), use.Family(ColumnFamily.Aux), use.Family(ColumnFamily.Meta),
+        };
         byte* error = null;
-        Native.FlushFamily(use.Pointer, use.Database.Options.Flush.Pointer, use.Family(family), &error);
-        DamageLog.Check(use.Database, error, "flush", use.Database.Folder);
+        Native.FlushFamilies(use.Pointer, use.Database.Options.Flush.Pointer, families, Count, &error);
+        return error;
     }
 
     /// <summary>Changes options of an open family. A switch takes 0 or 1.</summary>

@@ -43,6 +43,9 @@ internal sealed class LevelTuner : IDisposable
         _thread.Start();
     }
 
+    /// <summary>Any thread may read it.</summary>
+    public long MemtableBytes => _applied.Shape.MemtableBytes;
+
     public void Dispose()
     {
         _closed.Set();
@@ -82,7 +85,7 @@ internal sealed class LevelTuner : IDisposable
         _compacts = _looks * BytesPerLook > bytes && freeBytes > FreeTimesMin * bytes;
         if (_compacts && flushes)
         {
-            use.Flush(ColumnFamily.Data);
+            use.Flush();
         }
 
         Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);

@@ -192,4 +192,13 @@ internal static unsafe partial class Native
     internal static byte* OrEmpty(byte* pointer) => pointer is null ? EmptyBytes : pointer;
 
     private static readonly byte* EmptyBytes = (byte*)NativeMemory.AllocZeroed(1);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_flush_cfs")]
+    internal static partial void FlushFamilies(nint database, nint options, nint* families, int count, byte** error);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_get_latest_sequence_number")]
+    internal static partial ulong LatestSequence(nint database);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_flushjobinfo_largest_seqno")]
+    internal static partial ulong FlushLargestSequence(nint info);
 }

@@ -243,4 +243,10 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, EntryPoint = "rocksdb_compactoptions_set_exclusive_manual_compaction")]
     internal static partial void CompactOptionsSetExclusive(nint compactOptions, byte value);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_writeoptions_disable_WAL")]
+    internal static partial void WriteOptionsSkipWal(nint options, int skips);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_flushoptions_set_allow_write_stall")]
+    internal static partial void FlushOptionsAllowStall(nint options, byte value);
 }

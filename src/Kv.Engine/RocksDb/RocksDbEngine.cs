@@ -1,6 +1,7 @@
 // Owns the RocksDB engine of a store: the contract of IEngine over one database with the column families data, aux and
 // meta.
-// Invariants: the WAL is on for every write; nothing is written after a failed write, flush or sync (Cut, Sync laws);
+// Invariants: a write with the WAL follows one without it only after a flush, so that a crash keeps a prefix of the
+// batches (but see WriteAhead); nothing is written after a failed write, flush or sync (Cut, Sync laws);
 // the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
@@ -23,7 +24,11 @@ public sealed unsafe class RocksDbEngine : IEngine
     // Memtables that are not walked count for at most this: large ones would have busy regions split too early.
     private const ulong UnwalkedBytesMax = 16 << 20;
 
+    // The WAL is skipped only while writes fill a memtable in so many seconds.
+    private const int FlushSecondsMax = 8;
+
     private readonly string _folder;
+    private readonly bool _maySkipWal;
     private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
     private readonly TableDrop _drop;
@@ -39,9 +44,14 @@ public sealed unsafe class RocksDbEngine : IEngine
     private DatabaseHandle _database;
     private readonly ReaderWriterLockSlim _writes = new();
 
+    // Changed only while that gate is held.
+    private volatile bool _skipsWal;
+    private bool _neededWal;
+
     private RocksDbEngine(string folder, DatabaseHandle database, RocksDbEngineOptions options)
     {
         _folder = folder;
+        _maySkipWal = options.MaySkipWal;
         _database = database;
         _options = database.Options;
         _drop = new TableDrop(CheckWrite);
@@ -151,10 +161,10 @@ public sealed unsafe class RocksDbEngine : IEngine
             return;
         }
 
-        using WriteTurn turn = new(this);
+        using WriteTurn turn = sync ? EnterWithWal() : new WriteTurn(this);
+        NativeObject how = sync ? Options.WriteSynced : _skipsWal ? Options.WriteWithoutWal : Options.WriteUnsynced;
         byte* error = null;
-        Native.Write(
-            turn.Pointer, (sync ? Options.WriteSynced : Options.WriteUnsynced).Pointer, own.For(turn.Database), &error);
+        Native.Write(turn.Pointer, how.Pointer, own.For(turn.Database), &error);
         CheckWrite(error, sync ? "synced write" : "write");
         if (own.Deleted is { } deleted)
         {
@@ -171,6 +181,32 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void SyncWal()
     {
+        if (_skipsWal)
+        {
+            // Other writers wait only for the second flush, which is small.
+            Flush();
+            Exclusively(ResumeWal);
+        }
+
+        SyncWalFiles();
+    }
+
+    public void WriteAhead(IEngineBatch batch)
+    {
+        using (var turn = new WriteTurn(this))
+        {
+            byte* error = null;
+            Native.Write(turn.Pointer, Options.WriteUnsynced.Pointer, ((RocksDbBatch)batch).For(turn.Database), &error);
+            CheckWrite(error, "write");
+            GC.KeepAlive(batch);
+        }
+
+        // A synced write would keep other writers waiting for the disk.
+        SyncWalFiles();
+    }
+
+    private void SyncWalFiles()
+    {
         lock (_syncing)
         {
             using DatabaseHandle.Use use = EnterWritable();
@@ -182,12 +218,26 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public void Flush()
     {
-        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
-        {
-            FlushFamily(family);
-        }
+        using DatabaseHandle.Use use = EnterWritable();
+        CheckWrite(use.TryFlush(), "flush");
     }
 
+    public ulong FlushedPosition => Options.Flushed.Sequence;
+
+    public ulong? TrySkipWal(long bytesPerSecond)
+    {
+        // What needs the WAL tends to come in series, as splits do. One flush then serves them all.
+        bool isCalm = !Interlocked.Exchange(ref _neededWal, false);
+        if (_maySkipWal && !_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.MemtableBytes)
+        {
+            Exclusively(() => _skipsWal = true);
+        }
+
+        using DatabaseHandle.Use use = EnterWritable();
+        return _skipsWal ? Native.LatestSequence(use.Pointer) : null;
+    }
+
+    /// <summary>For tests, and only while the WAL is on.</summary>
     internal void FlushFamily(ColumnFamily family)
     {
         using DatabaseHandle.Use use = EnterWritable();
@@ -263,7 +313,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         string copy = TableCopy.Make(path);
         SyncWal();
-        using WriteTurn turn = new(this);
+        using WriteTurn turn = EnterWithWal();
         byte* error = null;
         var name = (byte*)Marshal.StringToCoTaskMemUTF8(copy);
         try
@@ -301,16 +351,12 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         ArgumentNullException.ThrowIfNull(table);
         SyncWal();
-        _writes.EnterWriteLock();
-        try
+        Exclusively(() =>
         {
+            ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             Volatile.Write(ref _database, _drop.Run(use.Database, table));
-        }
-        finally
-        {
-            _writes.ExitWriteLock();
-        }
+        });
     }
 
     public string Statistics()
@@ -384,6 +430,45 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         return bytes;
+    }
+
+    private WriteTurn EnterWithWal()
+    {
+        while (true)
+        {
+            Volatile.Write(ref _neededWal, true);
+            var turn = new WriteTurn(this);
+            if (!_skipsWal)
+            {
+                return turn;
+            }
+
+            turn.Dispose();
+            SyncWal();
+        }
+    }
+
+    /// <summary>While no write is in progress.</summary>
+    private void ResumeWal()
+    {
+        if (_skipsWal)
+        {
+            Flush();
+            _skipsWal = false;
+        }
+    }
+
+    private void Exclusively(Action action)
+    {
+        _writes.EnterWriteLock();
+        try
+        {
+            action();
+        }
+        finally
+        {
+            _writes.ExitWriteLock();
+        }
     }
 
     private DatabaseHandle.Use EnterWritable()

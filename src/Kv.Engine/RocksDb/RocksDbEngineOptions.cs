@@ -43,7 +43,7 @@ public sealed record RocksDbEngineOptions
     public TimeSpan TuneInterval { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>One memory table of <c>meta</c>, which takes a small write with every applied batch.</summary>
-    public long MetaWriteBufferBytes { get; init; } = 4L << 20;
+    public long MetaWriteBufferBytes { get; init; } = 8L << 20;
 
     /// <summary>One memory table of <c>aux</c>.</summary>
     public long AuxWriteBufferBytes { get; init; } = 8L << 20;
@@ -87,6 +87,9 @@ public sealed record RocksDbEngineOptions
 
     /// <summary>Once most written bytes are in values of this size, they go into blob files; 0 = never.</summary>
     public long BlobBytesMin { get; init; } = 32 << 10;
+
+    /// <summary>Whether heavy writes may skip the write-ahead log (decision 0039).</summary>
+    public bool MaySkipWal { get; init; } = true;
 
     /// <summary>Many tombstones stay in the memory tables for this long at most.</summary>
     public TimeSpan TombstoneFlushDelay { get; init; } = TimeSpan.FromSeconds(30);

@@ -12,7 +12,8 @@ public sealed record RocksDbNumbers(
     long MemtableBytes,
     long PendingCompactionBytes,
     long BlobBytes,
-    long BlobGarbageBytes)
+    long BlobGarbageBytes,
+    long WalWrittenBytes)
 {
     /// <exception cref="ObjectDisposedException">The engine is closed.</exception>
     public static unsafe RocksDbNumbers Read(RocksDbEngine engine)
@@ -35,7 +36,8 @@ public sealed record RocksDbNumbers(
             Sum(use, "rocksdb.size-all-mem-tables"),
             Sum(use, "rocksdb.estimate-pending-compaction-bytes"),
             use.Number("rocksdb.live-blob-file-size"),
-            use.Number("rocksdb.live-blob-file-garbage-size"));
+            use.Number("rocksdb.live-blob-file-garbage-size"),
+            Counter("rocksdb.wal.bytes"));
     }
 
     private static long Sum(DatabaseHandle.Use use, string name) => Parse(use.Property(ColumnFamily.Data, name))

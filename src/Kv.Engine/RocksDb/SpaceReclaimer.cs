@@ -120,7 +120,7 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
                 using DatabaseHandle.Use use = _database.Enter();
                 if (next is not { } range)
                 {
-                    Flush(use);
+                    use.Flush();
                 }
                 else if (TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
                 {
@@ -154,15 +154,6 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
 
             return !_closed;
-        }
-    }
-
-    /// <summary>Flushes every family, so that the write-ahead log can be deleted too.</summary>
-    private static void Flush(DatabaseHandle.Use use)
-    {
-        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
-        {
-            use.Flush(family);
         }
     }
 

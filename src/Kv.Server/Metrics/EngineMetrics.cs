@@ -24,6 +24,8 @@ internal sealed class EngineMetrics
         meter.CreateObservableGauge("kv.engine.blob", Of(static n => n.BlobBytes), "By", "Size of the blob files.");
         meter.CreateObservableGauge("kv.engine.blob.garbage", Of(static n => n.BlobGarbageBytes), "By",
             "Replaced and deleted values in blob files, as far as compactions have found them.");
+        meter.CreateObservableCounter("kv.engine.wal.written", Of(static n => n.WalWrittenBytes), "By",
+            "Written to RocksDB's write-ahead log, which is skipped under heavy writes.");
     }
 
     public void Refresh(RocksDbEngine? engine)

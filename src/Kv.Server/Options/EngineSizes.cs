@@ -33,6 +33,7 @@ internal static class EngineSizes
             ReclaimBytesMin = Math.Clamp(volume / 128, 1 << 20, defaults.ReclaimBytesMin),
             TuneInterval = TimeSpan.FromSeconds(1),
             BlobBytesMin = options.BlobBytesMin,
+            MaySkipWal = options.MaySkipWal,
             BackgroundJobs = BackgroundJobs(Environment.ProcessorCount, options.Memory.Bytes, volume),
         };
     }

@@ -48,7 +48,7 @@ internal static class IdleSettings
                 $"the cluster was bootstrapped with {identity.LeaseDriftMs}",
             "memory.hugePages" when options.UsesHugePages && !HugePages.AreOffered() => "the kernel offers none",
             "data" or "rocksdb.cacheBytes" or "disk.fullBytes" or "disk.crowdedBytes" or "recovery.acceptOldCopy"
-                or "rocksdb.blobBytesMin"
+                or "rocksdb.blobBytesMin" or "rocksdb.wal"
                 when options.Engine == EngineKind.Memory => "engine memory keeps nothing on disk",
             _ => null,
         };

@@ -50,6 +50,9 @@ public sealed record ServerOptions
     /// <inheritdoc cref="Engine.RocksDb.RocksDbEngineOptions.BlobBytesMin"/>
     public long BlobBytesMin { get; init; } = 32 << 10;
 
+    /// <inheritdoc cref="Engine.RocksDb.RocksDbEngineOptions.MaySkipWal"/>
+    public bool MaySkipWal { get; init; } = true;
+
     /// <summary>Whether the client port accepts framed streams beside gRPC.</summary>
     public bool FramesClients { get; init; } = true;
 

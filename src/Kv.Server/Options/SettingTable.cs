@@ -92,6 +92,8 @@ internal static class SettingTable
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
         One("rocksdb.blobBytesMin", "values of this size go into blob files, once they are most writes; 0 = never",
             (o, v) => o with { BlobBytesMin = v == "0" ? 0 : SettingText.Bytes(v, 4 << 10, 8 * Mebi) }),
+        One("rocksdb.wal", "auto: under heavy writes, only the raft log logs them; always: RocksDB does too", (o, v) =>
+            o with { MaySkipWal = SettingText.OneOf(v, "auto", "always") == "auto" }),
         One("cpu.scheduling", "batch: highest throughput on dedicated cores; normal: lower latency on shared cores",
             (o, v) => o with { UsesBatchClass = SettingText.OneOf(v, "batch", "normal") == "batch" }),
         One("memory.bytesMax", "memory budget of the process; 0 = the limit of its cgroup, or the machine's memory",

@@ -1,5 +1,5 @@
-// Owns the rhythm of the Cut law: note what each region has applied, sync the engine's write-ahead log, and only then
-// call what was noted durable. The raft log is cut by that word alone.
+// Owns the rhythm of the Cut law: note what each region has applied, sync the engine's write-ahead log or wait for its
+// next flush, and only then call what was noted durable. The raft log is cut by that word alone.
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
@@ -50,10 +50,15 @@ internal sealed class DurabilityPump(
     /// </summary>
     private const int MarksMs = 60_000;
 
+    private const int FlushWaitMsMax = 15_000;
+
+    // Oldest first; bounded by that time.
+    private readonly Queue<Round> _unflushed = new();
     private readonly Dictionary<RegionId, SizeNote> _sizes = [];
     private ulong _tick = EngineTick.Read(engine).Number;
     private ulong _tickedWork = log.LastWorkFrame;
     private Instant _marksAt = Instant.Now(clock);
+    private Instant _lastRound = Instant.Now(clock);
     private int _estimateAt;
     private Instant _next = Instant.Zero;
 
@@ -70,35 +75,66 @@ internal sealed class DurabilityPump(
         }
 
         _next = now.PlusMs(options.DurableIntervalMs);
+        long bytesPerSecond = unsyncedBytes() * 1_000 / Math.Max(1, now.MsSince(_lastRound));
+        _lastRound = now;
         takeUnsyncedBytes();
         List<DurableApplied> moved = Note();
         List<StoreInfo> learnt = stores.TakeChanged();
         Estimate(now);
-        if (moved.Count == 0 && learnt.Count == 0 && log.LastWorkFrame == _tickedWork && !protocol.HasNews)
+        bool hasNews = learnt.Count > 0 || protocol.HasNews;
+        if (moved.Count == 0 && !hasNews && log.LastWorkFrame == _tickedWork && _unflushed.Count == 0)
         {
             return false;
         }
 
-        uint version = WriteTick(learnt, now);
-        engine.SyncWal();
-        protocol.OnDurable(version);
-        ticked(_tick);
-        foreach (DurableApplied mark in moved)
+        ulong? position = MayWaitForFlush(bytesPerSecond, now) ? engine.TrySkipWal(bytesPerSecond) : null;
+        _unflushed.Enqueue(new Round(position ?? 0, now, moved));
+
+        // Read before the tick, so that an engine with this tick holds all that is reported with it (Tick law).
+        ulong durable = position is null ? ulong.MaxValue : engine.FlushedPosition;
+        using IEngineBatch tick = engine.NewBatch();
+        uint version = AddTick(tick, learnt, now);
+        if (position is null)
         {
-            mark.Region.Durable = mark.Index;
+            engine.Write(tick, sync: false);
+            engine.SyncWal();
+        }
+        else
+        {
+            engine.WriteAhead(tick);
         }
 
-        done(moved);
+        protocol.OnDurable(version);
+        ticked(_tick);
+        ReportUpTo(durable);
         return true;
+    }
+
+    /// <summary>Meanwhile the raft log is the only log of what is applied, and cannot be truncated.</summary>
+    private bool MayWaitForFlush(long bytesPerSecond, Instant now) =>
+        bytesPerSecond > 0 && log.SizeBytes < options.LogBytesMax / 2
+        && !(_unflushed.TryPeek(out Round? oldest) && now.MsSince(oldest.At) >= FlushWaitMsMax);
+
+    private void ReportUpTo(ulong position)
+    {
+        while (_unflushed.TryPeek(out Round? round) && round.Position <= position)
+        {
+            _unflushed.Dequeue();
+            foreach (DurableApplied mark in round.Moved)
+            {
+                mark.Region.Durable = mark.Index;
+            }
+
+            done(round.Moved);
+        }
     }
 
     /// <summary>
     /// Names the log as it is now (Tick law), beside what was heard of other stores, which outlives a restart (Finding
     /// and Life laws). Returns the protocol version that is in force once this is synced.
     /// </summary>
-    private uint WriteTick(List<StoreInfo> learnt, Instant now)
+    private uint AddTick(IEngineBatch batch, List<StoreInfo> learnt, Instant now)
     {
-        using IEngineBatch batch = engine.NewBatch();
         foreach (StoreInfo store in learnt)
         {
             batch.Put(ColumnFamily.Meta, MetaKeys.KnownStore(new StoreId(store.Id)), store.ToByteArray());
@@ -109,9 +145,7 @@ internal sealed class DurabilityPump(
         marks.AddChanged(batch, all);
         _tickedWork = log.LastWorkFrame;
         new EngineTick(++_tick, log.LogId, log.LastFrame, engine.SyncManifest()).AddTo(batch);
-        uint version = protocol.AddNews(batch);
-        engine.Write(batch, sync: false);
-        return version;
+        return protocol.AddNews(batch);
     }
 
     /// <summary>
@@ -175,6 +209,9 @@ internal sealed class DurabilityPump(
 
         return moved;
     }
+
+    /// <summary>What was noted at one time, and the position from which the engine holds it durably.</summary>
+    private sealed record Round(ulong Position, Instant At, List<DurableApplied> Moved);
 
     /// <summary>What a region had applied when its size was estimated and when it was last looked at.</summary>
     /// <param name="Estimated">Applied when its bytes were estimated.</param>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Kv.Base;
+using Kv.Client;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Folders;
@@ -75,11 +76,18 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
     }
 
     /// <summary>The engine cannot go back to a moment before the damage, so no peer of the store is trusted.</summary>
-    [Fact]
-    public async Task ThreeStores_TheEnginesLogIsDamaged_TheStoreHeals()
+    [Theory]
+    [InlineData("always", "log of this store's engine was corrupt")]
+    [InlineData("auto", "error store: the data dir")]
+    public async Task ThreeStores_TheEnginesLogIsDamaged_TheStoreHeals(string wal, string message)
     {
         // More than a memory table: a part of what the log holds is in tables already.
-        await using JudgedCluster judged = await JudgedCluster.StartAsync(keys: 6_000, valueBytes: 2_000);
+        await using JudgedCluster judged = await JudgedCluster.StartAsync(keys: 6_000, valueBytes: 2_000, wal: wal);
+
+        // Until the newest log has a tick that the raft log names.
+        await Task.Delay(3_000, TestContext.Current.CancellationToken);
+        await judged.Client.PutAsync("tick", "", TestContext.Current.CancellationToken);
+        await Task.Delay(3_000, TestContext.Current.CancellationToken);
         await judged.KillAsync();
         ChangeByte(
             new DirectoryInfo(Path.Combine(judged.Folder, "engine")).GetFiles("*.log").MinBy(
@@ -93,7 +101,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
         Assert.Empty(judged.Keys.Problems);
         Assert.Contains(
             judged.Store.LogLines(256 * 1024),
-            static line => line.Contains("log of this store's engine was corrupt", StringComparison.Ordinal));
+            line => line.Contains(message, StringComparison.Ordinal));
         await FolderContent.AssertEqualAsync(judged.Stores, copies: 3);
     }
 

@@ -61,9 +61,9 @@ internal sealed class JudgedCluster : IAsyncDisposable
         "--set", "cluster.founding=auto", "--join",
         string.Join(',', cluster.Stores.Select(static store => store.Addresses.Peer)));
 
-    public static async Task<JudgedCluster> StartAsync(int keys, int valueBytes, int regions = 4)
+    public static async Task<JudgedCluster> StartAsync(int keys, int valueBytes, int regions = 4, string wal = "auto")
     {
-        TestCluster cluster = await TestCluster.StartAsync(3, regions, Arguments());
+        TestCluster cluster = await TestCluster.StartAsync(3, regions, Arguments("--set", $"rocksdb.wal={wal}"));
         try
         {
             KvClient client = await cluster.ConnectAsync();

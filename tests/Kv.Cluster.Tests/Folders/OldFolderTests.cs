@@ -134,7 +134,8 @@ public sealed class OldFolderTests(ITestOutputHelper output)
 
     /// <summary>
     /// The engine's oldest log is gone, and later ones carry the applied index past the hole. The store had lost the
-    /// region's peer before and got it back, so that data of two peers lies in these logs.
+    /// region's peer before and got it back, so that data of two peers lies in these logs. Only an engine that
+    /// always writes its log keeps several for long.
     /// </summary>
     [Fact]
     public async Task EngineLosesItsOldestLog_WherePeersHadLeftAndComeBack_NothingAcknowledgedIsLost()
@@ -143,7 +144,7 @@ public sealed class OldFolderTests(ITestOutputHelper output)
         TestCluster cluster = judged.Cluster;
         using var fourth = new LocalStoreProcess(
             "store4", cluster.Cluster.Folder, KvServerRun.FreeAddresses(), Programs.KvServer,
-            JudgedCluster.JoinArguments(cluster)).OwnedByTest();
+            [.. JudgedCluster.JoinArguments(cluster), "--set", "rocksdb.wal=always"]).OwnedByTest();
         fourth.Start();
         try
         {

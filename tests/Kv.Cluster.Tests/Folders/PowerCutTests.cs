@@ -65,8 +65,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
             {
                 if (isLarge)
                 {
-                    string engine = Path.Combine(cluster.Stores[0].DataFolder, "engine");
-                    await Wait.UntilAsync(() => Directory.GetFiles(engine, "*.blob").Length > 0);
+                    await UntilBlobsAreWrittenWithoutWalAsync(cluster.Stores[0], keys);
                 }
 
                 await Task.Delay(random.Next(LoadMsMax), Token);
@@ -97,6 +96,19 @@ public sealed class PowerCutTests(ITestOutputHelper output)
 
             await disks.UnmountAsync();
         }
+    }
+
+    private static Task UntilBlobsAreWrittenWithoutWalAsync(LocalStoreProcess store, JudgedKeys keys)
+    {
+        var engine = new DirectoryInfo(Path.Combine(store.DataFolder, "engine"));
+        long WalBytes() => engine.GetFiles("*.log").Sum(static file => file.Exists ? file.Length : 0);
+        return Wait.UntilAsync(async () =>
+        {
+            (long bytes, long writes) = (WalBytes(), keys.Acknowledged);
+            await Task.Delay(LoadMsMax, Token);
+            bool skipsWal = keys.Acknowledged > writes + 32 && WalBytes() - bytes is >= 0 and < 4_096;
+            return !skipsWal ? "the WAL is on" : engine.GetFiles("*.blob").Length == 0 ? "no blob file" : null;
+        });
     }
 
     private static string? WhyNotServing(TestCluster cluster)
