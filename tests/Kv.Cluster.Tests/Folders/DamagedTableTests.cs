@@ -86,7 +86,7 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
 
         // Until the newest log has a tick that the raft log names.
         await Task.Delay(3_000, TestContext.Current.CancellationToken);
-        await judged.Client.PutAsync("tick", "", TestContext.Current.CancellationToken);
+        await judged.Client.DeleteAsync("absent", TestContext.Current.CancellationToken);
         await Task.Delay(3_000, TestContext.Current.CancellationToken);
         await judged.KillAsync();
         ChangeByte(
