@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Kv.Base;
-using Kv.Client;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Folders;
