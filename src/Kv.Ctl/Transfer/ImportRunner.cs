@@ -330,6 +330,7 @@ internal sealed class ImportRunner : IDisposable
     {
         for (int attempt = 1; ; attempt++)
         {
+            long importedBefore = Interlocked.Read(ref _importedCount);
             try
             {
                 await PutValueAsync(row, cancellationToken);
@@ -344,6 +345,10 @@ internal sealed class ImportRunner : IDisposable
             }
             catch (KvUndeterminedException) when (attempt < AttemptsMax && !cancellationToken.IsCancellationRequested)
             {
+            }
+            catch (KvTimeoutException) when (Interlocked.Read(ref _importedCount) > importedBefore)
+            {
+                // The cluster takes other rows of this import, which may use up the user's rate limit.
             }
         }
     }

@@ -81,6 +81,35 @@ public sealed class ImportFormTests : IDisposable
         await AssertRowsAsync(result, ("k", "4999"));
     }
 
+    [Fact]
+    public async Task Import_PutTimesOutWhileOtherRowsAreTaken_IsRetried()
+    {
+        // Rows of this size are put alone.
+        string value = new('v', 5_000);
+        byte[] input = Encoding.UTF8.GetBytes($"key,value\na,{value}\nb,{value}\nb,{value}\n");
+        var begun = new TaskCompletionSource();
+        var taken = new TaskCompletionSource();
+        int putsOfB = 0;
+        _ctl.Data.BeforePut = async (key, _) =>
+        {
+            if (key.ToArray() is [(byte)'b'])
+            {
+                await begun.Task;
+                if (++putsOfB == 2)
+                {
+                    taken.SetResult();
+                }
+            }
+            else if (begun.TrySetResult())
+            {
+                await taken.Task;
+                throw new Client.KvTimeoutException("the user is over the limit");
+            }
+        };
+
+        await AssertRowsAsync(await RunAsync(input, "import", Write(input)), ("a", value), ("b", value));
+    }
+
     /// <summary>What 'consul kv export' writes: its values are base64.</summary>
     [Fact]
     public async Task Import_ExportOfConsul_PutsItsValues()
