@@ -108,7 +108,19 @@ public sealed class KillTests(ITestOutputHelper output)
             $"a write took {resumed.Max()} ms after the kill, stalls {stalledMs} ms");
     }
 
+    /// <summary>Placement learns of a new leader only with that store's next report.</summary>
     private static async Task<int> FindLeaderAsync(TestCluster cluster, KvClient client, byte[] key)
+    {
+        int leader = -1;
+        await Wait.UntilAsync(async () =>
+        {
+            leader = await KnownLeaderAsync(cluster, client, key);
+            return leader >= 0 ? null : "the region of the key has no known leader";
+        });
+        return leader;
+    }
+
+    private static async Task<int> KnownLeaderAsync(TestCluster cluster, KvClient client, byte[] key)
     {
         IReadOnlyList<KvStoreInfo> stores = await client.StoresAsync(TestContext.Current.CancellationToken);
         foreach (
@@ -128,6 +140,6 @@ public sealed class KillTests(ITestOutputHelper output)
             }
         }
 
-        throw new InvalidOperationException("the region of the key has no known leader");
+        return -1;
     }
 }
