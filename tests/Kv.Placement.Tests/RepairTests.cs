@@ -127,6 +127,32 @@ public class RepairTests
         Assert.Equal(next, lost.Next);
     }
 
+    /// <summary>The transfer cannot succeed, and a script that repeats it must not keep the region occupied.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(7)]
+    public void LeaderTransfer_ToAPeerThatStops_FailsWithTheCause_AndDoesNotDelayItsRepair(int secondsUntilStop)
+    {
+        ObedientWorld world = World(4, [1, 2, 3]);
+        world.LeadersStay = true;
+        var refusals = new List<string?>();
+        void Transfer() => world.World.Driver.TransferLeader(
+            new RegionId(10), new StoreId(3), dryRun: false, result => refusals.Add(result.Refusal));
+
+        Transfer();
+        world.Run(secondsUntilStop);
+        world[3].Change = static report => report.StoppedPeers.Add(
+            new Protocol.Placement.V1.StoppedPeer { RegionId = 10, PeerId = 10_003, Reason = "its log is corrupt" });
+        world.Tell();
+        Transfer();
+        world.Run(1);
+
+        Assert.Equal(2, refusals.Count);
+        Assert.EndsWith("on store 3 has stopped: its log is corrupt", refusals[1], StringComparison.Ordinal);
+        world.Run(5);
+        Assert.DoesNotContain(world.Region(10).Region.Peers, static peer => peer.Id == 10_003);
+    }
+
     /// <summary>When the region has left all the stores that the peer knows, it can ask nobody else.</summary>
     [Theory]
     [InlineData(false)]

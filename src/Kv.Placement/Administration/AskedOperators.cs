@@ -36,6 +36,8 @@ internal sealed class AskedOperators(Leadership lead)
         string? refusal =
             target is null ? $"region {id} has no peer on store {to}"
             : target.Value.Role != PeerRole.Voter ? $"the peer of region {id} on store {to} is not a voter"
+            : lead.Liveness.WhyStopped(target.Value.Id) is { } stopped
+                ? $"the peer of region {id} on store {to} has stopped: {stopped}"
             : lead.Operators.Refuse(region, asked: true) ?? lead.Stores.Refuse(to) ?? RefuseLeader(region, to);
         if (refusal is null && !dryRun && lead.Operators.MakeWay(id, Again))
         {

@@ -51,6 +51,11 @@ internal sealed class TransferOperator(Leadership lead, LeaderTransfer transfer)
             IsOvertaken = true;
             End($"store {region.LeaderStore} leads it now");
         }
+        else if (Lead.Liveness.WhyStopped(transfer.ToPeer) is { } stopped)
+        {
+            // The repair of that peer waits for this operator.
+            End($"its peer on store {transfer.To} has stopped: {stopped}");
+        }
     }
 
     public override void OnRefused(StoreId store, OrderRefusal refusal)
@@ -60,7 +65,14 @@ internal sealed class TransferOperator(Leadership lead, LeaderTransfer transfer)
     }
 
     /// <summary>The region is left alone for a while, so that the next round does not order the same again.</summary>
-    public override void OnTimeout(string failure) => Lead.Operators.Rest(Region, failure);
+    public override void OnTimeout(string failure)
+    {
+        // No round repeats an administrative request, and a rest would delay the region's repairs.
+        if (!IsAsked)
+        {
+            Lead.Operators.Rest(Region, failure);
+        }
+    }
 
     private void OnMoved(RegionEntry region)
     {
