@@ -58,6 +58,20 @@ public sealed class StoreGroupTests
         Assert.Equal(3, SetCount);
     }
 
+    [Fact]
+    public void ExplainStore_NamesItsGroup()
+    {
+        var world = new ObedientWorld(6);
+        world.Add(1, 2, 3);
+        world.Add(4, 5, 6);
+        world.Cover().Start().Run(3);
+
+        Assert.EndsWith(
+            ", in the group of stores 4, 5, 6",
+            world.Explain(new Protocol.V1.ExplainRequest { StoreId = 4 }).Subject,
+            StringComparison.Ordinal);
+    }
+
     private void Add(int count, params int[] stores) => _regions.AddRange(
         Enumerable.Range(0, count).Select(_ => stores.Select(store => new StoreId((ulong)store)).ToList()));
 

@@ -226,7 +226,9 @@ internal sealed class Explanations(Leadership lead)
             AddShare(lead.Regions.HoldingOf(id), reasons);
         }
 
-        return ($"store {id} at {store.Info.ClientAddress}", reasons);
+        IReadOnlyList<StoreId> group = lead.Views.Groups().Of(id);
+        string inGroup = group.Count == 0 ? "" : $", in the group of stores {string.Join(", ", group.Order())}";
+        return ($"store {id} at {store.Info.ClientAddress}{inGroup}", reasons);
     }
 
     private void AddSilence(StoreEntry store, StoreView view, List<CurrentReason> reasons)
