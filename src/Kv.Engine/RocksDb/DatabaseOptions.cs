@@ -33,6 +33,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal DatabaseOptions(RocksDbEngineOptions options)
     {
         Blobs = new BlobFiles(options);
+        DeletedKeys = new DeletedKeys(options.ReclaimBytesMin);
         Damage = new DamageLog(options.Folder, Blobs);
         long cacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
         long tableBytes = TableBytesIn(options.Folder);
@@ -94,6 +95,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal LevelShape DataShape { get; }
 
     internal BlobFiles Blobs { get; }
+
+    internal DeletedKeys DeletedKeys { get; }
 
     internal LongKeys LongKeys { get; }
 

@@ -61,6 +61,7 @@ internal sealed class LevelTuner : IDisposable
             using DatabaseHandle.Use use = _database.Enter();
             ShapeLevels(use, freeBytes);
             _database.Options.Blobs.Step(use, freeBytes, _reclaimer);
+            _database.Options.DeletedKeys.Step(use, _reclaimer);
         }
     }
 

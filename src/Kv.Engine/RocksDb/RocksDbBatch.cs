@@ -82,7 +82,12 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
             Native.BatchDelete(Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length);
         }
 
-        TombstoneCount += family == ColumnFamily.Data ? 1 : 0;
+        if (family == ColumnFamily.Data)
+        {
+            TombstoneCount++;
+            Database.Options.DeletedKeys.Add(key);
+        }
+
         CountKey(family, key.Length);
         Added(key.Length);
     }

@@ -6,7 +6,8 @@
 namespace Kv.Engine.RocksDb;
 
 /// <summary>[Start, End) of one family, deleted by a batch that is written.</summary>
-internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, byte[] End);
+/// <remarks>A range that <c>IsMeasured</c> is compacted whatever its size.</remarks>
+internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, byte[] End, bool IsMeasured = false);
 
 /// <summary>
 /// Compacts deleted ranges on a thread of its own, one by one, where table files still
@@ -122,7 +123,8 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
                 {
                     use.Flush();
                 }
-                else if (TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
+                else if (range.IsMeasured
+                    || TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
                 {
                     Compact(use, range);
                 }

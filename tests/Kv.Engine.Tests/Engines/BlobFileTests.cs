@@ -1,3 +1,4 @@
+using System.Globalization;
 using Kv.Base;
 using Kv.Engine.RocksDb;
 
@@ -16,6 +17,9 @@ public sealed class BlobFileTests : IDisposable
     private string[] BlobFiles => [.. Directory.GetFiles(_folder, "*.blob").Order(StringComparer.Ordinal)];
 
     private long BlobBytes => RocksDbNumbers.Read(_engine).BlobBytes;
+
+    private long TableBytes =>
+        long.Parse(_engine.Property(ColumnFamily.Data, "rocksdb.live-sst-files-size"), CultureInfo.InvariantCulture);
 
     public void Dispose()
     {
@@ -63,6 +67,30 @@ public sealed class BlobFileTests : IDisposable
         Write(asRange ? batch => batch.DeleteRange(ColumnFamily.Data, "a015"u8, "a105"u8) : DeleteThreeOfFour);
 
         StepUntil(() => BlobBytes < 13 * Mebi);
+        Assert.Equal(ValueOf(8, ValueBytes), _engine.Get(ColumnFamily.Data, "a008"u8));
+    }
+
+    /// <summary>The values of a snapshot stay in its table, whatever their size.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void FewDeletes_OfLargeValuesInATable_GiveTheirSpaceBack(bool isIngested)
+    {
+        _engine.AllowBlobFiles(() => false);
+        if (isIngested)
+        {
+            Ingest("a", 120);
+        }
+        else
+        {
+            Fill("a", 120);
+        }
+
+        Reopen();
+        _engine.AllowBlobFiles(() => false);
+        Write(DeleteThreeOfFour);
+
+        StepUntil(() => TableBytes < 9 * Mebi);
         Assert.Equal(ValueOf(8, ValueBytes), _engine.Get(ColumnFamily.Data, "a008"u8));
     }
 
@@ -187,6 +215,22 @@ public sealed class BlobFileTests : IDisposable
         StepUntil(() => true);
         _engine.Flush();
         StepUntil(() => true);
+    }
+
+    private void Ingest(string prefix, int count)
+    {
+        string path = Path.Combine(_folder, "snapshot.table");
+        using (IEngineTableWriter table = _engine.NewTableWriter(path))
+        {
+            for (int i = 0; i < count; i++)
+            {
+                table.Put(Bytes.Of($"{prefix}{i:D3}"), ValueOf(i, ValueBytes));
+            }
+
+            table.Finish();
+        }
+
+        _engine.IngestTable(ColumnFamily.Data, path);
     }
 
     private void Put(string prefix, int count, int valueBytes) => Write(batch =>
