@@ -25,7 +25,10 @@ internal static class CtlFailures
             With(cause.Message,
                 "check that the stores run and that --seeds or KVCTL_SEEDS names their client addresses"), cause),
         KvDataDamagedException damaged => CtlException.Failure(
-            With(cause.Message, $"stop store {damaged.StoreId} and see 'kvctl debug verify'"), cause),
+            With(
+                cause.Message,
+                $"'kvctl cluster check' names the keys; or stop store {damaged.StoreId} and see 'kvctl debug verify'"),
+            cause),
         KvException => CtlException.Failure(cause.Message, cause),
         OperationCanceledException => new CtlException(ExitCode.Interrupted, "stopped before it was done", cause),
         Playground.LocalClusterException => CtlException.Failure(cause.Message, cause),

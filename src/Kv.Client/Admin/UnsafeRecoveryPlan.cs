@@ -19,11 +19,18 @@ public sealed record UnsafeRecoveryPlan(
     public static UnsafeRecoveryPlan Make(IReadOnlyList<UnsafeSurveyResponse> surveys, IReadOnlySet<ulong> lost)
     {
         Func<Peer, bool> isLost = FindLost(surveys, lost);
+        HashSet<ulong> corrupt =
+        [
+            .. surveys.SelectMany(static survey => survey.Peers)
+                .Where(static peer => peer.Corrupt).Select(static peer => peer.PeerId),
+        ];
+        bool HasNoData(Peer peer) => isLost(peer) || corrupt.Contains(peer.Id);
+
         var taken = new List<(byte[] Start, byte[] End)>();
         var steps = new List<UnsafeRecoveryStep>();
 
         // A key belongs to the region that has it in the highest version: splits and merges raise it.
-        // Stopped copies count where no living one is left.
+        // Stopped copies count where no living one is left, and corrupt ones where no intact one is.
         var regions = surveys.SelectMany(static survey =>
                 survey.Peers.Select(peer => (survey.Store, Peer: peer, Lives: true)).Concat(
                     survey.Stopped.Select(peer => (survey.Store, Peer: peer, Lives: false))))
@@ -33,7 +40,7 @@ public sealed record UnsafeRecoveryPlan(
                     .Select(static copy => copy.Peer.Region)
                     .MaxBy(static region => (region.Epoch.Version, region.Epoch.ConfVersion))!,
                 Best: copies.MaxBy(static copy =>
-                    (copy.Lives, copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
+                    (copy.Lives, !copy.Peer.Corrupt, copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
                 IsLed: copies.Any(static copy => copy.Peer.Led)))
             .OrderByDescending(static region => region.Newest.Epoch.Version)
             .ThenBy(static region => region.Newest.Id);
@@ -43,14 +50,18 @@ public sealed record UnsafeRecoveryPlan(
                 newest.StartKey.ToByteArray(), newest.EndKey.ToByteArray(), taken).Take(1).ToArray())
             {
                 taken.Add((start, end));
-                if (!isLed && !HasQuorum(newest, isLost))
+                Peer[] voters = [.. newest.Peers.Where(static other => other.Role != PeerRole.Learner)];
+                bool hasLostQuorum = !isLed && !HasQuorum(newest, isLost);
+
+                // Replicas with corrupt data still elect a leader, which can serve nothing.
+                bool hasLostData = voters.All(HasNoData) && voters.Any(voter => corrupt.Contains(voter.Id));
+                if (hasLostQuorum || hasLostData)
                 {
-                    Peer[] voters = [.. newest.Peers.Where(static other => other.Role != PeerRole.Learner)];
                     steps.Add(new UnsafeRecoveryStep(
                         newest.Id, store.Id, store.ClientAddress, start, end, peer.LastIndex,
-                        voters.Count(isLost), voters.Length)
+                        voters.Count(HasNoData), voters.Length)
                     {
-                        IsStoppedCopy = !lives,
+                        IsStoppedCopy = !lives || peer.Corrupt,
                     });
                 }
             }

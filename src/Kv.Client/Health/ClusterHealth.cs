@@ -1,4 +1,6 @@
+using Kv.Client.Core;
 using Kv.Protocol;
+using Kv.Protocol.V1;
 
 namespace Kv.Client.Health;
 
@@ -15,7 +17,8 @@ internal sealed class ClusterHealth
         _survey = survey;
         var stores = new StoreFindings(survey);
         _usable = [.. stores.Running.Where(id => !stores.IsIsolated(id))];
-        Findings = [.. stores.All().Concat(OfRegions()).OrderBy(static finding => finding.Severity)];
+        IEnumerable<Finding> all = [.. stores.All(), .. OfCorruption(), .. OfRegions()];
+        Findings = [.. all.OrderBy(static finding => finding.Severity)];
     }
 
     /// <summary>The worst first.</summary>
@@ -71,7 +74,59 @@ internal sealed class ClusterHealth
 
     /// <summary>A replica on a store that only other stores can vouch for is taken to be up to date.</summary>
     private bool Counts(SurveyedRegion region, PeerDescriptor peer) => _usable.Contains(peer.Store.Value)
-        && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is { Behind: false });
+        && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is { Behind: false, Corrupt: false });
+
+    private IEnumerable<Finding> OfCorruption()
+    {
+        if (_survey.Regions.Where(static region => region.IsAllCorrupt).ToArray() is { Length: > 0 } stopped)
+        {
+            yield return new Finding(
+                Severity.Critical,
+                "data-corrupt",
+                $"{Have(stopped)} corrupt data on every replica",
+                "kvctl unsafe recover --dry-run");
+        }
+
+        foreach (UnsafeSurveyResponse store in _survey.Answers.OrderBy(static answer => answer.Store.Id))
+        {
+            ulong id = store.Store.Id;
+            foreach (UnsafePeer peer in store.Peers.Where(static peer => peer.CorruptKeys is not null))
+            {
+                yield return new Finding(
+                    Severity.Critical,
+                    "data-corrupt",
+                    $"the only replica of region {peer.Region.Id}, on store {id}, is corrupt {Where(peer.CorruptKeys)}",
+                    "restore these keys from a backup",
+                    id);
+            }
+
+            SurveyedRegion[] healing = [.. _survey.Regions.Where(region => region.IsCorruptOn(id))];
+            if (healing.Length > 0)
+            {
+                yield return new Finding(
+                    Severity.Warning,
+                    "replica-corrupt",
+                    $"{Have(healing)} corrupt data on store {id}",
+                    "the store restores the data from an intact replica; check its disk",
+                    id);
+            }
+        }
+    }
+
+    private static string Where(CorruptKeys keys)
+    {
+        ReadOnlySpan<byte> start = KeySpace.StartToUser(keys.StartKey.Span);
+        ReadOnlySpan<byte> end = KeySpace.EndToUser(keys.EndKey.Span);
+        if (end is [.., 0] && end[..^1].SequenceEqual(start))
+        {
+            return $"at the key {KeyText.Of(start)}";
+        }
+
+        // The end of a file's range is its last key and a zero byte.
+        end = end is [_, .., 0] ? end[..^1] : end;
+        return $"between {(start.IsEmpty ? "its start" : KeyText.Of(start))} "
+            + $"and {(end.IsEmpty ? "its end" : KeyText.Of(end))}";
+    }
 
     private IEnumerable<Finding> OfRegions()
     {
@@ -85,7 +140,7 @@ internal sealed class ClusterHealth
                 Severity.Critical, "no-quorum", $"{Have(lost)} no quorum", "bring the stores or their links back");
         }
 
-        SurveyedRegion[] alive = [.. byQuorum[true]];
+        SurveyedRegion[] alive = [.. byQuorum[true].Where(static region => !region.IsAllCorrupt)];
         if (alive.Where(region => region.LeaderStore(_survey) == 0).ToArray() is { Length: > 0 } leaderless)
         {
             yield return new Finding(

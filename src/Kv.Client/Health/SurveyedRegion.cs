@@ -42,6 +42,12 @@ internal sealed record SurveyedRegion(RegionDescriptor Descriptor, IReadOnlyList
 
     public UnsafePeer? ReportOf(PeerDescriptor peer) => Reports.FirstOrDefault(one => one.PeerId == peer.Id.Value);
 
+    /// <summary>Whether no voter can restore the data of the others.</summary>
+    public bool IsAllCorrupt => Voters.All(peer => ReportOf(peer) is { Corrupt: true });
+
+    public bool IsCorruptOn(ulong store) =>
+        Descriptor.Peers.Any(peer => peer.Store.Value == store && ReportOf(peer) is { Corrupt: true });
+
     /// <summary>The store that says it leads, else one that could not be asked and that a follower names.</summary>
     public ulong LeaderStore(ClusterSurvey survey) =>
         Descriptor.Peers.Where(peer => ReportOf(peer) is { Led: true }).Select(static peer => peer.Store.Value)

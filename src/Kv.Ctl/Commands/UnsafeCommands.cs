@@ -35,7 +35,7 @@ internal static class UnsafeCommands
         };
         var command = new Command(
             "recover",
-            "Recovers every region that has lost its quorum, from its best remaining replica.")
+            "Recovers every region that has lost its quorum or all intact replicas, from its best remaining replica.")
         {
             failed, yes, dryRun, off,
         };

@@ -118,7 +118,13 @@ internal sealed record PeerRow(ulong Store, string Role, string State, ulong? La
     public static PeerRow Of(PeerDescriptor peer, UnsafePeer? report) => new(
         peer.Store.Value,
         report is { Led: true } ? "leader" : peer.Role == PeerRole.Learner ? "learner" : "follower",
-        report is null ? "unreachable" : report.Behind ? "behind" : "up",
+        report switch
+        {
+            null => "unreachable",
+            { Corrupt: true } => "corrupt",
+            { Behind: true } => "behind",
+            _ => "up",
+        },
         report?.LastIndex,
         report?.Applied);
 }

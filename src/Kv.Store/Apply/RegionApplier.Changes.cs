@@ -130,6 +130,11 @@ internal sealed partial class RegionApplier
         Record = Record with { Life = PeerLife.Live };
     }
 
+    /// <summary>
+    /// No intact replica is left to restore the data from, so the peer applies its log to the data that remains.
+    /// </summary>
+    public void KeepCorruptData() => Handle.Damage = null;
+
     /// <summary>Another takes its place: what still comes for this one is void.</summary>
     public void Retire()
     {

@@ -2,6 +2,7 @@
 // goes on voting and acknowledging, applies and reads nothing, and never leads, until a snapshot has brought the data
 // anew.
 using System.Text;
+using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
@@ -38,4 +39,18 @@ internal static class DataDamage
     /// </summary>
     public static bool IsOnlyCopy(RegionDescriptor region) =>
         region.Peers.Count(static peer => peer.Role != PeerRole.Learner) == 1;
+
+    /// <summary>The region's keys in the first of its corrupt tables; null = it has none, or another copy.</summary>
+    public static CorruptKeys? KeysWithoutCopy(IReadOnlyList<TableDamage> tables, RegionDescriptor region)
+    {
+        if (tables.FirstOrDefault(one => Touches(one, region)) is not { } table || !IsOnlyCopy(region))
+        {
+            return null;
+        }
+
+        // A table may begin or end in another region, or among the outcomes of idempotency keys.
+        byte[] start = region.Contains(table.FirstKey) ? table.FirstKey : region.Start;
+        byte[] end = region.Contains(table.LastKey) ? [.. table.LastKey, 0] : region.End;
+        return new CorruptKeys { StartKey = ByteString.CopyFrom(start), EndKey = ByteString.CopyFrom(end) };
+    }
 }

@@ -184,6 +184,12 @@ internal static class Errors
         ViewLost = new ViewLost(),
     };
 
+    public static RegionError ViewCorrupt(RegionId region) => new()
+    {
+        Message = $"data of region {region} is corrupt on this store",
+        ViewLost = new ViewLost(),
+    };
+
     public static RegionError NotReady(string message) => new() { Message = message, NotReady = new NotReady() };
 
     public static RegionError StampTooOld(ulong floor, ulong regionTime) => new()

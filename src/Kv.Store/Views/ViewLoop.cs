@@ -206,8 +206,11 @@ internal sealed class ViewLoop : Pump, IDisposable
         }
         catch (EngineDamagedException)
         {
-            // The raft loop hears of it from the engine (Damage law).
-            return new Response { Id = request.Id, Error = Errors.ViewLost(id) };
+            // The raft loop hears of it from the engine (Damage law). Another replica may have the view intact.
+            RegionError why = _regions.Find(id) is { } here && DataDamage.IsOnlyCopy(here.Descriptor)
+                ? Errors.DataDamaged(here)
+                : Errors.ViewCorrupt(id);
+            return new Response { Id = request.Id, Error = why };
         }
     }
 

@@ -65,6 +65,27 @@ public sealed class UnsafeRecoveryPlanTests
         Assert.Equal((chosen, !isOneLeft), (step.StoreId, step.IsStoppedCopy));
     }
 
+    [Theory]
+    [InlineData(2, false, 0)]
+    [InlineData(2, true, 3)]
+    [InlineData(3, false, 1)]
+    public void Plan_TakesACorruptCopyOnlyWhereNoIntactOneIsLeft(int corruptCount, bool hasLostStores, ulong chosen)
+    {
+        ulong[] voters = hasLostStores ? [1, 2, 3, 4, 5, 6] : [1, 2, 3];
+        UnsafeSurveyResponse[] surveys = [.. new ulong[] { 1, 2, 3 }.Select(store =>
+        {
+            UnsafePeer copy = Copy(7, "", "", last: 9 - store, stores: voters);
+            copy.PeerId = store * 10;
+            copy.Corrupt = store <= (ulong)corruptCount;
+            copy.Led = store == 1 && !hasLostStores;
+            return Store(store, copy);
+        })];
+
+        UnsafeRecoveryStep? step = Plan(lost: hasLostStores ? [4, 5, 6] : [], surveys).Steps.SingleOrDefault();
+
+        Assert.Equal((chosen, chosen == 1), (step?.StoreId ?? 0, step?.IsStoppedCopy ?? false));
+    }
+
     [Fact]
     public void Plan_OfACopyThatMissedASplit_KeepsWhatNobodyElseHas()
     {

@@ -54,6 +54,47 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task OneStoreAlone_CheckAndBackupNameTheCorruption()
+    {
+        using var folder = new TemporaryFolder();
+        await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
+        string[] rows = await ImportAsync(cluster);
+        await CorruptEveryStoreAsync(cluster);
+        Assert.False(await ScansWholeAsync(cluster, rows, "after the corruption"));
+
+        KvctlResult check = await Kvctl.RunAsync(cluster.Seeds, "cluster", "check", "-o", "table");
+        KvctlResult backup = await Kvctl.RunAsync(cluster.Seeds, "backup", folder["backup"]);
+
+        Assert.Contains("is corrupt between its start and \"k013997\"", check.Output, StringComparison.Ordinal);
+        Assert.Contains("corrupt on store 1, and no other store has it", backup.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ThreeStores_AllCorrupt_AnUnsafeRecoveryAndAnImportRestoreTheCluster()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(3, 1);
+        string[] rows = await ImportAsync(cluster);
+        await CorruptEveryStoreAsync(cluster);
+        await Wait.UntilAsync(async () =>
+        {
+            await Kvctl.RunAsync(cluster.Seeds, "scan", "--limit", "0", "--timeout", "2s");
+            string check = (await Kvctl.RunAsync(cluster.Seeds, "cluster", "check", "-o", "table")).Output;
+            return check.Contains("corrupt data on every replica", StringComparison.Ordinal) ? null : check;
+        });
+
+        (await Kvctl.RunAsync(cluster.Seeds, "unsafe", "recover", "--yes")).Succeeded();
+
+        await Wait.UntilAsync(async () =>
+        {
+            KvctlResult check = await Kvctl.RunAsync(cluster.Seeds, "cluster", "check", "-o", "table");
+            return check.ExitCode == 0 ? null : check.Output;
+        });
+        await ImportAsync(cluster);
+        Assert.True(await ScansWholeAsync(cluster, rows, "after the recovery"));
+        await FolderContent.AssertEqualAsync(cluster.Stores, copies: 3);
+    }
+
+    [Fact]
     public async Task ThreeStores_TheDataHeals()
     {
         await using JudgedCluster judged = await JudgedCluster.StartAsync(keys: 6_000, valueBytes: 300);
@@ -102,6 +143,27 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
             judged.Store.LogLines(256 * 1024),
             line => line.Contains(message, StringComparison.Ordinal));
         await FolderContent.AssertEqualAsync(judged.Stores, copies: 3);
+    }
+
+    /// <summary>Changes a data block of each store's largest table, while no store runs.</summary>
+    private static async Task CorruptEveryStoreAsync(TestCluster cluster)
+    {
+        // A start makes tables of what the engine's log holds.
+        foreach (LocalStoreProcess store in cluster.Stores)
+        {
+            await store.KillAsync(CancellationToken.None);
+            await StartAsync(store);
+            await cluster.WaitReadyAsync();
+        }
+
+        await Task.WhenAll(cluster.Stores.Select(static store => store.KillAsync(CancellationToken.None)));
+        foreach (LocalStoreProcess store in cluster.Stores)
+        {
+            FileInfo[] tables = new DirectoryInfo(Path.Combine(store.DataFolder, "engine")).GetFiles("*.sst");
+            ChangeByte(tables.MaxBy(static file => file.Length)!.FullName, place: 0.4);
+        }
+
+        await Task.WhenAll(cluster.Stores.Select(StartAsync));
     }
 
     private static void ChangeByte(string path, double place)

@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json;
+using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
@@ -47,6 +49,42 @@ public sealed class HealthCommandTests
             StringComparison.Ordinal);
         Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "--store", "1")).ExitCode);
         Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "3")).ExitCode);
+    }
+
+    [Fact]
+    public async Task CorruptReplicas_AreNamed_AndDoNotCountForAStop()
+    {
+        _stores[2].Peers[1].Corrupt = true;
+
+        Assert.Equal(
+            (ExitCode.Unhealthy, "degraded", "replica-corrupt replicas-missing at-risk at-risk"), await CheckAsync());
+        Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "3")).ExitCode);
+
+        _stores[1].Peers[1].Corrupt = true;
+        _stores[3].Peers[1].Corrupt = true;
+        CtlResult check = await _ctl.RunAsync("cluster", "check", "-o", "table");
+
+        Assert.Contains("region 2 has corrupt data on every replica", check.Output, StringComparison.Ordinal);
+        Assert.Contains("kvctl unsafe recover --dry-run", check.Output, StringComparison.Ordinal);
+        Assert.Equal("unavailable", (await CheckAsync()).State);
+    }
+
+    [Theory]
+    [InlineData("k1", "k1\0", "at the key \"k1\"")]
+    [InlineData("k1", "k7\0", "between \"k1\" and \"k7\"")]
+    [InlineData("", "", "between its start and its end")]
+    public async Task CorruptKeysWithoutACopy_AreNamed(string start, string end, string named)
+    {
+        _stores[1].Peers[1].CorruptKeys = new CorruptKeys
+        {
+            StartKey = ByteString.CopyFrom(KeySpace.ToInternal(Encoding.UTF8.GetBytes(start))),
+            EndKey = ByteString.CopyFrom(KeySpace.EndToInternal(Encoding.UTF8.GetBytes(end))),
+        };
+
+        CtlResult check = await _ctl.RunAsync("cluster", "check", "-o", "table");
+
+        Assert.Contains($"region 2, on store 1, is corrupt {named}", check.Output, StringComparison.Ordinal);
+        Assert.Equal((ExitCode.Unhealthy, "unavailable", "data-corrupt"), await CheckAsync());
     }
 
     [Fact]

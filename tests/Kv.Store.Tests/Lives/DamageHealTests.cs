@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -60,6 +61,38 @@ public sealed class DamageHealTests
     }
 
     [Fact]
+    public void DataIsCorruptOnEveryReplica_AnUnsafeRecoveryKeepsTheRest()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = Fill(group);
+        ulong[] stores = [1, 2, 3];
+        Array.ForEach(stores, store => Damage(group, store, "a3", "a5"));
+        Array.ForEach(stores, store => group.Get(store, "a4", ReadMode.ReadIndex));
+        group.Pass(10_000);
+        Assert.All(stores, store => Assert.True(Survey(group, store).Peers.Single().Corrupt));
+
+        string? refusal = "no response";
+        group[leader].Store!.Recover(
+            new UnsafeRecoverRequest
+            {
+                RegionId = Left,
+                StartKey = ByteString.CopyFrom(KeySpace.SystemStart),
+                EndKey = ByteString.CopyFrom(KeySpace.UserEnd),
+            },
+            answer => refusal = answer);
+        group.Pass(10_000);
+
+        Assert.Null(refusal);
+        group.RoutesAsFounded = false;
+        Assert.Null(Put(group, leader, "a4", "restored").Error);
+        group[leader].Kill();
+        group[leader].Start();
+        group.Pass(5_000);
+        Assert.False(Survey(group, leader).Peers.Single().Corrupt);
+        Assert.Equal(("restored", "v7"), (Read(group, leader, "a4"), Read(group, leader, "a7")));
+    }
+
+    [Fact]
     public void EntriesBehindTheSnapshot_StayInTheLogOfWhoIsMadeAnew()
     {
         using var group = new StoreGroup(3);
@@ -84,6 +117,8 @@ public sealed class DamageHealTests
         group.Pass(100);
         Assert.Contains("corrupt", read.Error!.Message, StringComparison.Ordinal);
         Assert.Equal(1UL, read.Error.NotReady.DataDamaged.StoreId);
+        CorruptKeys named = Survey(group, 1).Peers.Single().CorruptKeys;
+        Assert.Equal(("\u0002a3", "\u0002a5\0"), (named.StartKey.ToStringUtf8(), named.EndKey.ToStringUtf8()));
         Assert.Equal("v7", Read(group, 1, "a7"));
         Assert.Null(Put(group, 1, "a8", "new").Error);
         group[1].Kill();
@@ -183,7 +218,7 @@ public sealed class DamageHealTests
 
     private static void Hold(StoreGroup group, ulong leader, string key)
     {
-        var session = Google.Protobuf.ByteString.CopyFrom(new byte[16]);
+        var session = ByteString.CopyFrom(new byte[16]);
         const ulong Stamp = 1_000_000_000;
         StoreGroup.Answer held = group.Ask(leader, new Request
         {
@@ -230,6 +265,14 @@ public sealed class DamageHealTests
             20_000);
         Assert.True(isHealed, $"store {store} is not made anew");
         group.Pass(500);
+    }
+
+    private static UnsafeSurveyResponse Survey(StoreGroup group, ulong store)
+    {
+        UnsafeSurveyResponse? survey = null;
+        group[store].Store!.Survey(told => survey = told);
+        group.Pass(100);
+        return survey!;
     }
 
     private static Dictionary<ulong, string> Stopped(StoreGroup group, ulong store)

@@ -112,6 +112,12 @@ public sealed class ViewPageOperation : ClientOperation
             return;
         }
 
+        if (response?.Error?.NotReady?.DataDamaged is { } damaged)
+        {
+            pump.Finish(this, new KvDataDamagedException(_lastError, damaged.StoreId));
+            return;
+        }
+
         // Another one is asked first next time, also by those who come later.
         bool isLost = response?.Error?.KindCase == RegionError.KindOneofCase.ViewLost;
         if (Part.Left.Remove(lane.StoreId) && !isLost)

@@ -51,7 +51,7 @@ export function table(label, columns, rows, empty = "None.") {
 /** @type {(state: string) => string} */
 export function toneOf(state) {
   if (["healthy", "up"].includes(state)) return "good";
-  if (["unavailable", "unreachable", "down", "error", "fatal"].includes(state)) return "bad";
+  if (["unavailable", "unreachable", "down", "corrupt", "error", "fatal"].includes(state)) return "bad";
   return ["info", "unknown"].includes(state) ? "" : "warn";
 }
 

@@ -58,6 +58,7 @@ internal sealed class Recoveries(LoopParts loop)
             }
         }
 
+        IReadOnlyList<Engine.TableDamage> corruptTables = loop.Context.Engine.DamagedTables;
         foreach (StorePeer peer in loop.Peers.All)
         {
             peer.Core.TryTermAt(peer.Core.LastIndex, out Term term);
@@ -73,6 +74,8 @@ internal sealed class Recoveries(LoopParts loop)
                 LeaderStoreId = peer.Handle.Leader.Store.Value,
                 Bytes = peer.Handle.EstimatedBytes,
                 Keys = peer.Handle.EstimatedKeys,
+                Corrupt = peer.Handle.Damage is not null,
+                CorruptKeys = DataDamage.KeysWithoutCopy(corruptTables, peer.Handle.Descriptor),
             });
         }
 
@@ -118,7 +121,7 @@ internal sealed class Recoveries(LoopParts loop)
             peer is null && stopped is { IsGoing: false }
                 ? request.LostStores.Select(WhyNotLost).FirstOrDefault(static why => why is not null)
             : peer is null || peer.IsGoing ? $"store {loop.Context.Id} has no living peer of region {region}"
-            : IsLed(peer) ? $"region {region} is led: it has lost no majority"
+            : peer.Handle.Damage is null && IsLed(peer) ? $"region {region} is led: it has lost no majority"
             : request.LostStores.Select(WhyNotLost).FirstOrDefault(static why => why is not null);
         if (refusal is not null)
         {
@@ -131,6 +134,7 @@ internal sealed class Recoveries(LoopParts loop)
         if (peer is not null)
         {
             loop.Life.Bury(peer, Errors.NotReady($"region {region} is being recovered"));
+            peer.Applier.KeepCorruptData();
         }
         else
         {
