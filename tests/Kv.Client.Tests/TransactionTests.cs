@@ -141,7 +141,8 @@ public sealed class TransactionTests
         while (!commit.IsCompleted)
         {
             (string address, Request request) = rig.ExpectAnySoon();
-            Assert.False(request.Step.Kind == StepKind.Decide && request.Step.Identity.Equals(whole.Step.Identity));
+            bool isSameAttempt = request.Step.Identity?.Sequence == whole.Step.Identity.Sequence;
+            Assert.False(request.Step.Kind == StepKind.Decide && isSameAttempt);
             rig.Reply(address, request.Step.Kind == StepKind.Ask
                 ? Aborted(rig, request)
                 : new Response { Id = request.Id, RegionTime = rig.RegionTime, Write = new WriteResult() });

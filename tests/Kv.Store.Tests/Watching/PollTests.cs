@@ -1,5 +1,8 @@
+using Google.Protobuf;
 using Kv.Protocol.V1;
+using Kv.Store.Meta;
 using Kv.Store.Tests.Loops;
+using Kv.Store.Watching;
 
 namespace Kv.Store.Tests.Watching;
 
@@ -7,8 +10,8 @@ namespace Kv.Store.Tests.Watching;
 public sealed class PollTests : IDisposable
 {
     private readonly StoreGroup _group = new(3);
-    private readonly ulong _leader;
     private readonly ulong _start;
+    private ulong _leader;
 
     public PollTests()
     {
@@ -71,6 +74,54 @@ public sealed class PollTests : IDisposable
         _group.Isolate(_leader);
 
         Assert.NotNull(Await(Poll(_start + ahead, sync, waitMs: 0)).Error);
+    }
+
+    [Fact]
+    public void Delete_FollowedByASequenceOfItsKey_IsStillReportedAfterARestart()
+    {
+        ulong put = Await(_group.Put(_leader, "a", "1")).Write.Revision;
+        Write(new Mutation { Kind = MutationKind.Delete });
+        Write(new Mutation { Kind = MutationKind.Sequence, Number = 1 });
+        _group.Pass(3_000);
+        for (ulong store = 1; store <= 3; store++)
+        {
+            _group[store].Kill();
+            _group[store].Start();
+        }
+
+        _leader = _group.AwaitLeader();
+
+        Assert.Equal(ChangeKind.Delete, Assert.Single(Await(Poll(put, sync: true)).Changes.Changes).Kind);
+    }
+
+    /// <summary>The transaction may be acknowledged already, so the watch must not start before its change.</summary>
+    [Fact]
+    public void FirstPoll_OfAKeyWithAnIntent_WaitsForIt()
+    {
+        const ulong Stamp = 86_400_000_000 + 1_000_000_000;
+        var session = ByteString.CopyFrom(new byte[16]);
+        var hold = new TransactionStep
+        {
+            Identity = new WriteIdentity { Session = session, Sequence = 1, Stamp = Stamp },
+            Transaction = new TransactionId { Session = session, Sequence = 2, Stamp = Stamp },
+            Key = StoreGroup.KeyOf("x"),
+            PatienceMs = 60_000,
+            Mutations = { new Mutation { Key = StoreGroup.KeyOf("a"), Value = StoreGroup.KeyOf("new") } },
+        };
+        Assert.Null(Await(_group.Ask(_leader, new Request { Version = 1, Step = hold })).Error);
+
+        Assert.NotNull(Await(Poll(_start, sync: true, waitMs: 0)).Error);
+    }
+
+    [Fact]
+    public void MergedRegion_RemembersDeletesOnlyAboveTheHigherFloor()
+    {
+        var state = new AppliedState(default, default, Revision: 90, RegionTime: 0, Floor: 0);
+        AppliedState low = state with { Kept = new KeptChanges(Until: 5, Floor: 10) };
+        AppliedState high = state with { Kept = new KeptChanges(Until: 3, Floor: 40) };
+
+        Assert.Equal(new KeptChanges(Until: 5, Floor: 40), KeptChanges.Merged(low, high));
+        Assert.Equal(new KeptChanges(Until: 5, Floor: 90), KeptChanges.Merged(state, low));
     }
 
     private ulong Write(Mutation mutation)
