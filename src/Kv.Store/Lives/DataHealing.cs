@@ -70,7 +70,7 @@ internal sealed class DataHealing(LoopParts loop)
         if (table.Family == ColumnFamily.Meta)
         {
             // What this store knows of all its peers lies there; a start mends it before anyone relies on it.
-            MetaRescue.Suspect(loop.Context.Engine);
+            MetaRescue.Suspect(loop.Context.Engine, table.File);
             throw new EngineDamagedException(
                 $"table {table.File} of meta is corrupt ({table.Reason}): the next start repairs it", table);
         }

@@ -28,7 +28,8 @@ public static class MetaRescue
     /// </summary>
     public static string? Run(IEngine engine)
     {
-        if (engine.Get(ColumnFamily.Meta, MetaKeys.Suspicion) is null && CanStart(engine))
+        byte[]? suspicion = engine.Get(ColumnFamily.Meta, MetaKeys.Suspicion);
+        if (suspicion is null && CanStart(engine))
         {
             return null;
         }
@@ -73,13 +74,14 @@ public static class MetaRescue
         }
 
         engine.Write(batch, sync: true);
-        foreach (TableDamage table in engine.DamagedTables.Where(static table => table.Family == ColumnFamily.Meta))
-        {
-            engine.DropTable(table);
-        }
+        DropCorruptTables(engine, suspicion);
 
         // Once more: what lies between the keys of a table that went means nothing.
+        batch.Delete(ColumnFamily.Meta, MetaKeys.Suspicion);
         engine.Write(batch, sync: true);
+
+        // The store's identity must not be in the write-ahead log alone, on a disk that has just proved to be bad.
+        engine.Flush();
         return told;
     }
 
@@ -94,12 +96,27 @@ public static class MetaRescue
         engine.Write(batch, sync: true);
     }
 
-    /// <summary>The next start looks for damage and mends it. Synced.</summary>
-    internal static void Suspect(IEngine engine)
+    /// <summary>The next start rewrites meta without this table. Synced.</summary>
+    internal static void Suspect(IEngine engine, string table)
     {
         using IEngineBatch batch = engine.NewBatch();
-        batch.Put(ColumnFamily.Meta, MetaKeys.Suspicion, []);
+        batch.Put(ColumnFamily.Meta, MetaKeys.Suspicion, Encoding.UTF8.GetBytes(table));
         engine.Write(batch, sync: true);
+    }
+
+    private static void DropCorruptTables(IEngine engine, byte[]? suspicion)
+    {
+        foreach (TableDamage table in engine.DamagedTables.Where(static table => table.Family == ColumnFamily.Meta))
+        {
+            engine.DropTable(table);
+        }
+
+        // No read meets a corrupt block whose rows are all overwritten, but the next compaction would.
+        if (suspicion is { Length: > 0 })
+        {
+            string file = Encoding.UTF8.GetString(suspicion);
+            engine.DropTable(new TableDamage(ColumnFamily.Meta, file, [], [], "found corrupt before the start"));
+        }
     }
 
     /// <summary>All but the outcomes can be read: those are many, and no start needs them.</summary>

@@ -65,7 +65,7 @@ internal static class MetaKeys
     /// <summary>'T': the newest moment at which engine and log named each other (Tick law).</summary>
     public static byte[] Tick => [(byte)'T'];
 
-    /// <summary>'N': a table of meta is damaged; the next start mends it.</summary>
+    /// <summary>'N': the name of a corrupt table of meta, or nothing; the next start repairs meta.</summary>
     public static byte[] Suspicion => [(byte)'N'];
 
     /// <summary>'M': rows of meta were lost that peers rest on, and which.</summary>

@@ -53,6 +53,27 @@ public sealed class MetaRescueTests
         Assert.NotNull(Quarantine.ReasonOf(group[3].Engine, new RegionId(3)));
     }
 
+    /// <summary>A compaction finds such a table, and would end the store again after every start.</summary>
+    [Fact]
+    public void CorruptTable_ThatNoReadMeets_IsRemovedByOneStart()
+    {
+        using var group = new StoreGroup(3);
+        Fill(group);
+        group[3].Kill();
+        group[3].EngineDisk.Damage(ColumnFamily.Meta, "z"u8, "z"u8);
+        using (MemoryEngine engine = MemoryEngine.Open(group[3].EngineDisk))
+        {
+            var met = Assert.Throws<EngineDamagedException>(() => engine.Get(ColumnFamily.Meta, "z"u8));
+            MetaRescue.Suspect(engine, met.Table!.File);
+        }
+
+        using MemoryEngine started = MemoryEngine.Open(group[3].EngineDisk);
+
+        Assert.NotNull(MetaRescue.Run(started));
+        Assert.Null(started.Get(ColumnFamily.Meta, "z"u8));
+        Assert.Null(MetaRescue.Run(started));
+    }
+
     [Fact]
     public void Identity_IsDamaged_NothingIsGuessed()
     {
@@ -102,7 +123,7 @@ public sealed class MetaRescueTests
         string? told;
         using (MemoryEngine engine = MemoryEngine.Open(group[store].EngineDisk))
         {
-            MetaRescue.Suspect(engine);
+            MetaRescue.Suspect(engine, table: "");
             told = MetaRescue.Run(engine);
             Assert.Empty(engine.DamagedTables);
         }
