@@ -5,7 +5,15 @@ namespace Kv.Protocol;
 /// <param name="Version">Raised by every split and merge.</param>
 public readonly record struct Epoch(ulong ConfVersion, ulong Version)
 {
+    /// <summary>
+    /// An unsafe recovery raises the membership's version by this, far above what the lost voters can have reached.
+    /// </summary>
+    public const ulong RecoveryStep = 1 << 20;
+
     public static readonly Epoch First = new(1, 1);
+
+    /// <summary>Whether an unsafe recovery lies between this one and <paramref name="later"/>.</summary>
+    public bool IsBeforeRecoveryOf(Epoch later) => ConfVersion / RecoveryStep < later.ConfVersion / RecoveryStep;
 
     /// <summary>
     /// Whether this one can only have come after <paramref name="other"/>: no part lower, one part higher.

@@ -124,6 +124,27 @@ public class RegionMapTests
         return after;
     }
 
+    [Fact]
+    public void RecoveredRegion_KeepsItsLeader_WhateverTermItsOldReplicasReach()
+    {
+        var map = new RegionMap();
+        RegionReport old = Report(10, 'a', 'z', version: 1);
+        old.Term = 50;
+        old.Leads = true;
+        old.LeaderPeerId = old.Region.Peers[1].Id;
+        RegionReport recovered = Report(10, 'a', 'z', version: 1, confVersion: 1 + Protocol.Epoch.RecoveryStep);
+        recovered.Term = 9;
+        recovered.Leads = true;
+
+        map.Apply(new StoreId(2), old);
+        map.Apply(new StoreId(1), recovered);
+        old.Term++;
+        map.Apply(new StoreId(2), old);
+
+        RegionEntry region = map.Find(new RegionId(10))!;
+        Assert.Equal((new StoreId(1), 9UL), (region.LeaderStore, region.Term));
+    }
+
     private static List<RegionReport> Shuffle(List<RegionReport> regions, DeterministicRandom random)
     {
         var shuffled = new List<RegionReport>(regions);

@@ -1,7 +1,6 @@
 // Owns the map from keys to regions, built from the stores' reports alone (System region law).
-// Invariants: ranges of entries never overlap; per region neither epoch nor term ever goes back (an older epoch never
-// overwrites a newer one); of two overlapping regions the one with the higher Version stays, since splits and merges
-// raise it.
+// Invariants: ranges of entries never overlap; per region the epoch never goes back, and the term only with an unsafe
+// recovery; of two overlapping regions the one with the higher Version stays, since splits and merges raise it.
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
@@ -115,7 +114,9 @@ internal sealed class RegionMap
 
             changed = TakeDescriptor(descriptor, now);
             entry = Find(descriptor.Id);
-            if (entry is null)
+
+            // The replicas that a recovery has left behind may still elect a leader among themselves.
+            if (entry is null || descriptor.Epoch.IsBeforeRecoveryOf(entry.Descriptor.Epoch))
             {
                 return changed;
             }
@@ -199,6 +200,12 @@ internal sealed class RegionMap
         }
         else
         {
+            if (known.Descriptor.Epoch.IsBeforeRecoveryOf(descriptor.Epoch))
+            {
+                SetLeader(known, default);
+                known.SetTerm(0);
+            }
+
             CountIn(known, -1);
             _byStart.Remove(new Position(known.Descriptor.Start, null));
             known.SetDescriptor(descriptor, now);

@@ -90,7 +90,7 @@ internal sealed partial class RegionApplier
 
         bool isWhole = region.Start.AsSpan().SequenceEqual(from) && region.End.AsSpan().SequenceEqual(to);
         var epoch = new Epoch(
-            region.Epoch.ConfVersion + Recoveries.ConfStep, region.Epoch.Version + (isWhole ? 0UL : 1UL));
+            region.Epoch.ConfVersion + Epoch.RecoveryStep, region.Epoch.Version + (isWhole ? 0UL : 1UL));
         PeerDescriptor self = region.PeerOf(Handle.Self)!.Value with { Role = Kv.Protocol.V1.PeerRole.Voter };
         var next = new RegionDescriptor(region.Id, from, to, epoch, [self]);
 

@@ -39,7 +39,7 @@ internal static class StrayData
         }
 
         PeerRecord[] records = [.. StoreMeta.ReadRegions(engine)];
-        if (records.Any(static one => one.Descriptor.Epoch.ConfVersion >= Recoveries.ConfStep))
+        if (records.Any(static one => one.Descriptor.Epoch.ConfVersion >= Protocol.Epoch.RecoveryStep))
         {
             return 0;
         }

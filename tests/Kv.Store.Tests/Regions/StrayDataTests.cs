@@ -4,7 +4,6 @@ using Kv.Engine;
 using Kv.Engine.Memory;
 using Kv.Protocol;
 using Kv.Protocol.V1;
-using Kv.Store.Changes;
 using Kv.Store.Lives;
 using Kv.Store.Meta;
 using Kv.Testing.Files;
@@ -53,7 +52,7 @@ public class StrayDataTests
         {
             Region(
                 batch, 10, "a", "c", isGone ? PeerLife.Tombstone : PeerLife.Live,
-                conf: 3 + ((ulong)recoveries * Recoveries.ConfStep));
+                conf: 3 + ((ulong)recoveries * Epoch.RecoveryStep));
             Region(batch, 11, "c", "f", PeerLife.Live);
             batch.Put(ColumnFamily.Data, Key("x"), [1]);
             engine.Write(batch, sync: true);

@@ -15,11 +15,6 @@ namespace Kv.Store.Changes;
 internal sealed class Recoveries(LoopParts loop)
 {
     /// <summary>
-    /// A recovery raises the membership's version by this, far above what the lost voters can have reached.
-    /// </summary>
-    public const ulong ConfStep = 1 << 20;
-
-    /// <summary>
     /// With fewer voters a recovered region does not send the peers from before away: they are copies.
     /// </summary>
     private const int SafeVoters = 3;
@@ -259,6 +254,6 @@ internal sealed class Recoveries(LoopParts loop)
 
     /// <summary>Whether the peer is a copy from before a recovery, which may still be needed.</summary>
     public static bool IsSpareCopy(RegionDescriptor region, ulong confVersion) =>
-        region.Epoch.ConfVersion >= confVersion + ConfStep
+        region.Epoch.ConfVersion >= confVersion + Epoch.RecoveryStep
         && region.Peers.Count(static peer => peer.Role == PeerRole.Voter) < SafeVoters;
 }
