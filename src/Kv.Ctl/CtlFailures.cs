@@ -39,8 +39,22 @@ internal static class CtlFailures
     };
 
     /// <summary>The same for a cluster that did not answer in time, with the advice that its stores lead to.</summary>
-    public static CtlException Explain(Exception cause, ClusterSurvey survey) =>
-        LostMajority.Judge([.. survey.Answers]) is { } lost ? Explain(cause, lost) : Explain(cause);
+    public static CtlException Explain(Exception cause, ClusterSurvey survey)
+    {
+        if (LostMajority.Judge([.. survey.Answers]) is { } lost)
+        {
+            return Explain(cause, lost);
+        }
+
+        if (survey.Regions.FirstOrDefault(static region => region.IsAllCorrupt) is { } corrupt)
+        {
+            string advice =
+                $"region {corrupt.Descriptor.Id} has corrupt data on every replica: see 'kvctl cluster check'";
+            return CtlException.Failure(With(cause.Message, advice), cause);
+        }
+
+        return Explain(cause);
+    }
 
     /// <summary>The same when stores say that the system region has lost its majority: no waiting helps.</summary>
     public static CtlException Explain(Exception cause, LostMajority lost)

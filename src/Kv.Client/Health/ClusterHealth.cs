@@ -96,11 +96,12 @@ internal sealed class ClusterHealth
                     Severity.Critical,
                     "data-corrupt",
                     $"the only replica of region {peer.Region.Id}, on store {id}, is corrupt {Where(peer.CorruptKeys)}",
-                    "restore these keys from a backup",
+                    "restore a backup into a store with an empty data directory; the other keys can be exported first",
                     id);
             }
 
-            SurveyedRegion[] healing = [.. _survey.Regions.Where(region => region.IsCorruptOn(id))];
+            SurveyedRegion[] healing =
+                [.. _survey.Regions.Where(region => region.IsCorruptOn(id) && !region.IsAllCorrupt)];
             if (healing.Length > 0)
             {
                 yield return new Finding(

@@ -81,6 +81,14 @@ internal static class UnsafeCommands
         }
 
         context.Print(AdminReports.Recovered(done, plan.Holes, isDone));
+        if (done.Where(static step => step.IsStoppedCopy).ToArray() is { Length: > 0 } doubtful)
+        {
+            context.Warn(
+                $"no intact replica is left of the regions {string.Join(", ", doubtful.Select(static s => s.RegionId))}"
+                    + ": after the recovery any of their keys may be missing or outdated, even all of them. Restore "
+                    + "their ranges from a backup");
+        }
+
         if (isDone && plan.Steps.Count > 0)
         {
             throw CtlException.Failure(

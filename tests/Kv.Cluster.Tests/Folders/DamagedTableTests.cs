@@ -82,8 +82,14 @@ public sealed class DamagedTableTests(ITestOutputHelper output)
             return check.Contains("corrupt data on every replica", StringComparison.Ordinal) ? null : check;
         });
 
-        (await Kvctl.RunAsync(cluster.Seeds, "unsafe", "recover", "--yes")).Succeeded();
+        KvctlResult get = await Kvctl.RunAsync(cluster.Seeds, "get", "k000001", "--timeout", "2s");
+        Assert.Contains("corrupt data on every replica", get.Error, StringComparison.Ordinal);
 
+        // The replicas still commit a split, which only the recovered one will apply.
+        await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "k007000", "--timeout", "5s");
+        KvctlResult recovery = await Kvctl.RunAsync(cluster.Seeds, "unsafe", "recover", "--yes");
+
+        Assert.Contains("Restore their ranges from a backup", recovery.Error, StringComparison.Ordinal);
         await Wait.UntilAsync(async () =>
         {
             KvctlResult check = await Kvctl.RunAsync(cluster.Seeds, "cluster", "check", "-o", "table");
