@@ -125,7 +125,7 @@ public class RegionMapTests
     }
 
     [Fact]
-    public void RecoveredRegion_KeepsItsLeader_WhateverTermItsOldReplicasReach()
+    public void RecoveredRegion_KeepsItsLeader_WhateverTermItsOldPeersReach()
     {
         var map = new RegionMap();
         RegionReport old = Report(10, 'a', 'z', version: 1);

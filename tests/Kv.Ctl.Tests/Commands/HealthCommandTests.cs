@@ -52,7 +52,7 @@ public sealed class HealthCommandTests
     }
 
     [Fact]
-    public async Task CorruptReplicas_AreNamed_AndDoNotCountForAStop()
+    public async Task CorruptPeers_AreNamed_AndDoNotCountForAStop()
     {
         _stores[2].Peers[1].Corrupt = true;
 

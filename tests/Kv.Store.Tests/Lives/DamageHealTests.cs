@@ -61,7 +61,7 @@ public sealed class DamageHealTests
     }
 
     [Fact]
-    public void DataIsCorruptOnEveryReplica_AnUnsafeRecoveryKeepsTheRest()
+    public void DataIsCorruptOnEveryPeer_AnUnsafeRecoveryKeepsTheRest()
     {
         using var group = new StoreGroup(3);
         ulong leader = Fill(group);
