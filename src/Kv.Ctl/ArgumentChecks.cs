@@ -40,7 +40,29 @@ internal static partial class ArgumentChecks
             }
         }
 
-        return null;
+        return FindUrl(parsed.RootCommandResult) is { } url
+            ? $"'{url}' is a URL, and kvctl reads and writes only local files; give a path, and copy the files with "
+                + $"another tool, such as restic. For a directory of that name, write ./{url}"
+            : null;
+    }
+
+    /// <summary>The first argument that stands for a file or a directory, and is a URL.</summary>
+    private static string? FindUrl(SymbolResult result)
+    {
+        if (result is CommandResult command)
+        {
+            return command.Children.Select(FindUrl).FirstOrDefault(static url => url is not null);
+        }
+
+        string? valueName = result switch
+        {
+            ArgumentResult argument => argument.Argument.Name,
+            OptionResult option => option.Option.HelpName,
+            _ => null,
+        };
+        return valueName is "file" or "folder" or "path" or "checkpoint"
+            ? result.Tokens.Select(static token => token.Value).FirstOrDefault(UrlShape().IsMatch)
+            : null;
     }
 
     /// <summary>Negative numbers and values such as <c>-Xmx2g</c> are not.</summary>
@@ -49,6 +71,10 @@ internal static partial class ArgumentChecks
 
     private static bool HasOption(Command command, string name) =>
         command.Options.Any(option => option.Name == name) || command.Subcommands.Any(one => HasOption(one, name));
+
+    // Restic puts the kind of repository first, as in s3:https://host/bucket.
+    [GeneratedRegex(@"^([A-Za-z][A-Za-z0-9+.-]+:){1,2}//")]
+    private static partial Regex UrlShape();
 
     // Word processors and chats turn two hyphens into a dash.
     [GeneratedRegex(@"^(-[A-Za-z]|(--|[\u2013\u2014])[A-Za-z][\w-]*(=\S*)?)$")]

@@ -138,7 +138,12 @@ internal static class AccessCommands
     private static Command BuildRecover(CommandRunner runner)
     {
         var name = new Argument<string>("user") { Description = "A new or existing user." };
-        var data = new Option<string>("--data") { Description = "A running store's data directory.", Required = true };
+        var data = new Option<string>("--data")
+        {
+            Description = "A running store's data directory.",
+            HelpName = "folder",
+            Required = true,
+        };
         var command = new Command("recover", "Makes a user an administrator after a lock-out, and prints a new token.")
         {
             name, data,
