@@ -33,6 +33,7 @@ overload    |                      |         | *.AllFloods_*                    
 partitions  | KV_TEST_PARTITIONS   | 5       | *.PartitionTests.*                      | rounds of each network fault; needs root and nftables
 pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                          | failovers of each kind
 placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedLoad_*  | MiB in 200 moving regions
+points      | KV_TEST_POINTS       | 50      | *.RestorePoints_Under*                  | restore points under faults
 power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                       | power cuts on ext4; needs root
 recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions

@@ -29,6 +29,8 @@ internal static class CtlFailures
                 cause.Message,
                 $"'kvctl cluster check' names the keys; or stop store {damaged.StoreId} and see 'kvctl debug verify'"),
             cause),
+        Backup.DamagedBackupException => new CtlException(
+            ExitCode.Damaged, $"the backup is corrupt: {cause.Message}", cause),
         KvException => CtlException.Failure(cause.Message, cause),
         OperationCanceledException => new CtlException(ExitCode.Interrupted, "stopped before it was done", cause),
         Playground.LocalClusterException => CtlException.Failure(cause.Message, cause),

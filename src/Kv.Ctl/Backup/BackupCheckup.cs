@@ -1,42 +1,63 @@
+using System.Collections.Concurrent;
 using Kv.Client;
 using Kv.Ctl.Transfer;
 
 namespace Kv.Ctl.Backup;
 
-/// <summary>Reads a whole backup against its checksums and counts.</summary>
+/// <summary>What reading a backup has found.</summary>
+/// <param name="Damage">One entry for each corrupt file; empty = none is.</param>
+/// <param name="SequenceCount">The sequences among the rows that were read.</param>
+internal sealed record CheckupResult(IReadOnlyList<DamagedBackupException> Damage, long SequenceCount);
+
+/// <summary>Reads a backup against its checksums, counts and digests, a region for each core at a time.</summary>
 internal static class BackupCheckup
 {
-    /// <summary>What is damaged, one for each file; empty = nothing.</summary>
-    public static IReadOnlyList<DamagedBackupException> Run(
-        FinishedBackup backup, TransferCounters counters, CancellationToken cancellationToken)
+    /// <summary>Checks the regions that have keys in the range, each as a whole.</summary>
+    public static async Task<CheckupResult> RunAsync(
+        FinishedBackup backup, KvRange range, TransferCounters counters, CancellationToken cancellationToken)
     {
-        var damage = new List<DamagedBackupException>();
-        counters.SetEnd(backup.Manifest.Bytes);
-        long done = 0;
-        foreach (BackupRegion region in backup.Manifest.Regions)
+        BackupRegion[] regions = [.. backup.RegionsIn(range)];
+        counters.SetEnd(regions.Sum(static region => region.WholeBytes));
+        var damage = new ConcurrentDictionary<string, DamagedBackupException>(StringComparer.Ordinal);
+        long sequenceCount = 0;
+        await Parallel.ForEachAsync(regions, cancellationToken, async (region, token) =>
         {
             try
             {
-                foreach (IReadOnlyList<KvViewRow> rows in backup.ReadBlocks(region))
-                {
-                    cancellationToken.ThrowIfCancellationRequested();
-                    foreach (KvViewRow row in rows)
-                    {
-                        counters.AddRow(RowCodec.BytesOf(row));
-                    }
-
-                    counters.MoveTo(counters.Bytes);
-                }
+                Interlocked.Add(ref sequenceCount, await CheckAsync(backup, region, counters, token));
             }
             catch (DamagedBackupException e)
             {
-                damage.Add(e);
+                damage.TryAdd(e.File, e);
             }
+        });
+        return new CheckupResult(
+            [.. damage.Values.OrderBy(static one => one.File, StringComparer.Ordinal)], sequenceCount);
+    }
 
-            done += region.Bytes;
-            counters.MoveTo(done);
+    /// <summary>Returns the number of the region's sequences.</summary>
+    private static async Task<long> CheckAsync(
+        FinishedBackup backup, BackupRegion region, TransferCounters counters, CancellationToken cancellationToken)
+    {
+        RowDigest? digest = region.Whole is null ? null : new RowDigest();
+        long sequenceCount = 0;
+        await foreach (KvViewRow row in backup.ReadRangeAsync(region.Range))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            digest?.Add(row);
+            sequenceCount += row.Sequence is null ? 0 : 1;
+            counters.AddRow(RowCodec.BytesOf(row));
+            counters.Advance(RowCodec.BytesOf(row));
         }
 
-        return damage;
+        if (digest?.Summary != region.Whole)
+        {
+            throw new DamagedBackupException(
+                BackupFormat.FileName(region.Number),
+                $"the file and the base are intact, but together they give {digest!.Summary.RowCount} rows that are "
+                    + $"not the {region.Whole!.RowCount} rows which the cluster held");
+        }
+
+        return sequenceCount;
     }
 }

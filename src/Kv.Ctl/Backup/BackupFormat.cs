@@ -6,8 +6,11 @@ namespace Kv.Ctl.Backup;
 /// <summary>What readers and writers of a backup agree on; described in docs/backup-format.md.</summary>
 internal static class BackupFormat
 {
-    /// <summary>A greater one is refused by name.</summary>
+    /// <summary>Of a full backup, which earlier releases can restore, and of every file of rows.</summary>
     public const int Version = 1;
+
+    /// <summary>Of a manifest that names a base or a range. A greater one is rejected.</summary>
+    public const int PartVersion = 2;
 
     /// <summary>Written last: with it the backup is whole.</summary>
     public const string ManifestName = "manifest.json";

@@ -1,3 +1,4 @@
+using Kv.Client;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Backup;
@@ -11,7 +12,9 @@ internal sealed record BackupManifest
     /// <summary>The cluster that it is of.</summary>
     public required ulong ClusterId { get; init; }
 
-    /// <summary>When it was begun, by the clock of whoever made it.</summary>
+    /// <summary>
+    /// By kvctl's clock, when its view had opened. For a backup by regions, or of 0.3.0 or earlier, when it was begun.
+    /// </summary>
     public required DateTimeOffset Time { get; init; }
 
     /// <summary>Whether all regions are of one moment; else each is of one of its own.</summary>
@@ -32,7 +35,33 @@ internal sealed record BackupManifest
     /// <summary>The cluster was in access mode on.</summary>
     public bool IsClosed { get; init; }
 
-    public long RowCount => Regions.Sum(static region => region.RowCount);
+    /// <summary>The full backup whose changes it holds; null = it is not a differential.</summary>
+    public BackupBase? Base { get; init; }
 
-    public long Bytes => Regions.Sum(static region => region.Bytes);
+    /// <summary>The keys that were saved before a range delete; null = it covers the whole cluster.</summary>
+    public KvRange? Range { get; init; }
+
+    /// <summary>Of the text that it was read from; 0 = it was not read.</summary>
+    public uint Checksum { get; init; }
+
+    /// <summary>Of the cluster's rows, also of those that only the base holds.</summary>
+    public long RowCount => Regions.Sum(static region => region.Whole?.RowCount ?? region.RowCount);
+
+    public long Bytes => Regions.Sum(static region => region.WholeBytes);
+
+    public long FileBytes => Regions.Sum(static region => region.FileBytes);
+
+    /// <summary>Whether it shows the whole cluster at one moment.</summary>
+    public bool IsRestorePoint => IsOneMoment && Range is null;
+
+    /// <summary>The backup holds no write that was made after this time.</summary>
+    public DateTimeOffset PointTime => Regions.Select(static region => region.Time).Append(Time).Max();
+
+    public string Kind => this switch
+    {
+        { Base: not null } => "differential",
+        { Range: not null } => "range",
+        { IsOneMoment: false } => "per-region",
+        _ => "full",
+    };
 }

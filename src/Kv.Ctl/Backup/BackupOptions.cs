@@ -10,6 +10,9 @@ internal sealed record BackupOptions
     /// <summary>Each region is copied as it is at a moment of its own; writers do not pause for that.</summary>
     public bool IsPerRegion { get; init; }
 
+    /// <summary>The full backup whose rows are left out where they are unchanged; null = none is.</summary>
+    public FinishedBackup? Base { get; init; }
+
     /// <summary>Most key and value bytes to read in a second; 0 = no limit.</summary>
     public long BytesPerSecond { get; init; }
 }

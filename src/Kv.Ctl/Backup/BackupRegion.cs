@@ -1,3 +1,5 @@
+using Kv.Client;
+
 namespace Kv.Ctl.Backup;
 
 /// <summary>A region in a backup: its range, the moment that its rows are of, and what its file holds.</summary>
@@ -28,4 +30,11 @@ internal sealed record BackupRegion
     /// <summary>Of the file's last block, and so of all before it: each block's checksum begins with the one before.
     /// </summary>
     public uint Checksum { get; init; }
+
+    /// <summary>In a differential, the rows that the file and the base give together; null in other backups.</summary>
+    public RowSummary? Whole { get; init; }
+
+    public long WholeBytes => Whole?.Bytes ?? Bytes;
+
+    public KvRange Range => new(Start, End);
 }

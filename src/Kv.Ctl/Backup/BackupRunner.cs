@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using Kv.Base;
 using Kv.Client;
-using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
-using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Backup;
 
@@ -15,40 +13,39 @@ namespace Kv.Ctl.Backup;
 /// that was interrupted begins anew, since nobody keeps that moment for it; one by regions goes on. One run each.
 /// </summary>
 internal sealed class BackupRunner(
-    IKvData data, KvAdmin admin, BackupOptions options, TransferCounters counters, TextWriter messages)
+    IKvData data, BackupOptions options, TransferCounters counters, TextWriter messages, TimeProvider clock)
 {
     /// <summary>
     /// How often the same range is copied from its beginning: a view is lost when all stores that have it restart.
     /// </summary>
     private const int AttemptsMax = 5;
 
-    /// <summary>Rows wait for the rate limit when they have so many bytes together.</summary>
-    private const int BytesPerWait = 64 * 1024;
-
     /// <summary>How often a copy by regions notes what is finished.</summary>
     private static readonly TimeSpan KeepInterval = TimeSpan.FromSeconds(10);
 
-    private readonly TimeProvider _clock = TimeProvider.System;
-    private readonly RateLimit _rate = new(options.BytesPerSecond, TimeProvider.System);
+    private readonly RateLimit _rate = new(options.BytesPerSecond, clock);
     private readonly Lock _lock = new();
     private readonly List<BackupRegion> _finished = [];
     private int _nextNumber;
     private long _keptAt;
+    private DateTimeOffset _openedAt;
 
-    /// <exception cref="CtlException">The folder holds something else, or the cluster is half restored.</exception>
-    public async Task<BackupManifest> RunAsync(CancellationToken cancellationToken)
+    /// <param name="described">What the manifest says beside the regions and the base.</param>
+    /// <param name="cancellationToken">Ends the backup.</param>
+    /// <exception cref="CtlException">The folder holds something else.</exception>
+    public async Task<BackupManifest> RunAsync(BackupManifest described, CancellationToken cancellationToken)
     {
-        BackupManifest? left = BackupFolder.FindUnfinished(options.Folder);
-        await RestoreMark.RequireNoneAsync(data.Client, cancellationToken);
-        BackupManifest manifest = GoOn(left, await DescribeAsync(cancellationToken));
+        BackupManifest manifest = GoOn(
+            BackupFolder.FindUnfinished(options.Folder),
+            described with { IsOneMoment = !options.IsPerRegion, Base = BaseOf(described) });
         _finished.AddRange(manifest.Regions);
         _nextNumber = _finished.Select(static region => region.Number + 1).DefaultIfEmpty(0).Max();
-        _keptAt = _clock.GetTimestamp();
+        _keptAt = clock.GetTimestamp();
         using var writer = BackupWriter.Begin(new PosixFileSystem(), options.Folder, manifest);
         try
         {
             await Parallel.ForEachAsync(
-                await PlanAsync(cancellationToken),
+                await PlanAsync(manifest.Range ?? KvRange.All, cancellationToken),
                 new ParallelOptions
                 {
                     MaxDegreeOfParallelism = options.Concurrency,
@@ -62,7 +59,7 @@ internal sealed class BackupRunner(
             throw;
         }
 
-        manifest = With(manifest, _finished);
+        manifest = With(manifest, _finished) with { Time = options.IsPerRegion ? manifest.Time : _openedAt };
         writer.Finish(manifest);
         return manifest;
     }
@@ -72,27 +69,22 @@ internal sealed class BackupRunner(
         Regions = [.. regions.OrderBy(static region => region.Start, KeyOrder.Instance)],
     };
 
-    private async Task<BackupManifest> DescribeAsync(CancellationToken cancellationToken)
+    private BackupBase? BaseOf(BackupManifest described)
     {
-        ConfigShowResponse settings = await admin.ConfigShowAsync(history: false, cancellationToken);
-        counters.SetEnd((long)(await admin.RegionsAsync(cancellationToken))
-            .Where(static region => !region.System).Aggregate(0UL, static (sum, region) => sum + region.Bytes));
-        ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
-        AccessPolicy? policy =
-            status.PolicyVersion == 0 ? null : (await admin.GetPolicyAsync(new(), cancellationToken)).Policy;
-        return new BackupManifest
+        if (options.Base is not { } full)
         {
-            Id = Guid.NewGuid(),
-            ClusterId = status.ClusterId,
-            Access = policy is null ? null : Access.PolicyFile.Write(policy),
-            IsClosed = policy?.Mode == AccessMode.On,
-            Time = _clock.GetUtcNow(),
-            IsOneMoment = !options.IsPerRegion,
-            Settings = settings.Values.Where(static value => value.Set)
-                .ToDictionary(static value => value.Name, static value => value.Value),
-            Rules = (await admin.GetRulesAsync(check: false, cancellationToken)).Rules,
-            Regions = [],
-        };
+            return null;
+        }
+
+        if (full.Manifest.ClusterId != described.ClusterId)
+        {
+            throw CtlException.Failure(
+                $"{full.Folder} is a backup of cluster {new ClusterId(full.Manifest.ClusterId)}, and this is cluster "
+                    + $"{new ClusterId(described.ClusterId)}; take a full backup first");
+        }
+
+        return new BackupBase(
+            full.Manifest.Id, full.Manifest.Checksum, Path.GetRelativePath(options.Folder, full.Folder));
     }
 
     private BackupManifest GoOn(BackupManifest? left, BackupManifest now)
@@ -122,11 +114,11 @@ internal sealed class BackupRunner(
     }
 
     /// <summary>The ranges to copy, each from a view of its own.</summary>
-    private async Task<IReadOnlyList<ScanRange>> PlanAsync(CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<ScanRange>> PlanAsync(KvRange all, CancellationToken cancellationToken)
     {
         if (!options.IsPerRegion)
         {
-            return [ScanRange.All];
+            return [new ScanRange(all.Start.Memory.ToArray(), all.End.IsEmpty ? null : all.End.Memory.ToArray())];
         }
 
         IReadOnlyList<byte[]> starts = await data.RegionStartsAsync(cancellationToken);
@@ -153,27 +145,20 @@ internal sealed class BackupRunner(
         for (int attempt = 1; ; attempt++)
         {
             var begun = new ConcurrentBag<int>();
-            var copied = new ConcurrentBag<BackupRegion>();
+            await using ProgressingView open = await ProgressingView.OpenAsync(
+                data.Client, new KvRange(range.Start, range.End), options.IsPerRegion, counters, clock,
+                cancellationToken);
+
+            // Not before the view is open: a restore point holds no write that was made after its time.
+            DateTimeOffset openedAt = clock.GetUtcNow();
             try
             {
-                await using KvView view = await data.Client.OpenViewAsync(
-                    new KvRange(range.Start, range.End), new KvViewOptions { PerRegion = options.IsPerRegion },
-                    cancellationToken);
-                await Parallel.ForEachAsync(
-                    view.Regions,
-                    new ParallelOptions
-                    {
-                        MaxDegreeOfParallelism = options.Concurrency,
-                        CancellationToken = cancellationToken,
-                    },
-                    async (region, token) =>
-                    {
-                        int number = Interlocked.Increment(ref _nextNumber) - 1;
-                        begun.Add(number);
-                        copied.Add(await CopyAsync(view, region, number, writer, token));
-                    });
-                Note(copied, writer, manifest);
+                Note(await CopyAsync(open.View, writer, begun, cancellationToken), openedAt, writer, manifest);
                 return;
+            }
+            catch (ObjectDisposedException cause) when (open.HasStalled)
+            {
+                throw ProgressingView.Stalled(cause);
             }
             catch (KvViewLostException cause) when (attempt < AttemptsMax)
             {
@@ -183,43 +168,34 @@ internal sealed class BackupRunner(
         }
     }
 
-    private async Task<BackupRegion> CopyAsync(
-        KvView view, KvViewRegion region, int number, BackupWriter writer, CancellationToken cancellationToken)
+    private async Task<IEnumerable<BackupRegion>> CopyAsync(
+        KvView view, BackupWriter writer, ConcurrentBag<int> begun, CancellationToken cancellationToken)
     {
-        using RegionFileWriter file = writer.Open(new BackupRegion
-        {
-            Number = number,
-            Start = region.Range.Start.Memory.ToArray(),
-            End = region.Range.End.Memory.ToArray(),
-            Revision = region.Revision,
-            Time = region.RegionTime,
-        });
-        long waiting = 0;
-        await foreach (KvViewRow row in view.ReadRowsAsync(region.Range, cancellationToken))
-        {
-            file.Add(row);
-            counters.AddRow(RowCodec.BytesOf(row));
-            waiting += RowCodec.BytesOf(row);
-            if (waiting >= BytesPerWait)
+        var copier = new RegionCopier(writer, options.Base, _rate, counters);
+        var copied = new ConcurrentBag<BackupRegion>();
+        await Parallel.ForEachAsync(
+            view.Regions,
+            new ParallelOptions { MaxDegreeOfParallelism = options.Concurrency, CancellationToken = cancellationToken },
+            async (region, token) =>
             {
-                counters.MoveTo(counters.Bytes);
-                await _rate.TakeAsync(waiting, cancellationToken);
-                waiting = 0;
-            }
-        }
-
-        return file.Finish();
+                int number = Interlocked.Increment(ref _nextNumber) - 1;
+                begun.Add(number);
+                copied.Add(await copier.CopyAsync(view, region, number, token));
+            });
+        return copied;
     }
 
-    private void Note(IEnumerable<BackupRegion> copied, BackupWriter writer, BackupManifest manifest)
+    private void Note(
+        IEnumerable<BackupRegion> copied, DateTimeOffset openedAt, BackupWriter writer, BackupManifest manifest)
     {
         lock (_lock)
         {
             _finished.AddRange(copied);
-            if (options.IsPerRegion && _clock.GetElapsedTime(_keptAt) >= KeepInterval)
+            _openedAt = openedAt;
+            if (options.IsPerRegion && clock.GetElapsedTime(_keptAt) >= KeepInterval)
             {
                 writer.Keep(With(manifest, _finished));
-                _keptAt = _clock.GetTimestamp();
+                _keptAt = clock.GetTimestamp();
             }
         }
     }

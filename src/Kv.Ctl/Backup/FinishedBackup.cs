@@ -12,8 +12,16 @@ internal sealed class FinishedBackup
 
     private readonly IFileSystem _files;
 
-    private FinishedBackup(IFileSystem files, string folder, BackupManifest manifest) =>
-        (_files, Folder, Manifest) = (files, folder, manifest);
+    /// <summary>Null = it is not a differential.</summary>
+    private readonly FinishedBackup? _base;
+
+    private FinishedBackup(IFileSystem files, string folder, BackupManifest manifest, FinishedBackup? fullBackup)
+    {
+        _files = files;
+        Folder = folder;
+        Manifest = manifest;
+        _base = fullBackup;
+    }
 
     public string Folder { get; }
 
@@ -37,10 +45,12 @@ internal sealed class FinishedBackup
         }
 
         BackupManifest manifest = ReadManifest(files, folder, BackupFormat.ManifestName);
-        return FindGap(manifest.Regions) is { } gap
-            ? throw new CtlException(
-                ExitCode.Damaged, $"{folder} is corrupt: {BackupFormat.ManifestName}: {gap}")
-            : new FinishedBackup(files, folder, manifest);
+        if (FindGap(manifest.Regions, manifest.Range ?? KvRange.All) is { } gap)
+        {
+            throw new CtlException(ExitCode.Damaged, $"{folder} is corrupt: {BackupFormat.ManifestName}: {gap}");
+        }
+
+        return new FinishedBackup(files, folder, manifest, OpenBase(files, folder, manifest.Base));
     }
 
     /// <exception cref="CtlException">It is damaged, or of a newer format.</exception>
@@ -66,20 +76,86 @@ internal sealed class FinishedBackup
         }
     }
 
-    /// <summary>The rows of a region; see <see cref="RegionFileReader"/>.</summary>
+    /// <summary>The rows in the file of a region; see <see cref="RegionFileReader"/>.</summary>
     public IEnumerable<IReadOnlyList<KvViewRow>> ReadBlocks(BackupRegion region) =>
         RegionFileReader.ReadBlocks(_files, Folder, Manifest.Id, region);
 
-    /// <summary>What is wrong with regions that should cover every key once; null = nothing.</summary>
-    private static string? FindGap(IReadOnlyList<BackupRegion> regions)
+    public IEnumerable<BackupRegion> RegionsIn(KvRange range) =>
+        Manifest.Regions.Where(region => region.Range.And(range) is not null);
+
+    /// <summary>The rows that the cluster held in the range, in key order. Expired ones are among them.</summary>
+    /// <exception cref="DamagedBackupException">On the way: a file of it or of its base is corrupt.</exception>
+    public IAsyncEnumerable<KvViewRow> ReadRangeAsync(KvRange range)
     {
-        byte[] next = [];
+        IAsyncEnumerable<KvViewRow> own = ReadFiles(range).ToAsyncEnumerable();
+        return _base is null
+            ? own
+            : RowDiff.OverlayAsync(_base.ReadFilesAsBase(range).ToAsyncEnumerable(), own);
+    }
+
+    private static FinishedBackup? OpenBase(IFileSystem files, string folder, BackupBase? wanted)
+    {
+        if (wanted is null)
+        {
+            return null;
+        }
+
+        string found = BackupCatalog.FindBase(files, folder, wanted) ?? throw CtlException.Failure(
+            $"{folder} is a differential backup, and its base is missing: the full backup {wanted.Id} was at "
+                + $"{Path.GetFullPath(Path.Combine(folder, wanted.Path))}, and no directory there or beside this one "
+                + "holds its manifest; put the base beside this directory");
+        return Open(files, found);
+    }
+
+    private IEnumerable<KvViewRow> ReadFiles(KvRange range)
+    {
+        foreach (KvViewRow row in RegionsIn(range).SelectMany(ReadBlocks).SelectMany(static block => block))
+        {
+            if (range.Contains(row.Key))
+            {
+                yield return row;
+            }
+            else if (row.Key.Span.SequenceCompareTo(range.Start.Span) > 0)
+            {
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>Its errors name the directory too: the differential has files of the same names.</summary>
+    private IEnumerable<KvViewRow> ReadFilesAsBase(KvRange range)
+    {
+        using IEnumerator<KvViewRow> rows = ReadFiles(range).GetEnumerator();
+        while (true)
+        {
+            try
+            {
+                if (!rows.MoveNext())
+                {
+                    yield break;
+                }
+            }
+            catch (DamagedBackupException e)
+            {
+                throw new DamagedBackupException(Path.Combine(Folder, e.File), e.Reason);
+            }
+
+            yield return rows.Current;
+        }
+    }
+
+    /// <summary>What is wrong with regions that should cover every key of the range once; null = nothing.</summary>
+    private static string? FindGap(IReadOnlyList<BackupRegion> regions, KvRange range)
+    {
+        byte[] next = range.Start.Memory.ToArray();
         for (int i = 0; i < regions.Count; i++)
         {
             BackupRegion region = regions[i];
             bool isLast = i == regions.Count - 1;
-            if (!region.Start.AsSpan().SequenceEqual(next) || (region.End.Length == 0) != isLast
-                || (!isLast && KeyOrder.Instance.Compare(region.Start, region.End) >= 0))
+            bool endsRight = isLast
+                ? region.End.AsSpan().SequenceEqual(range.End.Span)
+                : KeyOrder.Instance.Compare(region.Start, region.End) < 0;
+            if (!region.Start.AsSpan().SequenceEqual(next) || !endsRight)
             {
                 return $"its region {region.Number} does not begin where the one before ends";
             }

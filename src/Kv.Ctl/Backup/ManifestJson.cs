@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf.Collections;
 using Kv.Base;
+using Kv.Client;
 using Kv.Ctl.Text;
 using Kv.Protocol.V1;
 
@@ -32,13 +33,15 @@ internal static class ManifestJson
         using (var json = new Utf8JsonWriter(text, WriterOptions))
         {
             json.WriteStartObject();
-            json.WriteNumber(FormatName, BackupFormat.Version);
+            bool isPart = manifest.Base is not null || manifest.Range is not null;
+            json.WriteNumber(FormatName, isPart ? BackupFormat.PartVersion : BackupFormat.Version);
             json.WriteString("id", manifest.Id);
             json.WriteString("cluster", new ClusterId(manifest.ClusterId).ToString());
             json.WriteString("time", manifest.Time.ToUniversalTime());
             json.WriteBoolean("one_moment", manifest.IsOneMoment);
             json.WriteNumber("rows", manifest.RowCount);
             json.WriteNumber("bytes", manifest.Bytes);
+            WritePart(json, manifest);
             WriteTexts(json, "settings", manifest.Settings);
             json.WriteStartObject("rules");
             json.WriteStartArray("spread_by");
@@ -68,7 +71,7 @@ internal static class ManifestJson
             json.WritePropertyName(ChecksumName);
             json.Flush();
             uint checksum = Crc32C.Compute(text.WrittenSpan.TrimEnd((byte)' '));
-            json.WriteStringValue(checksum.ToString("x8", CultureInfo.InvariantCulture));
+            json.WriteStringValue(Hex(checksum));
             json.WriteEndObject();
         }
 
@@ -90,12 +93,12 @@ internal static class ManifestJson
             }
 
             bool isUnchanged = IsUnchanged(text.Span);
-            if (format.GetInt32() is var version and > BackupFormat.Version)
+            if (format.GetInt32() is var version and > BackupFormat.PartVersion)
             {
                 // A newer format may have another checksum.
                 throw new NotSupportedException(
-                    $"the backup has format {version}, and this kvctl supports {BackupFormat.Version}; use a newer "
-                        + "kvctl"
+                    $"the backup has format {version}, and this kvctl supports {BackupFormat.PartVersion}; use a "
+                        + "newer kvctl"
                     + (isUnchanged ? "" : ", unless the file is corrupt: it does not match its checksum"));
             }
 
@@ -108,6 +111,31 @@ internal static class ManifestJson
             throw new FormatException("the file was truncated or changed: " + e.Message, e);
         }
     }
+
+    private static void WritePart(Utf8JsonWriter json, BackupManifest manifest)
+    {
+        if (manifest.Base is { } full)
+        {
+            json.WriteStartObject("base");
+            json.WriteString("id", full.Id);
+            json.WriteString("checksum", Hex(full.Checksum));
+            json.WriteString("path", full.Path);
+            json.WriteEndObject();
+        }
+
+        if (manifest.Range is { } range)
+        {
+            json.WriteStartObject("range");
+            json.WriteString("start", ByteText.Format(range.Start.Span, TextCarrier.Json));
+            json.WriteString("end", ByteText.Format(range.End.Span, TextCarrier.Json));
+            json.WriteEndObject();
+        }
+    }
+
+    private static string Hex(uint checksum) => checksum.ToString("x8", CultureInfo.InvariantCulture);
+
+    private static uint ReadHex(JsonElement element, string name) =>
+        uint.Parse(Text(element, name), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
     private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<KeyValuePair<string, string>> texts)
     {
@@ -131,7 +159,16 @@ internal static class ManifestJson
         json.WriteNumber("rows", region.RowCount);
         json.WriteNumber("bytes", region.Bytes);
         json.WriteNumber("file_bytes", region.FileBytes);
-        json.WriteString("checksum", region.Checksum.ToString("x8", CultureInfo.InvariantCulture));
+        json.WriteString("checksum", Hex(region.Checksum));
+        if (region.Whole is { } whole)
+        {
+            json.WriteStartObject("whole");
+            json.WriteNumber("rows", whole.RowCount);
+            json.WriteNumber("bytes", whole.Bytes);
+            json.WriteString("digest", Hex(whole.Digest));
+            json.WriteEndObject();
+        }
+
         json.WriteEndObject();
     }
 
@@ -165,6 +202,13 @@ internal static class ManifestJson
             },
             Access = root.TryGetProperty("access", out JsonElement access) ? access.GetRawText() : null,
             IsClosed = root.TryGetProperty("closed", out JsonElement closed) && closed.GetBoolean(),
+            Base = root.TryGetProperty("base", out JsonElement full)
+                ? new BackupBase(full.GetProperty("id").GetGuid(), ReadHex(full, "checksum"), Text(full, "path"))
+                : null,
+            Range = root.TryGetProperty("range", out JsonElement range)
+                ? new KvRange(ByteText.Parse(Text(range, "start")), ByteText.Parse(Text(range, "end")))
+                : null,
+            Checksum = ReadHex(root, "manifest_checksum"),
             Regions = [.. root.GetProperty("regions").EnumerateArray().Select(ReadRegion)],
         };
     }
@@ -189,7 +233,11 @@ internal static class ManifestJson
         RowCount = element.GetProperty("rows").GetInt64(),
         Bytes = element.GetProperty("bytes").GetInt64(),
         FileBytes = element.GetProperty("file_bytes").GetInt64(),
-        Checksum = uint.Parse(Text(element, "checksum"), NumberStyles.HexNumber, CultureInfo.InvariantCulture),
+        Checksum = ReadHex(element, "checksum"),
+        Whole = element.TryGetProperty("whole", out JsonElement whole)
+            ? new RowSummary(
+                whole.GetProperty("rows").GetInt64(), whole.GetProperty("bytes").GetInt64(), ReadHex(whole, "digest"))
+            : null,
     };
 
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString() ?? "";

@@ -1,4 +1,3 @@
-using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Text;
 
@@ -8,38 +7,33 @@ namespace Kv.Ctl.Backup;
 internal static class RestoreComparison
 {
     /// <summary>The clock here and those of the stores may differ by this when a value ends.</summary>
-    private static readonly TimeSpan ClockRoom = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan ClockRoom = TimeSpan.FromMinutes(1);
 
     /// <summary>The first difference, in words; null = there is none.</summary>
     /// <param name="expected">Rows of the backup.</param>
     /// <param name="found">Rows of the same range in the cluster.</param>
     /// <param name="now">What ends until then, or a little later, may be there or not.</param>
     public static async Task<string?> FindDifferenceAsync(
-        IEnumerable<KvViewRow> expected, IAsyncEnumerable<KvViewRow> found, DateTimeOffset now)
+        IAsyncEnumerable<KvViewRow> expected, IAsyncEnumerable<KvViewRow> found, DateTimeOffset now)
     {
-        await using IAsyncEnumerator<KvViewRow> rows = found.GetAsyncEnumerator();
-        bool isMore = await MoveAsync(rows);
-        foreach (KvViewRow row in expected)
+        await foreach (RowPair pair in RowDiff.PairAsync(expected, found))
         {
-            int order = isMore ? KeyOrder.Instance.Compare(rows.Current.Key, row.Key) : 1;
-            if (order < 0)
+            if (!RestoreMark.IsOwn(pair.Key) && Judge(pair.Old, pair.New, now) is { } difference)
             {
-                return Surplus(rows.Current);
+                return $"key {ByteText.Format(pair.Key.Span)} {difference}";
             }
-
-            if (Judge(row, order == 0 ? rows.Current : new KvViewRow { Key = row.Key }, now) is { } difference)
-            {
-                return $"key {ByteText.Format(row.Key.Span)} {difference}";
-            }
-
-            isMore = order == 0 ? await MoveAsync(rows) : isMore;
         }
 
-        return isMore ? Surplus(rows.Current) : null;
+        return null;
     }
 
     private static string? Judge(KvViewRow expected, KvViewRow found, DateTimeOffset now)
     {
+        if (RowDiff.IsEmpty(expected) && !RowDiff.IsEmpty(found))
+        {
+            return "is in the cluster, and not in the backup";
+        }
+
         if ((expected.Sequence ?? 0) != (found.Sequence ?? 0))
         {
             return $"has a sequence at {found.Sequence ?? 0}, and not at {expected.Sequence ?? 0}";
@@ -55,21 +49,5 @@ internal static class RestoreComparison
             _ when expected.Expires is null != found.Expires is null => "has a different TTL",
             _ => null,
         };
-    }
-
-    private static string Surplus(KvViewRow row) =>
-        $"key {ByteText.Format(row.Key.Span)} is in the cluster, and not in the backup";
-
-    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<KvViewRow> rows)
-    {
-        while (await rows.MoveNextAsync())
-        {
-            if (!RestoreMark.IsOwn(rows.Current.Key))
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 }

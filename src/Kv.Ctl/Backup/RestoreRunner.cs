@@ -18,6 +18,9 @@ internal sealed class RestoreRunner(
     private readonly RestoreTarget _target = new(data, admin, backup.Manifest, messages);
     private readonly RestoredRows _rows = new(data.Client, TimeProvider.System);
 
+    /// <summary>Is added to each sequence of the backup.</summary>
+    public long SequenceAdvance { get; init; }
+
     /// <summary>Values that were left out because their time was over.</summary>
     public long EndedCount => _rows.EndedCount;
 
@@ -61,6 +64,36 @@ internal sealed class RestoreRunner(
                     + "directory, or restore into a new cluster");
     }
 
+    /// <summary>Most blocks make one entry of the raft log.</summary>
+    private static async IAsyncEnumerable<IReadOnlyList<KvViewRow>> InBlocksAsync(IAsyncEnumerable<KvViewRow> rows)
+    {
+        const int RowOverheadBytes = 8;
+        var block = new List<KvViewRow>();
+        int blockBytes = 0;
+        await foreach (KvViewRow row in rows)
+        {
+            block.Add(row);
+            blockBytes += RowCodec.BytesOf(row) + RowOverheadBytes;
+            if (blockBytes >= BackupFormat.BlockBytesTarget)
+            {
+                yield return block;
+                block = [];
+                blockBytes = 0;
+            }
+        }
+
+        if (block.Count > 0)
+        {
+            yield return block;
+        }
+    }
+
+    /// <summary>The rows as the cluster is to hold them.</summary>
+    private IAsyncEnumerable<KvViewRow> RowsOfAsync(BackupRegion region) =>
+        backup.ReadRangeAsync(region.Range).Select(row => row.Sequence is { } next
+            ? row with { Sequence = next + Math.Min(SequenceAdvance, long.MaxValue - next) }
+            : row);
+
     private Task ForEachRegionAsync(
         Func<int, RestoreClaim, CancellationToken, Task> work, RestoreClaim claim,
         CancellationToken cancellationToken) =>
@@ -74,12 +107,12 @@ internal sealed class RestoreRunner(
         BackupRegion region = backup.Manifest.Regions[number];
         if (claim.IsWritten(number))
         {
-            counters.Advance(region.Bytes);
+            counters.Advance(region.WholeBytes);
             return;
         }
 
         await Parallel.ForEachAsync(
-            backup.ReadBlocks(region),
+            InBlocksAsync(RowsOfAsync(region)),
             new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
             async (block, token) =>
             {
@@ -100,7 +133,7 @@ internal sealed class RestoreRunner(
         await using KvView view = await _client.OpenViewAsync(
             new KvRange(region.Start, region.End), new KvViewOptions { PerRegion = true }, cancellationToken);
         string? difference = await RestoreComparison.FindDifferenceAsync(
-            backup.ReadBlocks(region).SelectMany(static block => block),
+            RowsOfAsync(region),
             view.ReadRowsAsync(cancellationToken: cancellationToken),
             TimeProvider.System.GetUtcNow());
         if (difference is not null)
@@ -111,6 +144,6 @@ internal sealed class RestoreRunner(
                     + "Run the same command again to rewrite that part");
         }
 
-        counters.Advance(region.Bytes);
+        counters.Advance(region.WholeBytes);
     }
 }

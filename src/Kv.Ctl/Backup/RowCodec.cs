@@ -13,14 +13,18 @@ internal static class RowCodec
     private const byte HasSequence = 8;
     private const byte Known = HasValue | HasEnd | HasLease | HasSequence;
 
+    /// <summary>In a differential: the base has the key, and the cluster has neither a value nor a sequence.</summary>
+    private const byte IsRemoved = 16;
+
     /// <summary>Bytes of key and value.</summary>
     public static int BytesOf(KvViewRow row) => row.Key.Length + (row.Value?.Length ?? 0);
 
     public static void Write(IBufferWriter<byte> output, KvViewRow row)
     {
         var writer = new SpanWriter(output);
-        writer.WriteByte((byte)((row.Value is null ? 0 : HasValue) | (row.Expires is null ? 0 : HasEnd)
-            | (row.Lease is null ? 0 : HasLease) | (row.Sequence is null ? 0 : HasSequence)));
+        int flags = (row.Value is null ? 0 : HasValue) | (row.Expires is null ? 0 : HasEnd)
+            | (row.Lease is null ? 0 : HasLease) | (row.Sequence is null ? 0 : HasSequence);
+        writer.WriteByte(flags == 0 ? IsRemoved : (byte)flags);
         writer.WriteBytes(row.Key.Span);
         if (row.Value is { } value)
         {
@@ -50,7 +54,7 @@ internal static class RowCodec
     {
         var reader = new SpanReader(block.Span[offset..]);
         byte flags = reader.ReadByte();
-        if ((flags & ~Known) != 0)
+        if ((flags & ~Known) != 0 && flags != IsRemoved)
         {
             throw new MalformedDataException($"a row has flags {flags}, which this version does not know");
         }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
@@ -20,13 +21,15 @@ internal static class BackupCommands
     /// <summary>In MiB: what users of the cluster hardly feel.</summary>
     private const int RatePreset = 20;
 
-    /// <summary>For one read: an election, or a store that starts again, must not end a backup.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private const int ConcurrencyPreset = 4;
+
+    /// <summary>For one request: an election, or a store that starts again, must not end a backup or restore.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     public static Command Build(CommandRunner runner)
     {
         Argument<string> folder = Folder("The backup directory, which must be empty or not exist.");
-        Option<int> concurrency = CommandArguments.Concurrency(preset: 4, max: 64, "Regions copied at a time");
+        Option<int> concurrency = CommandArguments.Concurrency(ConcurrencyPreset, max: 64, "Regions copied at a time");
         var perRegion = new Option<bool>("--per-region")
         {
             Description = "Copies each region at its own point in time: writers never pause, and an interrupted backup "
@@ -41,16 +44,29 @@ internal static class BackupCommands
             CustomParser = static result =>
                 CommandArguments.Parse(result, static text => CommandArguments.Number(text, 0, MiB)),
         };
+        var full = new Option<string?>("--base")
+        {
+            Description = "Takes a differential backup, which holds only the rows that differ from this full backup.",
+            HelpName = "folder",
+        };
         var command = new Command("backup", "Backs up a running cluster into a directory.")
         {
-            folder, concurrency, perRegion, rate, BuildVerify(runner),
+            folder, full, concurrency, perRegion, rate, BuildList(runner), BuildVerify(runner),
         };
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(perRegion) && result.GetValue(full) is not null)
+            {
+                result.AddError("a differential backup shows one point in time; leave out --per-region");
+            }
+        });
         runner.Attach(command, (context, cancellationToken) => RunAsync(
             context,
             new BackupOptions
             {
                 Folder = context.Parsed.GetRequiredValue(folder),
                 Concurrency = context.Parsed.GetValue(concurrency),
+                Base = OpenBase(context.Parsed.GetValue(full)),
                 IsPerRegion = context.Parsed.GetValue(perRegion),
                 BytesPerSecond = (long)context.Parsed.GetValue(rate) * MiB,
             },
@@ -60,15 +76,57 @@ internal static class BackupCommands
 
     public static Argument<string> Folder(string description) => new("folder") { Description = description };
 
-    /// <exception cref="CtlException">Something in it is damaged.</exception>
-    public static async Task RequireWholeAsync(
-        CommandContext context, FinishedBackup backup, CancellationToken cancellationToken)
+    /// <exception cref="CtlException">A file with keys of the range is corrupt.</exception>
+    public static async Task<CheckupResult> RequireWholeAsync(
+        CommandContext context, FinishedBackup backup, KvRange range, CancellationToken cancellationToken)
     {
-        IReadOnlyList<DamagedBackupException> damage = await CheckAsync(context, backup, cancellationToken);
-        if (damage.Count > 0)
+        CheckupResult checkup = await CheckAsync(context, backup, range, cancellationToken);
+        return checkup.Damage.Count == 0 ? checkup : throw Damaged(backup.Folder, checkup.Damage);
+    }
+
+    /// <summary>Saves the keys of a range as a backup of their own, and verifies it.</summary>
+    public static async Task<BackupManifest> SaveRangeAsync(
+        CommandContext context, IKvData data, string folder, KvRange range, CancellationToken cancellationToken)
+    {
+        BackupManifest manifest = await CopyAsync(
+            context,
+            data,
+            new BackupOptions { Folder = folder, Concurrency = ConcurrencyPreset },
+            ClusterDescription.Empty() with { Range = range },
+            new TransferCounters(),
+            cancellationToken);
+        await RequireWholeAsync(
+            context, FinishedBackup.Open(new ReadOnlyFileSystem(), folder), KvRange.All, cancellationToken);
+        return manifest;
+    }
+
+    private static FinishedBackup? OpenBase(string? folder)
+    {
+        if (folder is null)
         {
-            throw Damaged(backup.Folder, damage);
+            return null;
         }
+
+        var full = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+        return full.Manifest is { Base: null, Range: null }
+            ? full
+            : throw CtlException.Failure($"{folder} is a {full.Manifest.Kind} backup; --base needs a full backup");
+    }
+
+    private static Command BuildList(CommandRunner runner)
+    {
+        Argument<string> folder = Folder("The directory whose subdirectories are the backups.");
+        var command = new Command("list", "Lists the backups in a directory, the oldest first, without a cluster.")
+        {
+            folder,
+        };
+        runner.Attach(command, (context, _) =>
+        {
+            string parent = context.Parsed.GetRequiredValue(folder);
+            context.Print(BackupReports.List(BackupCatalog.Read(new ReadOnlyFileSystem(), parent)));
+            return Task.FromResult(ExitCode.Success);
+        });
+        return command;
     }
 
     private static Command BuildVerify(CommandRunner runner)
@@ -88,38 +146,53 @@ internal static class BackupCommands
     private static async Task<int> RunAsync(
         CommandContext context, BackupOptions options, CancellationToken cancellationToken)
     {
-        CtlEnvironment environment = context.Environment;
         await using IKvData data = await context.OpenDataAsync(Patience, cancellationToken);
         await using KvAdmin admin = context.OpenAdministration(Patience);
-        var counters = new TransferCounters();
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
-        var runner = new BackupRunner(data, admin, options, counters, environment.Error);
-        BackupManifest manifest = await TransferDisplay.RunAsync(
-            "backing up", counters, environment.Error, environment.IsErrorTerminal, clock,
-            () => runner.RunAsync(cancellationToken));
+        await RestoreMark.RequireNoneAsync(data.Client, cancellationToken);
+        if (options.Base is { } full)
+        {
+            await RequireWholeAsync(context, full, KvRange.All, cancellationToken);
+        }
+
+        var counters = new TransferCounters();
+        counters.SetEnd(await ClusterDescription.EstimateBytesAsync(admin, cancellationToken));
+        BackupManifest described = await ClusterDescription.ReadAsync(admin, cancellationToken);
+        BackupManifest manifest = await CopyAsync(context, data, options, described, counters, cancellationToken);
         context.Print(BackupReports
             .Describe(new Report().Fact("backed up", "done", Cell.Of(true)), options.Folder, manifest)
             .Fact("time", "ms", Cell.Ms((ulong)clock.GetElapsedTime(start).TotalMilliseconds)));
         return ExitCode.Success;
     }
 
+    private static Task<BackupManifest> CopyAsync(
+        CommandContext context, IKvData data, BackupOptions options, BackupManifest described,
+        TransferCounters counters, CancellationToken cancellationToken)
+    {
+        CtlEnvironment environment = context.Environment;
+        var runner = new BackupRunner(data, options, counters, environment.Error, TimeProvider.System);
+        return TransferDisplay.RunAsync(
+            "backing up", counters, environment.Error, environment.IsErrorTerminal, TimeProvider.System,
+            () => runner.RunAsync(described, cancellationToken));
+    }
+
     private static async Task<int> VerifyAsync(
         CommandContext context, string folder, CancellationToken cancellationToken)
     {
         var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
-        IReadOnlyList<DamagedBackupException> damage = await CheckAsync(context, backup, cancellationToken);
-        context.Print(BackupReports.Checkup(backup, damage));
-        return damage.Count == 0 ? ExitCode.Success : throw Damaged(folder, damage);
+        CheckupResult checkup = await CheckAsync(context, backup, KvRange.All, cancellationToken);
+        context.Print(BackupReports.Checkup(backup, checkup.Damage));
+        return checkup.Damage.Count == 0 ? ExitCode.Success : throw Damaged(folder, checkup.Damage);
     }
 
-    private static Task<IReadOnlyList<DamagedBackupException>> CheckAsync(
-        CommandContext context, FinishedBackup backup, CancellationToken cancellationToken)
+    private static Task<CheckupResult> CheckAsync(
+        CommandContext context, FinishedBackup backup, KvRange range, CancellationToken cancellationToken)
     {
         var counters = new TransferCounters();
         return TransferDisplay.RunAsync(
             "verifying", counters, context.Environment.Error, context.Environment.IsErrorTerminal, TimeProvider.System,
-            () => Task.Run(() => BackupCheckup.Run(backup, counters, cancellationToken), cancellationToken));
+            () => BackupCheckup.RunAsync(backup, range, counters, cancellationToken));
     }
 
     private static CtlException Damaged(string folder, IReadOnlyList<DamagedBackupException> damage)

@@ -16,12 +16,18 @@ internal static class DeleteRangeCommand
         var yes = new Option<bool>("--yes", "-y") { Description = "Confirms the delete." };
         var all = new Option<bool>("--all") { Description = "Deletes all keys." };
         Option<bool> dryRun = CommandArguments.DryRun("Counts the keys in the range, and deletes nothing.");
+        var save = new Option<string?>("--save")
+        {
+            Description = "Saves the keys into this empty directory first, and prints the command that restores them.",
+            HelpName = "folder",
+        };
         var command = new Command(
             "delete-range", "Deletes all keys of a range, region by region. Sequences are kept.");
         range.AddTo(command);
         command.Options.Add(yes);
         command.Options.Add(all);
         command.Options.Add(dryRun);
+        command.Options.Add(save);
         command.Validators.Add(result =>
         {
             bool isRange = range.IsGiven(result);
@@ -35,7 +41,9 @@ internal static class DeleteRangeCommand
             }
             else if (isRange && !result.GetValue(yes) && !result.GetValue(dryRun))
             {
-                result.AddError("delete-range deletes permanently: check with --dry-run first, then add --yes");
+                result.AddError(
+                    "delete-range deletes permanently: check with --dry-run first, then add --yes; --save DIR keeps "
+                        + "a copy of the keys");
             }
         });
         runner.Attach(command, async (context, cancellationToken) =>
@@ -53,13 +61,31 @@ internal static class DeleteRangeCommand
                 return ExitCode.Success;
             }
 
+            string? folder = context.Parsed.GetValue(save);
+            Report saved = folder is null || wanted.IsEmpty
+                ? new Report()
+                : await SaveAsync(context, data, wanted, folder, cancellationToken);
             DeleteRangeResult deleted = await data.DeleteRangeAsync(wanted, cancellationToken);
-            context.Print(new Report().Fact(
-                "deleted in regions", "regions", Cell.Of((ulong)deleted.RegionCount)));
+            context.Print(saved.Fact("deleted in regions", "regions", Cell.Of((ulong)deleted.RegionCount)));
             return ExitCode.Success;
         });
         return command;
     }
+
+    private static async Task<Report> SaveAsync(
+        CommandContext context, IKvData data, ScanRange range, string folder, CancellationToken cancellationToken)
+    {
+        Backup.BackupManifest saved = await BackupCommands.SaveRangeAsync(
+            context, data, folder, new KvRange(range.Start, range.End), cancellationToken);
+        return new Report()
+            .Fact("saved keys", "saved_keys", Cell.Of((ulong)saved.RowCount))
+            .Fact("undo with", "undo", Cell.Of($"kvctl restore {ShellWord(Path.GetFullPath(folder))} --missing"));
+    }
+
+    private static string ShellWord(string path) =>
+        path.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-')
+            ? path
+            : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private static async Task<Report> CountAsync(IKvData data, ScanRange range, CancellationToken cancellationToken)
     {

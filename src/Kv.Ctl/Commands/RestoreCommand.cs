@@ -1,8 +1,10 @@
 using System.CommandLine;
+using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
+using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
 
@@ -10,69 +12,119 @@ namespace Kv.Ctl.Commands;
 
 internal static class RestoreCommand
 {
-    /// <summary>For one write or read: an election, or a store that starts again, must not end a restore.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     public static Command Build(CommandRunner runner)
     {
-        Argument<string> folder = BackupCommands.Folder("The backup directory.");
-        Option<int> concurrency = CommandArguments.Concurrency(
-            preset: 4, max: 64, "Regions restored at a time, and writes in flight for each");
-        Option<bool> dryRun = CommandArguments.DryRun(
-            "Verifies the backup and checks that the cluster is empty, and writes nothing.");
-        var allowOpen = new Option<bool>("--allow-open")
-        {
-            Description = "Restores the data of a cluster in access mode on into one that is not.",
-        };
+        var options = new RestoreOptions();
         var command = new Command(
             "restore",
-            "Restores a backup into an empty cluster. Repeat the command to resume an interrupted restore.")
-        {
-            folder, concurrency, allowOpen, dryRun,
-        };
-        runner.Attach(command, (context, cancellationToken) => RunAsync(
-            context,
-            context.Parsed.GetRequiredValue(folder),
-            context.Parsed.GetValue(concurrency),
-            context.Parsed.GetValue(dryRun),
-            context.Parsed.GetValue(allowOpen),
-            cancellationToken));
+            "Restores a backup into an empty cluster, or some of its keys into a live one. Repeat the command to "
+                + "resume an interrupted restore.");
+        options.AddTo(command);
+        runner.Attach(command, (context, cancellationToken) => RunAsync(context, options, cancellationToken));
         return command;
     }
 
     private static async Task<int> RunAsync(
-        CommandContext context, string folder, int concurrency, bool isDryRun, bool allowsOpen,
-        CancellationToken cancellationToken)
+        CommandContext context, RestoreOptions options, CancellationToken cancellationToken)
+    {
+        ParseResult parsed = context.Parsed;
+        FinishedBackup backup = Open(context, parsed.GetRequiredValue(options.Folder), parsed.GetValue(options.At));
+        if (backup.Manifest.Range is null && !options.IsPartial(parsed.CommandResult))
+        {
+            return await RestoreAllAsync(context, options, backup, cancellationToken);
+        }
+
+        if (parsed.GetValue(options.AdvanceSequences) is not null)
+        {
+            throw CtlException.Usage($"{backup.Folder} holds only a range of keys; leave out --advance-sequences");
+        }
+
+        await RequireClosedAsync(context, options, backup, cancellationToken);
+        return await new PartialRestoreCommand(context, backup, options.Partial(parsed))
+            .RunAsync(parsed.GetValue(options.DryRun), parsed.GetValue(options.Yes), cancellationToken);
+    }
+
+    private static FinishedBackup Open(CommandContext context, string folder, DateTimeOffset? at)
+    {
+        var files = new ReadOnlyFileSystem();
+        if (at is not { } time)
+        {
+            return FinishedBackup.Open(files, folder);
+        }
+
+        var backup = FinishedBackup.Open(files, BackupCatalog.Choose(files, folder, time, context.Warn));
+        DateTimeOffset point = backup.Manifest.PointTime.ToUniversalTime();
+        context.Environment.Error.WriteLine(CtlFailures.OneLine($"the restore point is {backup.Folder}, of {point:u}"));
+        return backup;
+    }
+
+    private static async Task<int> RestoreAllAsync(
+        CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
     {
         CtlEnvironment environment = context.Environment;
-        var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
-        await BackupCommands.RequireWholeAsync(context, backup, cancellationToken);
-        await using IKvData data = await context.OpenDataAsync(Patience, cancellationToken);
-        await using KvAdmin admin = context.OpenAdministration(Patience);
-        if (backup.Manifest.IsClosed && !allowsOpen
-            && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode != Protocol.V1.AccessMode.On)
-        {
-            throw CtlException.Failure(
-                "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "
-                + "give --allow-open");
-        }
+        bool isDryRun = context.Parsed.GetValue(options.DryRun);
+        long? advance = context.Parsed.GetValue(options.AdvanceSequences);
+        CheckupResult checkup = await BackupCommands.RequireWholeAsync(context, backup, KvRange.All, cancellationToken);
+        await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
+        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
+        await RequireClosedAsync(context, options, backup, cancellationToken);
 
         var counters = new TransferCounters();
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
-        var runner = new RestoreRunner(data, admin, backup, concurrency, counters, environment.Error);
-        await TransferDisplay.RunAsync(
-            isDryRun ? "checking" : "restoring",
-            counters, environment.Error, environment.IsErrorTerminal, clock,
-            async () =>
-            {
-                await (isDryRun ? runner.CheckAsync(cancellationToken) : runner.RunAsync(cancellationToken));
-                return true;
-            });
+        var runner = new RestoreRunner(
+            data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error)
+        {
+            SequenceAdvance = advance ?? 0,
+        };
+        await runner.CheckAsync(cancellationToken);
+        if (advance is null && checkup.SequenceCount > 0)
+        {
+            context.Warn(
+                $"the backup holds {QuantityText.Of(checkup.SequenceCount, "sequence", "sequences")}: numbers that "
+                    + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
+        }
+
+        if (!isDryRun)
+        {
+            await TransferDisplay.RunAsync(
+                "restoring", counters, environment.Error, environment.IsErrorTerminal, clock,
+                async () =>
+                {
+                    await runner.RunAsync(cancellationToken);
+                    return true;
+                });
+        }
+
         context.Print(BackupReports
-            .Describe(new Report().Fact("restored", "done", Cell.Of(!isDryRun)), folder, backup.Manifest)
+            .Describe(new Report().Fact("restored", "done", Cell.Of(!isDryRun)), backup.Folder, backup.Manifest)
             .Fact("left out, since their time was over", "ended", Cell.Of((ulong)runner.EndedCount))
             .Fact("time", "ms", Cell.Ms((ulong)clock.GetElapsedTime(start).TotalMilliseconds)));
         return ExitCode.Success;
+    }
+
+    /// <exception cref="CtlException">The data was protected by access control, and would be open to all.</exception>
+    private static async Task RequireClosedAsync(
+        CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
+    {
+        if (!backup.Manifest.IsClosed || context.Parsed.GetValue(options.AllowOpen))
+        {
+            return;
+        }
+
+        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
+        try
+        {
+            if ((await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode != Protocol.V1.AccessMode.On)
+            {
+                throw CtlException.Failure(
+                    "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "
+                    + "give --allow-open");
+            }
+        }
+        catch (KvAccessDeniedException)
+        {
+            // Only a cluster in mode on denies the call. A user may have rights on the restored prefix alone.
+        }
     }
 }

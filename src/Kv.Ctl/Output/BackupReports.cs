@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Ctl.Backup;
+using Kv.Ctl.Backup.Partial;
 
 namespace Kv.Ctl.Output;
 
@@ -18,13 +19,76 @@ internal static class BackupReports
             .List(list);
     }
 
+    public static Report List(IReadOnlyList<CatalogEntry> entries)
+    {
+        var list = new ReportList(
+            "backups",
+            [
+                new("directory", "folder", IsWhole: true), new("time", "unix_ms", IsWhole: true), new("kind", "kind"),
+                new("keys", "keys", IsNumber: true), new("on disk", "file_bytes", IsNumber: true),
+                new("base", "base"), new("cluster", "cluster_id", IsDetail: true), new("fault", "fault"),
+            ]);
+        foreach ((string folder, BackupManifest? manifest, string? fault) in entries)
+        {
+            Cell[] facts = manifest is null ? [.. Enumerable.Repeat(Cell.None, list.Columns.Count - 2)] :
+            [
+                Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()), Cell.Of(manifest.Kind),
+                Cell.Of((ulong)manifest.RowCount), Cell.Bytes((ulong)manifest.FileBytes),
+                Cell.OfOrNone(Path.GetFileName(manifest.Base?.Path.TrimEnd('/') ?? "")),
+                Cell.Of(new ClusterId(manifest.ClusterId).ToString()),
+            ];
+            list.Rows.Add([Cell.Of(Path.GetFileName(folder)), .. facts, Cell.OfOrNone(fault ?? "")]);
+        }
+
+        return new Report().List(list);
+    }
+
+    public static Report Partial(FinishedBackup backup, RestorePlan plan, ConditionalWriter writer, bool isDone)
+    {
+        var conflicts = new ReportList("conflicts", [new("written by another client", "key")])
+        {
+            IsHiddenWhenEmpty = true,
+        };
+        foreach (byte[] key in writer.Conflicts.Order(KeyOrder.Instance))
+        {
+            conflicts.Rows.Add([Cell.Key(key)]);
+        }
+
+        return new Report()
+            .Fact("restored", "done", Cell.Of(isDone))
+            .Fact("directory", "folder", Cell.Of(backup.Folder))
+            .Fact("from", "unix_ms", Cell.Time((ulong)backup.Manifest.PointTime.ToUnixTimeMilliseconds()))
+            .Fact("keys to add", "add", Cell.Of((ulong)plan.Count(ValueStep.Add)))
+            .Fact("keys to change", "change", Cell.Of((ulong)plan.Count(ValueStep.Change)))
+            .Fact("keys to delete", "delete", Cell.Of((ulong)plan.Count(ValueStep.Delete)))
+            .Fact("sequences to raise", "sequences", Cell.Of((ulong)plan.SequenceCount))
+            .Fact("keys that differ, and stay", "kept", Cell.Of((ulong)plan.Count(ValueStep.Keep)))
+            .Fact("keys with a lease, skipped", "leased", Cell.Of((ulong)plan.Count(ValueStep.SkipLeased)))
+            .Fact("keys that have expired", "expired", Cell.Of((ulong)plan.ExpiredCount))
+            .Fact("conflicts, skipped", "conflict_count", Cell.Of((ulong)writer.ConflictCount))
+            .List(conflicts);
+    }
+
     /// <summary>Adds what the backup is of.</summary>
-    public static Report Describe(Report report, string folder, BackupManifest manifest) => report
-        .Fact("folder", "folder", Cell.Of(folder))
-        .Fact("cluster", "cluster_id", Cell.Of(new ClusterId(manifest.ClusterId).ToString()))
-        .Fact("from", "unix_ms", Cell.Time((ulong)manifest.Time.ToUnixTimeMilliseconds()))
-        .Fact("of one moment", "one_moment", Cell.Of(manifest.IsOneMoment))
-        .Fact("regions", "region_count", Cell.Of((ulong)manifest.Regions.Count))
-        .Fact("keys", "keys", Cell.Of((ulong)manifest.RowCount))
-        .Fact("key and value bytes", "bytes", Cell.Bytes((ulong)manifest.Bytes));
+    public static Report Describe(Report report, string folder, BackupManifest manifest)
+    {
+        report
+            .Fact("folder", "folder", Cell.Of(folder))
+            .Fact("cluster", "cluster_id", Cell.Of(new ClusterId(manifest.ClusterId).ToString()))
+            .Fact("from", "unix_ms", Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()))
+            .Fact("of one moment", "one_moment", Cell.Of(manifest.IsOneMoment))
+            .Fact("regions", "region_count", Cell.Of((ulong)manifest.Regions.Count))
+            .Fact("keys", "keys", Cell.Of((ulong)manifest.RowCount))
+            .Fact("key and value bytes", "bytes", Cell.Bytes((ulong)manifest.Bytes));
+        if (manifest.Base is { } full)
+        {
+            long changed = manifest.Regions.Sum(static region => region.RowCount);
+            report
+                .Fact("base", "base", Cell.Of(full.Path))
+                .Fact("keys that differ from it", "changed_keys", Cell.Of((ulong)changed))
+                .Fact("on disk", "file_bytes", Cell.Bytes((ulong)manifest.FileBytes));
+        }
+
+        return report;
+    }
 }

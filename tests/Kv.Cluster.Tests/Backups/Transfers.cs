@@ -68,6 +68,15 @@ internal sealed class Transfers : IAsyncDisposable
         Assert.Equal(Accounts * Opening, held.Sum());
     }
 
+    /// <summary>Asserts that the accounts in a quiet cluster hold the sum of one moment.</summary>
+    public static async Task CheckSumAsync(KvClient client)
+    {
+        IReadOnlyList<ValueWithRevision?> held = await client.MultiGetAsync(
+            [.. Enumerable.Range(0, Accounts).Select(static number => (ReadOnlyMemory<byte>)Account(number))]);
+        long sum = held.Sum(static account => long.Parse(account!.Value.Value, CultureInfo.InvariantCulture));
+        Assert.Equal(Accounts * Opening, sum);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();

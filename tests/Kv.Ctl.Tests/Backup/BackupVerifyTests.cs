@@ -110,9 +110,9 @@ public sealed class BackupVerifyTests : IDisposable
     {
         string text = await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken);
         await File.WriteAllTextAsync(
-            Manifest, text.Replace("\"kvstore_backup\": 1", "\"kvstore_backup\": 2", StringComparison.Ordinal),
+            Manifest, text.Replace("\"kvstore_backup\": 1", "\"kvstore_backup\": 3", StringComparison.Ordinal),
             TestContext.Current.CancellationToken);
-        (await VerifyAsync()).FailedWith(1, "has format 2", "supports 1", "newer kvctl");
+        (await VerifyAsync()).FailedWith(1, "has format 3", "supports 2", "newer kvctl");
 
         await File.WriteAllTextAsync(Manifest, text.Replace("ssd", "hdd", StringComparison.Ordinal), Encoding.UTF8,
             TestContext.Current.CancellationToken);

@@ -1,0 +1,121 @@
+using Kv.Engine.Files;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>A directory of a <see cref="BackupCatalog"/>.</summary>
+/// <param name="Folder">Its path.</param>
+/// <param name="Manifest">Null = it cannot be read.</param>
+/// <param name="Fault">Why it cannot be restored; null = it can, unless its rows are corrupt.</param>
+internal sealed record CatalogEntry(string Folder, BackupManifest? Manifest, string? Fault);
+
+/// <summary>The backups in the subdirectories of one directory, known by their manifests alone.</summary>
+internal static class BackupCatalog
+{
+    /// <summary>The oldest first, then those without a readable manifest.</summary>
+    public static IReadOnlyList<CatalogEntry> Read(IFileSystem files, string parent)
+    {
+        if (!files.DirectoryExists(parent))
+        {
+            throw CtlException.Failure($"{parent} is not a directory");
+        }
+
+        CatalogEntry[] entries = [.. FoldersIn(files, parent).Select(folder => ReadEntry(files, folder))];
+        HashSet<(Guid, uint)> present =
+        [
+            .. entries.Select(static entry => entry.Manifest).OfType<BackupManifest>()
+                .Select(static manifest => (manifest.Id, manifest.Checksum)),
+        ];
+        return
+        [
+            .. entries.Select(entry => WithBaseFault(files, entry, present))
+                .OrderBy(static entry => entry.Manifest?.PointTime ?? DateTimeOffset.MaxValue),
+        ];
+    }
+
+    /// <summary>The directory of the newest backup that shows the whole cluster at a moment up to this time.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="parent">The directory with the backups.</param>
+    /// <param name="time">The latest moment that is wanted.</param>
+    /// <param name="warn">Receives each directory that may be a better choice, but cannot be read.</param>
+    public static string Choose(IFileSystem files, string parent, DateTimeOffset time, Action<string> warn)
+    {
+        IReadOnlyList<CatalogEntry> entries = Read(files, parent);
+        foreach (CatalogEntry entry in entries.Where(static entry => entry.Manifest is null))
+        {
+            if (files.FileExists(Path.Combine(entry.Folder, BackupFormat.ManifestName)))
+            {
+                warn($"a backup is left out: {entry.Fault}");
+            }
+        }
+
+        CatalogEntry[] points = [.. entries.Where(static entry => entry.Manifest is { IsRestorePoint: true })];
+        if (points.Length == 0)
+        {
+            throw CtlException.Failure(
+                $"{parent} holds no restore point; --at needs the directory whose subdirectories are the backups");
+        }
+
+        if (points.DistinctBy(static point => point.Manifest!.ClusterId).Count() > 1)
+        {
+            throw CtlException.Failure(
+                $"{parent} holds backups of several clusters; choose one with 'kvctl backup list', and name its "
+                    + "directory without --at");
+        }
+
+        return points.LastOrDefault(point => point.Manifest!.PointTime <= time)?.Folder
+            ?? throw CtlException.Failure(
+                $"{parent} holds no restore point up to {time.ToUniversalTime():u}; the oldest is of "
+                    + $"{points[0].Manifest!.PointTime.ToUniversalTime():u}");
+    }
+
+    /// <summary>Where the base of a differential is now: at its recorded path, or beside the differential.</summary>
+    public static string? FindBase(IFileSystem files, string folder, BackupBase wanted)
+    {
+        string recorded = Path.GetFullPath(Path.Combine(folder, wanted.Path));
+        string parent = Path.GetFullPath(Path.Combine(folder, ".."));
+        return FoldersIn(files, parent).Prepend(recorded)
+            .FirstOrDefault(candidate => wanted.Is(ReadEntry(files, candidate).Manifest));
+    }
+
+    private static IEnumerable<string> FoldersIn(IFileSystem files, string parent)
+    {
+        foreach (string folder in Directory.EnumerateDirectories(parent).Order(StringComparer.Ordinal))
+        {
+            if (files.FileExists(Path.Combine(folder, BackupFormat.ManifestName))
+                || files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName)))
+            {
+                yield return folder;
+            }
+        }
+    }
+
+    private static CatalogEntry ReadEntry(IFileSystem files, string folder)
+    {
+        if (!files.FileExists(Path.Combine(folder, BackupFormat.ManifestName)))
+        {
+            return new CatalogEntry(folder, Manifest: null, "it is not finished");
+        }
+
+        try
+        {
+            return new CatalogEntry(
+                folder, FinishedBackup.ReadManifest(files, folder, BackupFormat.ManifestName), Fault: null);
+        }
+        catch (CtlException e)
+        {
+            return new CatalogEntry(folder, Manifest: null, e.Message);
+        }
+    }
+
+    private static CatalogEntry WithBaseFault(IFileSystem files, CatalogEntry entry, HashSet<(Guid, uint)> present)
+    {
+        if (entry.Manifest?.Base is not { } wanted || present.Contains((wanted.Id, wanted.Checksum)))
+        {
+            return entry;
+        }
+
+        return wanted.Is(ReadEntry(files, Path.Combine(entry.Folder, wanted.Path)).Manifest)
+            ? entry
+            : entry with { Fault = "its base is missing" };
+    }
+}

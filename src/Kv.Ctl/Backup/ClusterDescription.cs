@@ -1,0 +1,43 @@
+using Kv.Client.Admin;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>What a backup holds of a cluster beside its rows.</summary>
+internal static class ClusterDescription
+{
+    /// <summary>The manifest of a new backup, without regions.</summary>
+    public static async Task<BackupManifest> ReadAsync(KvAdmin admin, CancellationToken cancellationToken)
+    {
+        ConfigShowResponse settings = await admin.ConfigShowAsync(history: false, cancellationToken);
+        ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+        AccessPolicy? policy =
+            status.PolicyVersion == 0 ? null : (await admin.GetPolicyAsync(new(), cancellationToken)).Policy;
+        return Empty() with
+        {
+            ClusterId = status.ClusterId,
+            Access = policy is null ? null : Access.PolicyFile.Write(policy),
+            IsClosed = policy?.Mode == AccessMode.On,
+            Settings = settings.Values.Where(static value => value.Set)
+                .ToDictionary(static value => value.Name, static value => value.Value),
+            Rules = (await admin.GetRulesAsync(check: false, cancellationToken)).Rules,
+        };
+    }
+
+    /// <summary>A manifest that says nothing of the cluster, for a user who may only read some keys.</summary>
+    public static BackupManifest Empty() => new()
+    {
+        Id = Guid.NewGuid(),
+        ClusterId = 0,
+        Time = TimeProvider.System.GetUtcNow(),
+        IsOneMoment = true,
+        Settings = new Dictionary<string, string>(),
+        Rules = new Rules(),
+        Regions = [],
+    };
+
+    /// <summary>The stores' estimate of the bytes of all keys and values.</summary>
+    public static async Task<long> EstimateBytesAsync(KvAdmin admin, CancellationToken cancellationToken) =>
+        (await admin.RegionsAsync(cancellationToken)).Where(static region => !region.System)
+            .Sum(static region => (long)region.Bytes);
+}

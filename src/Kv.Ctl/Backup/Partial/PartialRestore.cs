@@ -1,0 +1,125 @@
+using System.Runtime.CompilerServices;
+using Kv.Base;
+using Kv.Client;
+using Kv.Ctl.Text;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Backup.Partial;
+
+/// <summary>
+/// Restores a range of a backup into a live cluster, by comparing it with one view of the target. It keeps no state, so
+/// running it again resumes it. Every method reads both sides once; memory holds only the batches in flight.
+/// </summary>
+internal sealed class PartialRestore(
+    RestoredRange range, KvView view, PartialRestoreOptions options, TransferCounters counters, DateTimeOffset now)
+{
+    /// <summary>A conflict has its whole batch read again.</summary>
+    private const int BatchKeysMax = 500;
+
+    /// <exception cref="CtlException">The restore cannot be done as asked.</exception>
+    public async Task<RestorePlan> PlanAsync(int valueBytesMax, CancellationToken cancellationToken)
+    {
+        var plan = new RestorePlan();
+        await foreach (RowPair pair in PairAsync(cancellationToken))
+        {
+            var step = RestoreStep.Decide(pair.Old, pair.New, options.Mode, now);
+            RequirePossible(step, valueBytesMax);
+            plan.Add(step, hasSavedValue: pair.New.Value is not null);
+        }
+
+        if (options.Mode == RestoreMode.Replace && plan.SavedCount == 0)
+        {
+            throw CtlException.Failure(
+                "the backup holds no keys with this prefix, so --replace would only delete; check the backup and the "
+                    + "prefix, or use 'kvctl delete-range'");
+        }
+
+        return plan;
+    }
+
+    /// <summary>Runs <paramref name="work"/> for all steps that write, in batches of one region each.</summary>
+    public Task ForEachBatchAsync(
+        Func<IReadOnlyList<RestoreStep>, CancellationToken, Task> work, CancellationToken cancellationToken) =>
+        Parallel.ForEachAsync(
+            BatchesAsync(cancellationToken),
+            new ParallelOptions { MaxDegreeOfParallelism = options.Concurrency, CancellationToken = cancellationToken },
+            async (batch, token) =>
+            {
+                await work(batch, token);
+                counters.Advance(batch.Where(static step => step.WritesValue).Sum(BytesOf));
+            });
+
+    private static int BytesOf(RestoreStep step) => RowCodec.BytesOf(step.Wanted);
+
+    private void RequirePossible(RestoreStep step, int valueBytesMax)
+    {
+        if (options.Mode == RestoreMode.IntoEmpty && step.Live.Value is not null && step.Value != ValueStep.None)
+        {
+            throw CtlException.Failure(
+                $"the target is not empty: it holds key {ByteText.Format(step.Key.Span)}; add --missing to restore "
+                    + "only absent keys, --replace to overwrite the others, or --to for another prefix");
+        }
+
+        if (step.WritesValue && step.Wanted.Value?.Length > valueBytesMax)
+        {
+            throw CtlException.Failure(
+                $"key {ByteText.Format(step.Key.Span)} has a value of {step.Wanted.Value.Value.Length} bytes, above "
+                    + $"the cluster's limits.valueBytesMax of {valueBytesMax}; nothing was written");
+        }
+    }
+
+    private async IAsyncEnumerable<RowPair> PairAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (RowPair pair in RowDiff.PairAsync(view.ReadRowsAsync(cancellationToken), range.ReadAsync()))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!RestoreMark.IsOwn(pair.Key))
+            {
+                counters.AddRow(RowCodec.BytesOf(pair.New));
+                yield return pair;
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<IReadOnlyList<RestoreStep>> BatchesAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var batch = new List<RestoreStep>();
+        int batchBytes = 0;
+        int region = 0;
+        await foreach (RowPair pair in PairAsync(cancellationToken))
+        {
+            var step = RestoreStep.Decide(pair.Old, pair.New, options.Mode, now);
+            if (!step.WritesValue && !step.RaisesSequence)
+            {
+                continue;
+            }
+
+            bool isFull = batch.Count == BatchKeysMax || batchBytes >= BackupFormat.BlockBytesTarget;
+            if (batch.Count > 0 && (isFull || IsAfter(step.Key, region)))
+            {
+                yield return batch;
+                batch = [];
+                batchBytes = 0;
+            }
+
+            while (IsAfter(step.Key, region))
+            {
+                region++;
+            }
+
+            batch.Add(step);
+            batchBytes += BytesOf(step) + step.Key.Length + (step.Live.Value?.Length ?? 0);
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return batch;
+        }
+    }
+
+    private bool IsAfter(ReadOnlyMemory<byte> key, int region) =>
+        region + 1 < view.Regions.Count
+        && KeyOrder.Instance.Compare(key, view.Regions[region + 1].Range.Start.Memory) >= 0;
+}

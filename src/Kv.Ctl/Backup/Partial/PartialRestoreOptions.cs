@@ -1,0 +1,28 @@
+namespace Kv.Ctl.Backup.Partial;
+
+/// <summary>What a partial restore does with keys that the cluster has.</summary>
+internal enum RestoreMode
+{
+    /// <summary>The target holds no values, except those that an earlier run of the same restore has written.</summary>
+    IntoEmpty,
+
+    /// <summary>Absent keys are added, and all others stay.</summary>
+    Missing,
+
+    /// <summary>Keys are added, changed and deleted until the target equals the backup.</summary>
+    Replace,
+}
+
+internal sealed record PartialRestoreOptions
+{
+    /// <summary>Selects the keys of the backup; empty = all.</summary>
+    public required byte[] Prefix { get; init; }
+
+    /// <summary>Replaces the prefix in each key.</summary>
+    public required byte[] To { get; init; }
+
+    public required RestoreMode Mode { get; init; }
+
+    /// <summary>Batches in flight.</summary>
+    public required int Concurrency { get; init; }
+}

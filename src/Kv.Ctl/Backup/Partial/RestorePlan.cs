@@ -1,0 +1,31 @@
+namespace Kv.Ctl.Backup.Partial;
+
+/// <summary>Counts the steps of a partial restore.</summary>
+internal sealed class RestorePlan
+{
+    private readonly long[] _counts = new long[Enum.GetValues<ValueStep>().Length];
+
+    /// <summary>Keys that have a value in the backup, whether or not it has expired since.</summary>
+    public long SavedCount { get; private set; }
+
+    public long ExpiredCount { get; private set; }
+
+    public long SequenceCount { get; private set; }
+
+    /// <summary>Of the keys and values that are to be written.</summary>
+    public long Bytes { get; private set; }
+
+    public bool IsEmpty =>
+        Count(ValueStep.Add) + Count(ValueStep.Change) + Count(ValueStep.Delete) + SequenceCount == 0;
+
+    public long Count(ValueStep step) => _counts[(int)step];
+
+    public void Add(RestoreStep step, bool hasSavedValue)
+    {
+        _counts[(int)step.Value]++;
+        SavedCount += hasSavedValue ? 1 : 0;
+        ExpiredCount += hasSavedValue && step.Wanted.Value is null ? 1 : 0;
+        SequenceCount += step.RaisesSequence ? 1 : 0;
+        Bytes += step.WritesValue ? RowCodec.BytesOf(step.Wanted) : 0;
+    }
+}

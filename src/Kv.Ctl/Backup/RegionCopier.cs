@@ -1,0 +1,80 @@
+using System.Runtime.CompilerServices;
+using Kv.Client;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>Copies the regions of a view into files: all rows, or those that differ from a base. Thread-safe.</summary>
+internal sealed class RegionCopier(
+    BackupWriter writer, FinishedBackup? fullBackup, RateLimit rate, TransferCounters counters)
+{
+    /// <summary>Rows wait for the rate limit when they have so many bytes together.</summary>
+    private const int BytesPerWait = 64 * 1024;
+
+    public async Task<BackupRegion> CopyAsync(
+        KvView view, KvViewRegion region, int number, CancellationToken cancellationToken)
+    {
+        using RegionFileWriter file = writer.Open(new BackupRegion
+        {
+            Number = number,
+            Start = region.Range.Start.Memory.ToArray(),
+            End = region.Range.End.Memory.ToArray(),
+            Revision = region.Revision,
+            Time = region.RegionTime,
+        });
+        IAsyncEnumerable<KvViewRow> rows = ReadAsync(view, region, cancellationToken);
+        if (fullBackup is null)
+        {
+            await foreach (KvViewRow row in rows)
+            {
+                file.Add(row);
+            }
+
+            return file.Finish();
+        }
+
+        // The base is read by keys: its regions may have been split or merged since.
+        var digest = new RowDigest();
+        await foreach (RowPair pair in RowDiff.PairAsync(fullBackup.ReadRangeAsync(region.Range), rows))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!RowDiff.IsEmpty(pair.New))
+            {
+                digest.Add(pair.New);
+            }
+
+            if (!RowDiff.AreEqual(pair.Old, pair.New))
+            {
+                file.Add(pair.New);
+            }
+        }
+
+        return file.Finish() with { Whole = digest.Summary };
+    }
+
+    private async IAsyncEnumerable<KvViewRow> ReadAsync(
+        KvView view,
+        KvViewRegion region,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        long waiting = 0;
+        await foreach (KvViewRow row in view.ReadRowsAsync(region.Range, cancellationToken))
+        {
+            // A sequence that was reset to 0 is the same as none.
+            if (RowDiff.IsEmpty(row))
+            {
+                continue;
+            }
+
+            yield return row;
+            counters.AddRow(RowCodec.BytesOf(row));
+            waiting += RowCodec.BytesOf(row);
+            if (waiting >= BytesPerWait)
+            {
+                counters.MoveTo(counters.Bytes);
+                await rate.TakeAsync(waiting, cancellationToken);
+                waiting = 0;
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Kv.Base;
+using Kv.Client;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>One key in two streams of rows. On a side that lacks the key, its row is empty.</summary>
+internal readonly record struct RowPair(KvViewRow Old, KvViewRow New)
+{
+    public ReadOnlyMemory<byte> Key => New.Key;
+}
+
+/// <summary>Compares two streams of rows that are both in key order. Memory: one row of each.</summary>
+internal static class RowDiff
+{
+    /// <summary>Whether the key has neither a value nor a sequence.</summary>
+    public static bool IsEmpty(KvViewRow row) => row.Value is null && row.Sequence is null;
+
+    public static bool HaveSameValue(KvViewRow one, KvViewRow other) => one.Value is { } value
+        ? other.Value is { } otherValue && value.Span.SequenceEqual(otherValue.Span)
+        : other.Value is null;
+
+    /// <summary>Revisions do not count: a renewed TTL and a sequence change a row without a new revision.</summary>
+    public static bool AreEqual(KvViewRow one, KvViewRow other) =>
+        HaveSameValue(one, other) && one.Expires == other.Expires && one.Lease == other.Lease
+        && one.Sequence == other.Sequence;
+
+    /// <summary>Every key of either stream, in order.</summary>
+    public static async IAsyncEnumerable<RowPair> PairAsync(
+        IAsyncEnumerable<KvViewRow> oldRows, IAsyncEnumerable<KvViewRow> newRows)
+    {
+        await foreach ((KvViewRow? old, KvViewRow? now) in MergeAsync(oldRows, newRows))
+        {
+            yield return new RowPair(old ?? new KvViewRow { Key = now!.Key }, now ?? new KvViewRow { Key = old!.Key });
+        }
+    }
+
+    /// <summary>The rows of a base as a differential leaves them: each of its rows replaces the base's whole.</summary>
+    public static async IAsyncEnumerable<KvViewRow> OverlayAsync(
+        IAsyncEnumerable<KvViewRow> baseRows, IAsyncEnumerable<KvViewRow> changes)
+    {
+        await foreach ((KvViewRow? old, KvViewRow? changed) in MergeAsync(baseRows, changes))
+        {
+            KvViewRow row = changed ?? old!;
+            if (!IsEmpty(row))
+            {
+                yield return row;
+            }
+        }
+    }
+
+    private static async IAsyncEnumerable<(KvViewRow? Left, KvViewRow? Right)> MergeAsync(
+        IAsyncEnumerable<KvViewRow> leftRows, IAsyncEnumerable<KvViewRow> rightRows)
+    {
+        await using IAsyncEnumerator<KvViewRow> left = leftRows.GetAsyncEnumerator();
+        await using IAsyncEnumerator<KvViewRow> right = rightRows.GetAsyncEnumerator();
+        bool hasLeft = await left.MoveNextAsync();
+        bool hasRight = await right.MoveNextAsync();
+        while (hasLeft || hasRight)
+        {
+            int order = hasLeft ? -1 : 1;
+            if (hasLeft && hasRight)
+            {
+                order = KeyOrder.Instance.Compare(left.Current.Key, right.Current.Key);
+            }
+
+            yield return (order <= 0 ? left.Current : null, order >= 0 ? right.Current : null);
+            if (order <= 0)
+            {
+                hasLeft = await left.MoveNextAsync();
+            }
+
+            if (order >= 0)
+            {
+                hasRight = await right.MoveNextAsync();
+            }
+        }
+    }
+}

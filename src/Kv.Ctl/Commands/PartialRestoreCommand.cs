@@ -1,0 +1,85 @@
+using Kv.Ctl.Backup;
+using Kv.Ctl.Backup.Partial;
+using Kv.Ctl.Data;
+using Kv.Ctl.Output;
+using Kv.Ctl.Text;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>The form of <c>kvctl restore</c> that writes some keys into a live cluster.</summary>
+internal sealed class PartialRestoreCommand(
+    CommandContext context, FinishedBackup backup, PartialRestoreOptions options)
+{
+    private readonly TimeProvider _clock = TimeProvider.System;
+    private readonly TransferCounters _counters = new();
+
+    /// <param name="isDryRun">Only counts.</param>
+    /// <param name="isConfirmed">The user has agreed to changes and deletes.</param>
+    /// <param name="cancellationToken">Ends the restore.</param>
+    public async Task<int> RunAsync(bool isDryRun, bool isConfirmed, CancellationToken cancellationToken)
+    {
+        var range = new RestoredRange(backup, options.Prefix, options.To);
+
+        // A truncated file would read as "delete the rest".
+        await BackupCommands.RequireWholeAsync(context, backup, range.Source, cancellationToken);
+        await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
+        await using ProgressingView target = await ProgressingView.OpenAsync(
+            data.Client, range.Target, isPerRegion: true, _counters, _clock, cancellationToken);
+        var restore = new PartialRestore(range, target.View, options, _counters, _clock.GetUtcNow());
+        var writer = new ConditionalWriter(data.Client, _clock);
+        try
+        {
+            RestorePlan plan = await ShowAsync(
+                "comparing", () => restore.PlanAsync(data.ValueBytesMax, cancellationToken));
+            bool needsConfirmation = options.Mode == RestoreMode.Replace && !isConfirmed && !isDryRun;
+            bool writes = !isDryRun && !needsConfirmation;
+            if (writes && !plan.IsEmpty)
+            {
+                await ShowAsync("restoring", () => WriteAsync(restore, plan, writer, cancellationToken));
+            }
+
+            context.Print(BackupReports.Partial(backup, plan, writer, isDone: writes && writer.ConflictCount == 0));
+            return Conclude(plan, writer, needsConfirmation);
+        }
+        catch (ObjectDisposedException cause) when (target.HasStalled)
+        {
+            throw ProgressingView.Stalled(cause);
+        }
+    }
+
+    private async Task<bool> WriteAsync(
+        PartialRestore restore, RestorePlan plan, ConditionalWriter writer, CancellationToken cancellationToken)
+    {
+        _counters.SetEnd(2 * plan.Bytes);
+        await restore.ForEachBatchAsync(writer.RequireRightsAsync, cancellationToken);
+        await restore.ForEachBatchAsync(writer.WriteAsync, cancellationToken);
+        return true;
+    }
+
+    private int Conclude(RestorePlan plan, ConditionalWriter writer, bool needsConfirmation)
+    {
+        if (plan.SavedCount == 0)
+        {
+            context.Warn("the backup holds no keys with this prefix");
+        }
+
+        if (needsConfirmation)
+        {
+            throw CtlException.Usage("--replace changes and deletes keys: check the counts, then add --yes");
+        }
+
+        if (writer.ConflictCount > 0)
+        {
+            throw CtlException.Failure(
+                $"another client wrote {QuantityText.Of(writer.ConflictCount, "key", "keys")} during the restore, "
+                    + "which the restore has skipped; all other keys are restored. Stop that client, and run the "
+                    + "command again");
+        }
+
+        return ExitCode.Success;
+    }
+
+    private Task<T> ShowAsync<T>(string title, Func<Task<T>> work) => TransferDisplay.RunAsync(
+        title, _counters, context.Environment.Error, context.Environment.IsErrorTerminal, _clock, work);
+}

@@ -1,0 +1,134 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using Kv.Ctl.Backup.Partial;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>The command line of <c>kvctl restore</c>.</summary>
+internal sealed class RestoreOptions
+{
+    private static readonly string[] TimeFormats =
+    [
+        .. from separator in (string[])["'T'", " "]
+           from clock in (string[])["HH:mm", "HH:mm:ss.FFFFFFF"]
+           from zone in (string[])["'Z'", "zzz", " 'UTC'"]
+           select $"yyyy-MM-dd{separator}{clock}{zone}",
+    ];
+
+    public Argument<string> Folder { get; } =
+        BackupCommands.Folder("The backup directory; with --at, the directory that holds the backups.");
+
+    public Option<DateTimeOffset?> At { get; } = new("--at")
+    {
+        Description = "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'.",
+        HelpName = "time",
+        CustomParser = static result => CommandArguments.Parse(result, ParseTime),
+    };
+
+    public Option<byte[]?> Prefix { get; } = CommandArguments.KeyOption(
+        "--prefix", "Restores only the keys with this prefix, into a live cluster.");
+
+    public Option<byte[]?> To { get; } = CommandArguments.KeyOption(
+        "--to", "Replaces --prefix with this prefix in each restored key.");
+
+    public Option<bool> Missing { get; } = new("--missing")
+    {
+        Description = "Adds only the keys that the live cluster lacks.",
+    };
+
+    public Option<bool> Replace { get; } = new("--replace")
+    {
+        Description = "Adds, changes and deletes keys of the live cluster until they equal the backup. Needs --yes.",
+    };
+
+    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Confirms --replace." };
+
+    public Option<long?> AdvanceSequences { get; } = new("--advance-sequences")
+    {
+        Description = "Adds this to every sequence, so that numbers allocated after the backup do not repeat.",
+        HelpName = "n",
+        CustomParser = static result => CommandArguments.Parse<long?>(
+            result, static text => CommandArguments.Number(text, 0, long.MaxValue)),
+    };
+
+    public Option<int> Concurrency { get; } = CommandArguments.Concurrency(
+        preset: 4, max: 64, "Regions restored at a time, and writes in flight for each");
+
+    public Option<bool> AllowOpen { get; } = new("--allow-open")
+    {
+        Description = "Restores the data of a cluster in access mode on into one that is not.",
+    };
+
+    public Option<bool> DryRun { get; } = CommandArguments.DryRun(
+        "Verifies the backup, checks the target or counts the keys that would change, and writes nothing.");
+
+    public void AddTo(Command command)
+    {
+        command.Add(Folder);
+        Option[] options = [At, Prefix, To, Missing, Replace, Yes, AdvanceSequences, Concurrency, AllowOpen, DryRun];
+        Array.ForEach(options, command.Add);
+        command.Validators.Add(result =>
+        {
+            if (FindFault(result) is { } fault)
+            {
+                result.AddError(fault);
+            }
+        });
+    }
+
+    /// <summary>Whether an option asks for a restore into a live cluster.</summary>
+    public bool IsPartial(CommandResult result) =>
+        IsGiven(result, Prefix) || result.GetValue(Missing) || result.GetValue(Replace);
+
+    public PartialRestoreOptions Partial(ParseResult parsed)
+    {
+        byte[] prefix = CommandArguments.KeyOrNull(parsed.CommandResult, Prefix) ?? [];
+        RestoreMode mode = parsed.GetValue(Missing) ? RestoreMode.Missing : RestoreMode.IntoEmpty;
+        return new PartialRestoreOptions
+        {
+            Prefix = prefix,
+            To = CommandArguments.KeyOrNull(parsed.CommandResult, To) ?? prefix,
+            Mode = parsed.GetValue(Replace) ? RestoreMode.Replace : mode,
+            Concurrency = parsed.GetValue(Concurrency),
+        };
+    }
+
+    private static bool IsGiven(CommandResult result, Option option) => result.GetResult(option) is { Implicit: false };
+
+    private static DateTimeOffset? ParseTime(string text)
+    {
+        if (text == "latest")
+        {
+            return DateTimeOffset.MaxValue;
+        }
+
+        return DateTimeOffset.TryParseExact(
+            text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+            ? time
+            : throw new FormatException(
+                $"'{text}' is not a time with a zone; write 2027-01-05T14:07Z, 2027-01-05T15:07:30+01:00 or latest");
+    }
+
+    private string? FindFault(CommandResult result)
+    {
+        if (result.GetValue(Missing) && result.GetValue(Replace))
+        {
+            return "--missing keeps the keys that the cluster has, and --replace overwrites them; give one of the two";
+        }
+
+        if (IsGiven(result, To) && !IsGiven(result, Prefix))
+        {
+            return "--to replaces a prefix; give --prefix too";
+        }
+
+        if (result.GetValue(Yes) && !result.GetValue(Replace))
+        {
+            return "--yes confirms --replace; no other restore overwrites a key";
+        }
+
+        return IsGiven(result, AdvanceSequences) && IsPartial(result)
+            ? "--advance-sequences is for a restore into an empty cluster; a live cluster keeps its higher sequences"
+            : null;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Text.Json;
+using Kv.Client;
+using Kv.Ctl.Backup;
+using Kv.Engine.Files;
+
+namespace Kv.Cluster.Tests.Backups;
+
+/// <summary>A cluster of one store, and a directory for its backups.</summary>
+internal sealed class BackupLab(TestCluster cluster, KvClient client) : IAsyncDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public TestCluster Cluster => cluster;
+
+    public KvClient Client => client;
+
+    public string this[string name] => _folder[name];
+
+    public static async Task<BackupLab> StartAsync()
+    {
+        TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2);
+        return new BackupLab(cluster, await cluster.ConnectAsync());
+    }
+
+    public static FinishedBackup Open(string folder) => FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+
+    /// <summary>Everything but the revisions.</summary>
+    public static async Task<List<string>> RowsOfAsync(string folder) =>
+        await Open(folder).ReadRangeAsync(KvRange.All).Select(static row =>
+            $"{Convert.ToHexString(row.Key.Span)} {(row.Value is { } value ? Convert.ToHexString(value.Span) : "-")} "
+            + $"{row.Expires:O} {row.Lease} {row.Sequence}").ToListAsync();
+
+    public Task<KvctlResult> RunAsync(params string[] args) => Kvctl.RunAsync(cluster.Seeds, args);
+
+    public async Task<JsonElement> JsonAsync(params string[] args) =>
+        JsonElement.Parse((await RunAsync([.. args, "-o", "json"])).Succeeded().Output);
+
+    /// <summary>Each pair is a key, an equals sign and a value.</summary>
+    public async Task PutAsync(params string[] pairs)
+    {
+        var batch = new WriteBatch();
+        foreach (string[] pair in pairs.Select(static pair => pair.Split('=')))
+        {
+            batch.Put(pair[0], pair[1]);
+        }
+
+        await client.BatchAsync(batch);
+    }
+
+    public async Task<string> ScanAsync(string prefix) => string.Join(
+        ' ', await client.ScanPrefixAsync(prefix).Select(static row => $"{row.KeyText}={row.ValueText}").ToListAsync());
+
+    public async ValueTask DisposeAsync()
+    {
+        await client.DisposeAsync();
+        await cluster.DisposeAsync();
+        _folder.Dispose();
+    }
+}

@@ -1,0 +1,232 @@
+using System.Globalization;
+using System.Text.Json;
+using Kv.Base;
+using Kv.Client;
+using Kv.Cluster.Tests.Faults;
+using Kv.Ctl.Backup;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Cluster.Tests.Backups;
+
+/// <summary>Differential backups, and the choice of one by its time.</summary>
+public sealed class RestorePointTests(ITestOutputHelper output)
+{
+    private static readonly PutOptions OneHour = new() { TimeToLive = TimeSpan.FromHours(1) };
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Differential_AfterEveryKindOfChange_HoldsOnlyThoseKeys_AndGivesTheRowsOfAFullBackup()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        KvClient client = lab.Client;
+        await lab.PutAsync("changed=1", "deleted=1", "expiring=1", "range/1=1", "range/2=1", "same=1", "stays=1");
+        await lab.PutAsync("sequence only=1");
+        await client.NextSequenceAsync("sequence only", 5, Token);
+        await client.NextSequenceAsync("numbers", 5, Token);
+        ulong touched = (await client.PutAsync("touched", "1", OneHour, Token)).Revision;
+        await lab.JsonAsync("backup", lab["full"]);
+
+        await lab.PutAsync("added=2", "changed=2", "same=1");
+        await client.DeleteAsync("deleted", Token);
+        await client.DeleteAsync("sequence only", Token);
+        await client.PutAsync("expiring", "1", OneHour, Token);
+        await client.DeleteRangeAsync("range/", "range0", Token);
+        await client.NextSequenceAsync("numbers", 1, Token);
+        await client.TouchAsync("touched"u8.ToArray(), KvExpectation.Revision(touched), TimeSpan.FromHours(2), Token);
+        await lab.JsonAsync("region", "split", "--key", "range/2");
+        JsonElement taken = await lab.JsonAsync("backup", lab["differential"], "--base", lab["full"]);
+        await lab.JsonAsync("backup", lab["control"]);
+
+        Assert.Equal(9, taken.GetProperty("changed_keys").GetInt32());
+        Assert.Equal(await BackupLab.RowsOfAsync(lab["control"]), await BackupLab.RowsOfAsync(lab["differential"]));
+        Assert.Equal(8, (await lab.JsonAsync("backup", "verify", lab["differential"])).GetProperty("keys").GetInt32());
+    }
+
+    [Fact]
+    [Long]
+    public async Task Differential_OfOnePercentOfTheRows_HasAtMostTwoPercentOfTheSize_AndRestores()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync([.. Enumerable.Range(0, 10_000).Select(static i => $"k{i:d5}={i:d100}")]);
+        await lab.Client.NextSequenceAsync("numbers", 5, Token);
+        await lab.JsonAsync("backup", lab["b/full"]);
+        await lab.PutAsync([.. Enumerable.Range(0, 100).Select(static i => $"k{i * 100:d5}={i + 1:d100}")]);
+        await lab.JsonAsync("backup", lab["b/differential"], "--base", lab["b/full"]);
+
+        double share = (double)BytesOf(lab["b/differential"]) / BytesOf(lab["b/full"]);
+        output.WriteLine($"the differential has {share:P2} of the full size");
+        Assert.InRange(share, 0.01, 0.02);
+
+        await using BackupLab other = await BackupLab.StartAsync();
+        KvctlResult checkedOnly = await other.RunAsync("restore", lab["b"], "--at", "latest", "--dry-run");
+        Assert.Contains("1 sequence: numbers that were allocated", checkedOnly.Error, StringComparison.Ordinal);
+        KvctlResult restored = await other.RunAsync("restore", lab["b"], "--at", "latest", "--advance-sequences", "70");
+        Assert.DoesNotContain("warning", restored.Succeeded().Error, StringComparison.Ordinal);
+        Assert.Equal(await lab.ScanAsync("k"), await other.ScanAsync("k"));
+        Assert.Equal(75, await other.Client.GetSequenceAsync("numbers", Token));
+    }
+
+    [Fact]
+    [Long]
+    public async Task WrongBase_IsRejectedWithItsCause_BeforeAnythingIsWritten()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using BackupLab other = await BackupLab.StartAsync();
+        await lab.PutAsync("a=1");
+        await lab.JsonAsync("backup", lab["full"]);
+        await lab.JsonAsync("backup", lab["differential"], "--base", lab["full"]);
+
+        (await other.RunAsync("backup", lab["new"], "--base", lab["full"])).FailedWith(1, "and this is cluster");
+        (await lab.RunAsync("backup", lab["new"], "--base", lab["differential"])).FailedWith(1, "needs a full backup");
+
+        // Another backup takes the base's name.
+        Directory.CreateDirectory(lab["away"]);
+        Directory.Move(lab["full"], lab["away/full"]);
+        await lab.JsonAsync("backup", lab["full"]);
+        (await other.RunAsync("restore", lab["differential"])).FailedWith(1, "its base is missing");
+        KvctlResult listed = await lab.RunAsync("backup", "list", lab[""]);
+        Assert.Contains("its base is missing", listed.Output, StringComparison.Ordinal);
+
+        Directory.Move(lab["away/full"], lab["renamed"]);
+        await lab.JsonAsync("backup", "verify", lab["differential"]);
+        await File.AppendAllTextAsync(lab["renamed/region-000000.rows"], "x", Token);
+        (await other.RunAsync("restore", lab["differential"])).FailedWith(6, "renamed/region-000000.rows");
+        (await lab.RunAsync("backup", lab["new"], "--base", lab["renamed"])).FailedWith(6, "region-000000.rows");
+
+        Assert.False(Directory.Exists(lab["new"]));
+        Assert.Equal("", await other.ScanAsync(""));
+    }
+
+    [Fact]
+    [Long]
+    public async Task Verify_OfADifferentialThatMissesAChange_Fails()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("a=1");
+        await lab.JsonAsync("backup", lab["full"]);
+        await lab.JsonAsync("backup", lab["unchanged"], "--base", lab["full"]);
+        await lab.PutAsync("a=2");
+        await lab.JsonAsync("backup", lab["changed"], "--base", lab["full"]);
+
+        // The files of the first differential, with the digests of the second.
+        BackupManifest manifest = BackupLab.Open(lab["unchanged"]).Manifest;
+        IEnumerable<BackupRegion> regions = manifest.Regions.Zip(
+            BackupLab.Open(lab["changed"]).Manifest.Regions, static (own, later) => own with { Whole = later.Whole });
+        await File.WriteAllBytesAsync(
+            lab["unchanged/manifest.json"], ManifestJson.Write(manifest with { Regions = [.. regions] }), Token);
+
+        (await lab.RunAsync("backup", "verify", lab["unchanged"])).FailedWith(6, "which the cluster held");
+    }
+
+    [Fact]
+    [Long]
+    public async Task At_ChoosesTheNewestPointUpToItsTime_OfOneCluster()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        string before = Now();
+        await lab.PutAsync("a/1=first");
+        await lab.JsonAsync("backup", lab["b/z"]);
+        await lab.PutAsync("a/1=second");
+        await lab.JsonAsync("backup", lab["b/y"], "--base", lab["b/z"]);
+        await lab.PutAsync("a/1=by regions");
+        await lab.JsonAsync("backup", lab["b/x"], "--per-region");
+        await lab.JsonAsync("delete-range", "--prefix", "a/", "--save", lab["b/w"], "--yes");
+        string mistake = Now();
+        await lab.JsonAsync("backup", lab["b/v"], "--base", lab["b/z"]);
+
+        KvctlResult restored = await lab.RunAsync("restore", lab["b"], "--at", mistake, "--prefix", "a/");
+
+        Assert.Contains($"the restore point is {lab["b/y"]}", restored.Succeeded().Error, StringComparison.Ordinal);
+        Assert.Equal("a/1=second", await lab.ScanAsync("a/"));
+        Assert.Equal(
+            ["full", "differential", "per-region", "range", "differential"],
+            (await lab.JsonAsync("backup", "list", lab["b"])).EnumerateArray()
+                .Select(static backup => backup.GetProperty("kind").GetString()));
+        (await lab.RunAsync("restore", lab["b"], "--at", before)).FailedWith(1, "no restore point up to");
+        await using BackupLab other = await BackupLab.StartAsync();
+        await other.JsonAsync("backup", lab["b/u"]);
+        (await lab.RunAsync("restore", lab["b"], "--at", "latest")).FailedWith(1, "several clusters");
+
+        static string Now() => DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(2))
+            .ToString("O", CultureInfo.InvariantCulture);
+    }
+
+    [Fact]
+    [Long]
+    public async Task ViewOfABackup_WhoseReaderHangs_IsReleased()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using ProgressingView open = await ProgressingView.OpenAsync(
+            lab.Client, KvRange.All, isPerRegion: false, new TransferCounters(), new HastyClock(), Token);
+
+        await Wait.UntilAsync(async () =>
+            await Record.ExceptionAsync(async () => await open.View.GetAsync("a", Token)) is ObjectDisposedException
+                ? null
+                : "the view is still open");
+
+        Assert.True(open.HasStalled);
+    }
+
+    /// <summary><c>eng/soak.sh points</c> asks for more.</summary>
+    [Fact]
+    [Long]
+    public async Task RestorePoints_UnderTransfersSplitsMergesAndKills_EachRestoreWithTheRightSum()
+    {
+        int count = TestVariables.Number("KV_TEST_POINTS", 6);
+        var random = new DeterministicRandom(TestVariables.Seed());
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using (TestCluster cluster = await TestCluster.StartAsync(regions: 6))
+        await using (Transfers transfers = await Transfers.StartAsync(cluster, writers: 4))
+        {
+            (await Kvctl.RunAsync(cluster.Seeds, "backup", lab["full"])).Succeeded();
+            for (int point = 0; point < count; point++)
+            {
+                Task change = DisturbAsync(cluster, point, random);
+                (await Kvctl.RunAsync(cluster.Seeds, "backup", lab[$"{point}"], "--base", lab["full"])).Succeeded();
+                await change;
+            }
+
+            output.WriteLine($"{count} points during {transfers.Count} transfers");
+        }
+
+        for (int point = 0; point < count; point++)
+        {
+            await lab.JsonAsync("restore", lab[$"{point}"], "--replace", "--yes");
+            await Transfers.CheckSumAsync(lab.Client);
+        }
+    }
+
+    private static async Task DisturbAsync(TestCluster cluster, int point, DeterministicRandom random)
+    {
+        if (point % 3 == 0)
+        {
+            string key = $"0x{random.Next(256):x2}{point:x2}";
+            (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", key)).Succeeded();
+        }
+        else if (point % 3 == 1)
+        {
+            await using KvClient client = await cluster.ConnectAsync();
+            IReadOnlyList<KvRegionInfo> regions = await client.RegionsAsync(cancellationToken: Token);
+            string region = $"{regions[random.Next(regions.Count)].Id}";
+            await Wait.UntilAsync(async () =>
+                await Kvctl.RunAsync(cluster.Seeds, "region", "merge", region) is { ExitCode: not 0 } failed
+                    ? failed.Error
+                    : null);
+        }
+        else
+        {
+            await new FaultDriver(cluster, random).KillOneAsync();
+            await cluster.WaitReadyAsync();
+        }
+    }
+
+    private static long BytesOf(string folder) => new DirectoryInfo(folder).GetFiles().Sum(static file => file.Length);
+
+    /// <summary>A minute of its timers takes a millisecond.</summary>
+    private sealed class HastyClock : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime / 60_000, period);
+    }
+}
