@@ -50,6 +50,11 @@ public sealed partial class DataFormatTests : IDisposable
                 await CheckPolicyAndCursorAsync(cluster.Seeds);
             }
 
+            if (Directory.Exists(_folder["backup"]))
+            {
+                await CheckBackupServesAsBaseAsync(cluster.Seeds);
+            }
+
             Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
         }
         finally
@@ -101,6 +106,39 @@ public sealed partial class DataFormatTests : IDisposable
     [Fact]
     public Task BackupOfRelease030_RestoresWithEveryKeyAndSequence() =>
         BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence("data-0.3.0.tar.gz");
+
+    /// <summary>A differential whose base has other regions, and a range that was saved before its delete.</summary>
+    [Long]
+    [Fact]
+    public async Task BackupFormat2_RestoresWithEveryKeyAndSequence_AndRelease030RejectsIt()
+    {
+        await ExtractAsync("backup-format-2.tar.gz");
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        string oldKvctl = Releases.Release.Program("0.3.0", "kvctl");
+        foreach (string backup in (string[])["points/differential", "saved"])
+        {
+            (await KvctlProcess.RunAsync(oldKvctl, cluster.Seeds, [], ["restore", _folder[backup]]))
+                .FailedWith(1, "has format 2", "newer kvctl");
+        }
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest")).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--prefix", "order/1", "--yes")).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"])).Succeeded();
+
+        string[] expected = await File.ReadAllLinesAsync(_folder["expected.jsonl"], Token);
+        string[] restored = (await Kvctl.RunAsync(cluster.Seeds, "export", "-", "--sequences")).Succeeded().Output
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));
+    }
+
+    private async Task CheckBackupServesAsBaseAsync(IReadOnlyList<string> seeds)
+    {
+        (await Kvctl.RunAsync(seeds, "backup", _folder["differential"], "--base", _folder["backup"])).Succeeded();
+        (await Kvctl.RunAsync(seeds, "backup", _folder["full"])).Succeeded();
+        Assert.Equal(
+            await Backups.BackupLab.RowsOfAsync(_folder["full"]),
+            await Backups.BackupLab.RowsOfAsync(_folder["differential"]));
+    }
 
     private async Task CheckPolicyAndCursorAsync(IReadOnlyList<string> seeds)
     {
