@@ -31,8 +31,8 @@ if command -v dpkg-deb >/dev/null; then
   ln -s -t "$root/usr/bin" /opt/kvstore/{kvserver,kvctl}
   install -m 644 -t "$root/lib/systemd/system" config/kvserver.service config/backup/kvbackup.timer
   # The package cannot know whether there is a node_exporter, so its backups write no metric.
-  sed 's|^ExecStart=.*|ExecStart=/opt/kvstore/kvbackup.sh /var/backups/kvstore 7|' config/backup/kvbackup.service \
-    >"$root/lib/systemd/system/kvbackup.service"
+  sed 's|^ExecStart=.*|ExecStart=/opt/kvstore/kvbackup.sh --points /var/backups/kvstore 7|' \
+    config/backup/kvbackup.service >"$root/lib/systemd/system/kvbackup.service"
   sed "s/@VERSION@/$version/; s/@GLIBC@/$glibc/; s/@ARCHITECTURE@/$(dpkg --print-architecture)/" \
     config/debian/control >"$root/DEBIAN/control"
   install config/debian/postinst.sh "$root/DEBIAN/postinst"
