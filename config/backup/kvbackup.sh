@@ -27,9 +27,12 @@ backups=${1:?"usage: kvbackup.sh [--points] BACKUPS [KEEP] [METRIC]"}
 keep=${2:-7}
 metric=${3:-}
 [[ "$keep" =~ ^[1-9][0-9]*$ ]] || fail 2 "KEEP is '$keep', no number from 1 on"
-[[ ! "$backups" =~ ^([A-Za-z][A-Za-z0-9+.-]+:){1,2}// ]] ||
+[[ ! "$backups" =~ ^([A-Za-z][A-Za-z0-9+.-]+://|(s3|gs|b2|azure|swift|sftp|rest|rclone):) ]] ||
   fail 2 "BACKUPS is the URL '$backups'; give a local directory, and set RESTIC_REPOSITORY for the upload"
 read -ra options <<<"${KVBACKUP_OPTIONS:-}"
+if $takes_points && [[ " ${options[*]} " == *" --per-region "* ]]; then
+  fail 2 "a restore point shows one moment; remove --per-region from KVBACKUP_OPTIONS"
+fi
 
 # cron looks for programs in /usr/bin and /bin alone.
 PATH=$PATH:/usr/local/bin
@@ -177,7 +180,8 @@ if $takes_points; then
   take_point "$name"
 else
   take_backup "$name"
-  keep_newest_full
+  # Among the timer's points, a manual run must not remove the bases of differentials.
+  if [ -e "$backups/.next-point" ]; then thin_out_points; else keep_newest_full; fi
 fi
 
 if [ -n "$metric" ]; then

@@ -72,8 +72,8 @@ internal static partial class ArgumentChecks
     private static bool HasOption(Command command, string name) =>
         command.Options.Any(option => option.Name == name) || command.Subcommands.Any(one => HasOption(one, name));
 
-    // Restic puts the kind of repository first, as in s3:https://host/bucket.
-    [GeneratedRegex(@"^([A-Za-z][A-Za-z0-9+.-]+:){1,2}//")]
+    // Restic puts the kind of repository first, as in s3:host/bucket.
+    [GeneratedRegex(@"^([A-Za-z][A-Za-z0-9+.-]+://|(s3|gs|b2|azure|swift|sftp|rest|rclone):)")]
     private static partial Regex UrlShape();
 
     // Word processors and chats turn two hyphens into a dash.

@@ -6,5 +6,8 @@ namespace Kv.Ctl.Backup;
 /// <param name="Path">Where it was, relative to the differential's directory. It is only a hint.</param>
 internal sealed record BackupBase(Guid Id, uint Checksum, string Path)
 {
+    /// <summary>Where it is, if neither it nor the differential in this directory has moved alone.</summary>
+    public string PathFrom(string folder) => System.IO.Path.GetFullPath(Path, RealPath.Of(folder));
+
     public bool Is(BackupManifest? manifest) => manifest?.Id == Id && manifest.Checksum == Checksum;
 }

@@ -65,15 +65,14 @@ internal static class BackupCatalog
         return points.LastOrDefault(point => point.Manifest!.PointTime <= time)?.Folder
             ?? throw CtlException.Failure(
                 $"{parent} holds no restore point up to {time.ToUniversalTime():u}; the oldest is of "
-                    + $"{points[0].Manifest!.PointTime.ToUniversalTime():u}");
+                    + points[0].Manifest!.PointText);
     }
 
     /// <summary>Where the base of a differential is now: at its recorded path, or beside the differential.</summary>
     public static string? FindBase(IFileSystem files, string folder, BackupBase wanted)
     {
-        string recorded = Path.GetFullPath(Path.Combine(folder, wanted.Path));
         string parent = Path.GetFullPath(Path.Combine(folder, ".."));
-        return FoldersIn(files, parent).Prepend(recorded)
+        return FoldersIn(files, parent).Prepend(wanted.PathFrom(folder))
             .FirstOrDefault(candidate => wanted.Is(ReadEntry(files, candidate).Manifest));
     }
 
@@ -114,7 +113,7 @@ internal static class BackupCatalog
             return entry;
         }
 
-        return wanted.Is(ReadEntry(files, Path.Combine(entry.Folder, wanted.Path)).Manifest)
+        return wanted.Is(ReadEntry(files, wanted.PathFrom(entry.Folder)).Manifest)
             ? entry
             : entry with { Fault = "its base is missing" };
     }

@@ -7,7 +7,8 @@ namespace Kv.Ctl.Backup;
 /// <summary>What reading a backup has found.</summary>
 /// <param name="Damage">One entry for each corrupt file; empty = none is.</param>
 /// <param name="SequenceCount">The sequences among the rows that were read.</param>
-internal sealed record CheckupResult(IReadOnlyList<DamagedBackupException> Damage, long SequenceCount);
+/// <param name="LeaseCount">The keys with a lease among them.</param>
+internal sealed record CheckupResult(IReadOnlyList<DamagedBackupException> Damage, long SequenceCount, long LeaseCount);
 
 /// <summary>Reads a backup against its checksums, counts and digests, a region for each core at a time.</summary>
 internal static class BackupCheckup
@@ -20,11 +21,14 @@ internal static class BackupCheckup
         counters.SetEnd(regions.Sum(static region => region.WholeBytes));
         var damage = new ConcurrentDictionary<string, DamagedBackupException>(StringComparer.Ordinal);
         long sequenceCount = 0;
+        long leaseCount = 0;
         await Parallel.ForEachAsync(regions, cancellationToken, async (region, token) =>
         {
             try
             {
-                Interlocked.Add(ref sequenceCount, await CheckAsync(backup, region, counters, token));
+                (long sequences, long leases) = await CheckAsync(backup, region, counters, token);
+                Interlocked.Add(ref sequenceCount, sequences);
+                Interlocked.Add(ref leaseCount, leases);
             }
             catch (DamagedBackupException e)
             {
@@ -32,20 +36,21 @@ internal static class BackupCheckup
             }
         });
         return new CheckupResult(
-            [.. damage.Values.OrderBy(static one => one.File, StringComparer.Ordinal)], sequenceCount);
+            [.. damage.Values.OrderBy(static one => one.File, StringComparer.Ordinal)], sequenceCount, leaseCount);
     }
 
-    /// <summary>Returns the number of the region's sequences.</summary>
-    private static async Task<long> CheckAsync(
+    private static async Task<(long Sequences, long Leases)> CheckAsync(
         FinishedBackup backup, BackupRegion region, TransferCounters counters, CancellationToken cancellationToken)
     {
         RowDigest? digest = region.Whole is null ? null : new RowDigest();
         long sequenceCount = 0;
+        long leaseCount = 0;
         await foreach (KvViewRow row in backup.ReadRangeAsync(region.Range))
         {
             cancellationToken.ThrowIfCancellationRequested();
             digest?.Add(row);
             sequenceCount += row.Sequence is null ? 0 : 1;
+            leaseCount += row.Lease is null ? 0 : 1;
             counters.AddRow(RowCodec.BytesOf(row));
             counters.Advance(RowCodec.BytesOf(row));
         }
@@ -58,6 +63,6 @@ internal static class BackupCheckup
                     + $"not the {region.Whole!.RowCount} rows which the cluster held");
         }
 
-        return sequenceCount;
+        return (sequenceCount, leaseCount);
     }
 }

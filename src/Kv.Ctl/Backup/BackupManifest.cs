@@ -1,3 +1,4 @@
+using System.Globalization;
 using Kv.Client;
 using Kv.Protocol.V1;
 
@@ -56,6 +57,10 @@ internal sealed record BackupManifest
 
     /// <summary>The backup holds no write that was made after this time.</summary>
     public DateTimeOffset PointTime => Regions.Select(static region => region.Time).Append(Time).Max();
+
+    /// <summary>For people. It is rounded up, so that it selects this point when it is given to --at.</summary>
+    public string PointText => PointTime.AddTicks(TimeSpan.TicksPerSecond - 1).ToUniversalTime()
+        .ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
     public string Kind => this switch
     {

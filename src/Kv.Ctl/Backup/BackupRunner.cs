@@ -83,8 +83,8 @@ internal sealed class BackupRunner(
                     + $"{new ClusterId(described.ClusterId)}; take a full backup first");
         }
 
-        return new BackupBase(
-            full.Manifest.Id, full.Manifest.Checksum, Path.GetRelativePath(options.Folder, full.Folder));
+        string path = Path.GetRelativePath(RealPath.Of(options.Folder), RealPath.Of(full.Folder));
+        return new BackupBase(full.Manifest.Id, full.Manifest.Checksum, path);
     }
 
     private BackupManifest GoOn(BackupManifest? left, BackupManifest now)

@@ -41,7 +41,7 @@ internal sealed class FinishedBackup
                     : files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName))
                         ? $"{folder} holds an unfinished backup: 'kvctl backup {folder}' completes it"
                         : $"{folder} holds no {BackupFormat.ManifestName}: the directory is not a backup, or has lost "
-                            + "that file");
+                            + "that file; restore chooses among the backups in a directory only with --at");
         }
 
         BackupManifest manifest = ReadManifest(files, folder, BackupFormat.ManifestName);
@@ -102,7 +102,7 @@ internal sealed class FinishedBackup
 
         string found = BackupCatalog.FindBase(files, folder, wanted) ?? throw CtlException.Failure(
             $"{folder} is a differential backup, and its base is missing: the full backup {wanted.Id} was at "
-                + $"{Path.GetFullPath(Path.Combine(folder, wanted.Path))}, and no directory there or beside this one "
+                + $"{wanted.PathFrom(folder)}, and no directory there or beside this one "
                 + "holds its manifest; put the base beside this directory");
         return Open(files, found);
     }

@@ -54,9 +54,13 @@ internal static class ManifestJson
             WriteTexts(json, "required", manifest.Rules.Required);
             WriteTexts(json, "leaders_prefer", manifest.Rules.LeadersPrefer);
             json.WriteEndObject();
-            if (manifest.Access is { } access)
+            if (manifest.Access is not null || manifest.IsClosed)
             {
                 json.WriteBoolean("closed", manifest.IsClosed);
+            }
+
+            if (manifest.Access is { } access)
+            {
                 json.WritePropertyName("access");
                 JsonElement.Parse(access).WriteTo(json);
             }

@@ -27,6 +27,8 @@ internal sealed class RestoreClaim : IDisposable
     /// <summary>What the cluster's revisions have to be raised to.</summary>
     public ulong Revision => _mark.Revision;
 
+    public long SequenceAdvance => _mark.SequenceAdvance;
+
     /// <param name="client">The cluster.</param>
     /// <param name="mark">What is found there, or shall be there from now on.</param>
     /// <param name="revision">Of what is found; 0 = nothing is there.</param>

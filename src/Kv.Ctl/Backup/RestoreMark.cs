@@ -27,6 +27,9 @@ internal sealed record RestoreMark
     /// <summary>A bit for each region of the backup, in its order: whether its rows are written.</summary>
     public required byte[] Written { get; init; }
 
+    /// <summary>Is added to each sequence of the backup.</summary>
+    public long SequenceAdvance { get; init; }
+
     /// <summary>The process that restores now.</summary>
     public Guid Run { get; init; }
 
@@ -54,6 +57,11 @@ internal sealed record RestoreMark
         }
     }
 
+    /// <summary>A resumed restore keeps its advance. To advance further, it writes every region again.</summary>
+    public RestoreMark AdvancedBy(long advance) => advance > SequenceAdvance
+        ? this with { SequenceAdvance = advance, Written = new byte[Written.Length] }
+        : this;
+
     public bool IsWritten(int region) => (Written[region / 8] & (1 << (region % 8))) != 0;
 
     /// <summary>Notes it of a region; not for use by several threads.</summary>
@@ -74,6 +82,7 @@ internal sealed record RestoreMark
             json.WriteString("run", Run);
             json.WriteString("revision", Revision.ToString(CultureInfo.InvariantCulture));
             json.WriteBase64String("written", Written);
+            json.WriteNumber("advance", SequenceAdvance);
             json.WriteEndObject();
         }
 
@@ -95,6 +104,7 @@ internal sealed record RestoreMark
                     Revision = ulong.Parse(
                         root.GetProperty("revision").GetString() ?? "", CultureInfo.InvariantCulture),
                     Written = root.GetProperty("written").GetBytesFromBase64(),
+                    SequenceAdvance = root.TryGetProperty("advance", out JsonElement advance) ? advance.GetInt64() : 0,
                 }
                 : throw new FormatException("another version of kvctl wrote it");
         }

@@ -18,26 +18,23 @@ internal sealed class RestoreRunner(
     private readonly RestoreTarget _target = new(data, admin, backup.Manifest, messages);
     private readonly RestoredRows _rows = new(data.Client, TimeProvider.System);
 
-    /// <summary>Is added to each sequence of the backup.</summary>
-    public long SequenceAdvance { get; init; }
-
     /// <summary>Values that were left out because their time was over.</summary>
     public long EndedCount => _rows.EndedCount;
 
-    /// <summary>Whether the backup could be restored now.</summary>
+    /// <summary>Checks that the backup could be restored now. Returns what an earlier run has left.</summary>
     /// <exception cref="CtlException">The cluster holds something else.</exception>
-    public async Task CheckAsync(CancellationToken cancellationToken) => await FindAsync(cancellationToken);
+    public async Task<RestoreMark?> CheckAsync(CancellationToken cancellationToken) =>
+        (await FindAsync(cancellationToken)).Mark;
 
     /// <exception cref="CtlException">The cluster holds something else, or what it holds in the end is not what the
     /// backup says.</exception>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public async Task RunAsync(long sequenceAdvance, CancellationToken cancellationToken)
     {
         (RestoreMark? found, ulong revision) = await FindAsync(cancellationToken);
+        RestoreMark mark =
+            found ?? RestoreMark.New(backup.Manifest, _target.ChooseRevision(TimeProvider.System.GetUtcNow()));
         using RestoreClaim claim = await RestoreClaim.TakeAsync(
-            _client,
-            found ?? RestoreMark.New(backup.Manifest, _target.ChooseRevision(TimeProvider.System.GetUtcNow())),
-            revision,
-            cancellationToken);
+            _client, mark.AdvancedBy(sequenceAdvance), revision, cancellationToken);
         await _target.PrepareAsync(claim.Revision, cancellationToken);
         counters.SetEnd(2 * backup.Manifest.Bytes);
         await ForEachRegionAsync(WriteAsync, claim, cancellationToken);
@@ -89,9 +86,9 @@ internal sealed class RestoreRunner(
     }
 
     /// <summary>The rows as the cluster is to hold them.</summary>
-    private IAsyncEnumerable<KvViewRow> RowsOfAsync(BackupRegion region) =>
+    private IAsyncEnumerable<KvViewRow> RowsOfAsync(BackupRegion region, RestoreClaim claim) =>
         backup.ReadRangeAsync(region.Range).Select(row => row.Sequence is { } next
-            ? row with { Sequence = next + Math.Min(SequenceAdvance, long.MaxValue - next) }
+            ? row with { Sequence = next + Math.Min(claim.SequenceAdvance, long.MaxValue - next) }
             : row);
 
     private Task ForEachRegionAsync(
@@ -112,7 +109,7 @@ internal sealed class RestoreRunner(
         }
 
         await Parallel.ForEachAsync(
-            InBlocksAsync(RowsOfAsync(region)),
+            InBlocksAsync(RowsOfAsync(region, claim)),
             new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
             async (block, token) =>
             {
@@ -133,7 +130,7 @@ internal sealed class RestoreRunner(
         await using KvView view = await _client.OpenViewAsync(
             new KvRange(region.Start, region.End), new KvViewOptions { PerRegion = true }, cancellationToken);
         string? difference = await RestoreComparison.FindDifferenceAsync(
-            RowsOfAsync(region),
+            RowsOfAsync(region, claim),
             view.ReadRowsAsync(cancellationToken: cancellationToken),
             TimeProvider.System.GetUtcNow());
         if (difference is not null)

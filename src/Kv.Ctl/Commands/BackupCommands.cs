@@ -84,19 +84,42 @@ internal static class BackupCommands
         return checkup.Damage.Count == 0 ? checkup : throw Damaged(backup.Folder, checkup.Damage);
     }
 
+    /// <summary>Whether the cluster is in access mode on. Any user can find that out.</summary>
+    public static async Task<bool> IsClosedAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        await using KvAdmin admin = context.OpenAdministration(Patience);
+        try
+        {
+            return (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == Protocol.V1.AccessMode.On;
+        }
+        catch (KvAccessDeniedException)
+        {
+            // No other mode denies a call.
+            return true;
+        }
+    }
+
     /// <summary>Saves the keys of a range as a backup of their own, and verifies it.</summary>
     public static async Task<BackupManifest> SaveRangeAsync(
         CommandContext context, IKvData data, string folder, KvRange range, CancellationToken cancellationToken)
     {
+        bool isClosed = await IsClosedAsync(context, cancellationToken);
         BackupManifest manifest = await CopyAsync(
             context,
             data,
             new BackupOptions { Folder = folder, Concurrency = ConcurrencyPreset },
-            ClusterDescription.Empty() with { Range = range },
+            ClusterDescription.Empty() with { Range = range, IsClosed = isClosed },
             new TransferCounters(),
             cancellationToken);
-        await RequireWholeAsync(
+        CheckupResult saved = await RequireWholeAsync(
             context, FinishedBackup.Open(new ReadOnlyFileSystem(), folder), KvRange.All, cancellationToken);
+        if (saved.LeaseCount > 0)
+        {
+            context.Warn(
+                $"the range has {QuantityText.Of(saved.LeaseCount, "key", "keys")} with a lease, such as a lock; no "
+                    + "restore into a live cluster brings those back");
+        }
+
         return manifest;
     }
 

@@ -34,9 +34,11 @@ internal sealed class PartialRestoreCommand(
                 "comparing", () => restore.PlanAsync(data.ValueBytesMax, cancellationToken));
             bool needsConfirmation = options.Mode == RestoreMode.Replace && !isConfirmed && !isDryRun;
             bool writes = !isDryRun && !needsConfirmation;
-            if (writes && !plan.IsEmpty)
+            _counters.SetEnd(writes ? 2 * plan.Bytes : plan.Bytes);
+            if (!plan.IsEmpty)
             {
-                await ShowAsync("restoring", () => WriteAsync(restore, plan, writer, cancellationToken));
+                await ShowAsync(
+                    writes ? "restoring" : "checking", () => WriteAsync(restore, writer, writes, cancellationToken));
             }
 
             context.Print(BackupReports.Partial(backup, plan, writer, isDone: writes && writer.ConflictCount == 0));
@@ -48,12 +50,15 @@ internal sealed class PartialRestoreCommand(
         }
     }
 
-    private async Task<bool> WriteAsync(
-        PartialRestore restore, RestorePlan plan, ConditionalWriter writer, CancellationToken cancellationToken)
+    private static async Task<bool> WriteAsync(
+        PartialRestore restore, ConditionalWriter writer, bool writes, CancellationToken cancellationToken)
     {
-        _counters.SetEnd(2 * plan.Bytes);
         await restore.ForEachBatchAsync(writer.RequireRightsAsync, cancellationToken);
-        await restore.ForEachBatchAsync(writer.WriteAsync, cancellationToken);
+        if (writes)
+        {
+            await restore.ForEachBatchAsync(writer.WriteAsync, cancellationToken);
+        }
+
         return true;
     }
 

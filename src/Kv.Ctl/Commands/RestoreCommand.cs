@@ -53,8 +53,8 @@ internal static class RestoreCommand
         }
 
         var backup = FinishedBackup.Open(files, BackupCatalog.Choose(files, folder, time, context.Warn));
-        DateTimeOffset point = backup.Manifest.PointTime.ToUniversalTime();
-        context.Environment.Error.WriteLine(CtlFailures.OneLine($"the restore point is {backup.Folder}, of {point:u}"));
+        context.Environment.Error.WriteLine(
+            CtlFailures.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
         return backup;
     }
 
@@ -73,12 +73,9 @@ internal static class RestoreCommand
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
         var runner = new RestoreRunner(
-            data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error)
-        {
-            SequenceAdvance = advance ?? 0,
-        };
-        await runner.CheckAsync(cancellationToken);
-        if (advance is null && checkup.SequenceCount > 0)
+            data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error);
+        RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
+        if (advance is null && unfinished is not { SequenceAdvance: > 0 } && checkup.SequenceCount > 0)
         {
             context.Warn(
                 $"the backup holds {QuantityText.Of(checkup.SequenceCount, "sequence", "sequences")}: numbers that "
@@ -91,7 +88,7 @@ internal static class RestoreCommand
                 "restoring", counters, environment.Error, environment.IsErrorTerminal, clock,
                 async () =>
                 {
-                    await runner.RunAsync(cancellationToken);
+                    await runner.RunAsync(advance ?? 0, cancellationToken);
                     return true;
                 });
         }
@@ -107,24 +104,12 @@ internal static class RestoreCommand
     private static async Task RequireClosedAsync(
         CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
     {
-        if (!backup.Manifest.IsClosed || context.Parsed.GetValue(options.AllowOpen))
+        if (backup.Manifest.IsClosed && !context.Parsed.GetValue(options.AllowOpen)
+            && !await BackupCommands.IsClosedAsync(context, cancellationToken))
         {
-            return;
-        }
-
-        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
-        try
-        {
-            if ((await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode != Protocol.V1.AccessMode.On)
-            {
-                throw CtlException.Failure(
-                    "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "
-                    + "give --allow-open");
-            }
-        }
-        catch (KvAccessDeniedException)
-        {
-            // Only a cluster in mode on denies the call. A user may have rights on the restored prefix alone.
+            throw CtlException.Failure(
+                "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "
+                + "give --allow-open");
         }
     }
 }

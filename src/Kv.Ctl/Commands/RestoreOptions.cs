@@ -117,6 +117,12 @@ internal sealed class RestoreOptions
             return "--missing keeps the keys that the cluster has, and --replace overwrites them; give one of the two";
         }
 
+        // An unset variable of a script must not turn one tenant's restore into the whole cluster's.
+        if (CommandArguments.KeyOrNull(result, Prefix) is [] || CommandArguments.KeyOrNull(result, To) is [])
+        {
+            return "an empty --prefix or --to is every key; to restore every key, leave both out";
+        }
+
         if (IsGiven(result, To) && !IsGiven(result, Prefix))
         {
             return "--to replaces a prefix; give --prefix too";

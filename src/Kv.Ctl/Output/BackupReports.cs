@@ -32,10 +32,10 @@ internal static class BackupReports
         {
             Cell[] facts = manifest is null ? [.. Enumerable.Repeat(Cell.None, list.Columns.Count - 2)] :
             [
-                Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()), Cell.Of(manifest.Kind),
+                TimeOf(manifest), Cell.Of(manifest.Kind),
                 Cell.Of((ulong)manifest.RowCount), Cell.Bytes((ulong)manifest.FileBytes),
                 Cell.OfOrNone(Path.GetFileName(manifest.Base?.Path.TrimEnd('/') ?? "")),
-                Cell.Of(new ClusterId(manifest.ClusterId).ToString()),
+                ClusterOf(manifest),
             ];
             list.Rows.Add([Cell.Of(Path.GetFileName(folder)), .. facts, Cell.OfOrNone(fault ?? "")]);
         }
@@ -57,7 +57,7 @@ internal static class BackupReports
         return new Report()
             .Fact("restored", "done", Cell.Of(isDone))
             .Fact("directory", "folder", Cell.Of(backup.Folder))
-            .Fact("from", "unix_ms", Cell.Time((ulong)backup.Manifest.PointTime.ToUnixTimeMilliseconds()))
+            .Fact("from", "unix_ms", TimeOf(backup.Manifest))
             .Fact("keys to add", "add", Cell.Of((ulong)plan.Count(ValueStep.Add)))
             .Fact("keys to change", "change", Cell.Of((ulong)plan.Count(ValueStep.Change)))
             .Fact("keys to delete", "delete", Cell.Of((ulong)plan.Count(ValueStep.Delete)))
@@ -74,8 +74,8 @@ internal static class BackupReports
     {
         report
             .Fact("folder", "folder", Cell.Of(folder))
-            .Fact("cluster", "cluster_id", Cell.Of(new ClusterId(manifest.ClusterId).ToString()))
-            .Fact("from", "unix_ms", Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()))
+            .Fact("cluster", "cluster_id", ClusterOf(manifest))
+            .Fact("from", "unix_ms", TimeOf(manifest))
             .Fact("of one moment", "one_moment", Cell.Of(manifest.IsOneMoment))
             .Fact("regions", "region_count", Cell.Of((ulong)manifest.Regions.Count))
             .Fact("keys", "keys", Cell.Of((ulong)manifest.RowCount))
@@ -91,4 +91,10 @@ internal static class BackupReports
 
         return report;
     }
+
+    private static Cell TimeOf(BackupManifest manifest) =>
+        Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()) with { Table = manifest.PointText };
+
+    private static Cell ClusterOf(BackupManifest manifest) =>
+        manifest.ClusterId == 0 ? Cell.None : Cell.Of(new ClusterId(manifest.ClusterId).ToString());
 }

@@ -146,8 +146,10 @@ public sealed class PartialRestoreTests
         string[] tenant = ["--token-file", lab["tenant"]];
         await lab.JsonAsync(["access", "mode", "on", .. admin]);
         await lab.JsonAsync(["backup", lab["b"], .. admin]);
-        await lab.JsonAsync(["delete-range", "--prefix", "t/", "--yes", .. admin]);
+        await lab.JsonAsync(["delete-range", "--prefix", "t/", "--yes", "--save", lab["saved"], .. admin]);
 
+        Assert.True(BackupLab.Open(lab["saved"]).Manifest.IsClosed);
+        (await lab.RunAsync(["restore", lab["saved"], "--dry-run", .. tenant])).FailedWith(1, "right write");
         (await lab.RunAsync(["restore", lab["b"], "--prefix", "t/", .. tenant])).FailedWith(1, "right write", "t/b/1");
         Assert.Equal("", (await lab.RunAsync(["scan", .. admin])).Output);
         Assert.Equal("2000 0 0 0 0", Counts(await lab.JsonAsync(["restore", lab["b"], "--prefix", "t/a/", .. tenant])));

@@ -69,6 +69,25 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
+    public async Task ResumedRestore_KeepsItsAdvanceOfSequences_AndADifferentialItsBaseBehindALink()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.Client.NextSequenceAsync("numbers", 5, Token);
+        await lab.JsonAsync("backup", lab["full"]);
+        Directory.CreateSymbolicLink(lab["link"], Directory.CreateDirectory(lab["deep/er"]).FullName);
+        await lab.JsonAsync("backup", lab["link/differential"], "--base", lab["full"]);
+        await using BackupLab other = await BackupLab.StartAsync();
+        RestoreMark left = RestoreMark.New(BackupLab.Open(lab["link/differential"]).Manifest, revision: 1 << 20);
+        await other.Client.PutAsync(RestoreMark.Key, left.AdvancedBy(70).ToBytes(), Token);
+
+        KvctlResult resumed = await other.RunAsync("restore", lab["deep/er/differential"]);
+
+        Assert.Equal("", resumed.Succeeded().Error);
+        Assert.Equal(75, await other.Client.GetSequenceAsync("numbers", Token));
+    }
+
+    [Fact]
+    [Long]
     public async Task WrongBase_IsRejectedWithItsCause_BeforeAnythingIsWritten()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
@@ -143,6 +162,9 @@ public sealed class RestorePointTests(ITestOutputHelper output)
             ["full", "differential", "per-region", "range", "differential"],
             (await lab.JsonAsync("backup", "list", lab["b"])).EnumerateArray()
                 .Select(static backup => backup.GetProperty("kind").GetString()));
+        string printed = BackupLab.Open(lab["b/v"]).Manifest.PointText;
+        KvctlResult chosen = await lab.RunAsync("restore", lab["b"], "--at", printed, "--missing");
+        Assert.Contains($"{lab["b/v"]}, of {printed}", chosen.Error, StringComparison.Ordinal);
         (await lab.RunAsync("restore", lab["b"], "--at", before)).FailedWith(1, "no restore point up to");
         await using BackupLab other = await BackupLab.StartAsync();
         await other.JsonAsync("backup", lab["b/u"]);

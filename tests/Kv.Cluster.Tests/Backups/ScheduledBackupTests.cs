@@ -73,10 +73,12 @@ public sealed class ScheduledBackupTests
             point
             echo $((EPOCHSECONDS + 600)) >b/.next-point
             kvbackup.sh --points b | grep -o 'no backup before'
+            sleep 1
+            kvbackup.sh b 1 >/dev/null
             kvctl backup list b -o plain | cut -f 3
             """);
 
-        Assert.Equal("no backup before\nfull\ndifferential\ndifferential\nfull\n", kinds);
+        Assert.Equal("no backup before\nfull\ndifferential\ndifferential\nfull\nfull\n", kinds);
     }
 
     [Fact]

@@ -10,6 +10,7 @@ public sealed class BackupArgumentTests
 
     [Theory]
     [InlineData("backup s3://bucket/kv")]
+    [InlineData("backup sftp:user@127.0.0.1:/kv")]
     [InlineData("backup here --base gs://bucket/kv")]
     [InlineData("backup verify https://127.0.0.1:1/kv")]
     [InlineData("restore s3:https://127.0.0.1:1/kv")]
@@ -32,6 +33,8 @@ public sealed class BackupArgumentTests
     [Theory]
     [InlineData("restore b --missing --replace", "one of the two")]
     [InlineData("restore b --to x", "--prefix too")]
+    [InlineData("restore b --prefix a --to  --replace --yes", "every key")]
+    [InlineData("restore b --prefix  --replace --yes", "every key")]
     [InlineData("restore b --yes", "confirms --replace")]
     [InlineData("restore b --prefix a --advance-sequences 5", "empty cluster")]
     [InlineData("restore b --at 2027-01-05T14:07", "with a zone")]

@@ -33,17 +33,17 @@ internal sealed class RestoredRange
     /// <summary>In the cluster.</summary>
     public KvRange Target { get; }
 
-    /// <exception cref="CtlException">On the way: a key would be empty or too long with its new prefix.</exception>
+    /// <exception cref="CtlException">On the way: a key would be too long with its new prefix.</exception>
     public async IAsyncEnumerable<KvViewRow> ReadAsync()
     {
         await foreach (KvViewRow row in _backup.ReadRangeAsync(Source))
         {
             byte[] key = Move(row.Key.Span);
-            if (key.Length is 0 or > Limits.KeyBytesCeiling)
+            if (key.Length > Limits.KeyBytesCeiling)
             {
                 throw CtlException.Failure(
-                    $"key {ByteText.Format(row.Key.Span)} would have {key.Length} bytes with the prefix of --to, and a "
-                        + $"key has 1 to {Limits.KeyBytesCeiling}; nothing was written");
+                    $"with the prefix of --to a key would have {key.Length} bytes, above the limit of "
+                        + $"{Limits.KeyBytesCeiling}; nothing was written. It is {ByteText.Format(row.Key.Span)}");
             }
 
             yield return row with { Key = key };
