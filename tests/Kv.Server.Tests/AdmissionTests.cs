@@ -85,13 +85,18 @@ public sealed class AdmissionTests(AdmissionTests.Store store) : IClassFixture<A
         }
 
         ResourceUsage calls = await UsageAsync("calls");
-        await using (var late = new KvClient(new KvClientOptions { Seeds = [store.Server.Options.ClientAddress] }))
+        try
         {
+            await using var late = new KvClient(new KvClientOptions { Seeds = [store.Server.Options.ClientAddress] });
             Assert.Equal("yes"u8.ToArray(), await late.GetAsync("ready"u8.ToArray(), Token));
+        }
+        finally
+        {
+            // The other tests share the store, and would wait for its calls.
+            crowd.ForEach(one => one.Dispose());
         }
 
         Assert.True((long)calls.Used >= FairShare.CapacityOf((long)calls.Limit), $"{calls}");
-        crowd.ForEach(one => one.Dispose());
         await WaitUntilReleasedAsync();
     }
 
