@@ -192,7 +192,7 @@ class Cluster:
             self._spawn([*command, "--log-level=error"])
 
     def _enable_access_control(self) -> None:
-        self.kvctl("role", "grant", "load", "write", "--prefix", "")
+        self.kvctl("role", "grant", "load", "write", "--all")
         for name in ("admin", "load"):
             (self.folder / name).write_text(self.kvctl("user", "add", name, "--role", name)["token"])
         self.kvctl("access", "mode", "on", "--token-file", "admin")
