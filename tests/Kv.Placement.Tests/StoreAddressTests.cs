@@ -37,6 +37,20 @@ public class StoreAddressTests
         Assert.Equal(3, world.PeersOn(3));
     }
 
+    /// <summary>Otherwise a replacement that reports before the next round is ready without a replica.</summary>
+    [Fact]
+    public void StoreThatARecoveryHasLost_CountsAsLost_BeforeARoundRecordsIt()
+    {
+        ObedientWorld world = World();
+        world.Kill(3);
+        world.World.Lost.Add(3);
+        world.World.Sent.Clear();
+
+        world.World.Report(1, static _ => { }, []);
+
+        Assert.Equal(3u, world.World.Sent.First(static sent => sent.Orders.ReportAcknowledged != 0).Orders.VotersMin);
+    }
+
     [Fact]
     public void ReplacedStore_IsShownAsSuch_ByEveryDriver()
     {

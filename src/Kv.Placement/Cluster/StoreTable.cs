@@ -29,7 +29,8 @@ internal sealed class StoreTable(Leadership lead)
     public ulong ListNumber { get; private set; } = 1;
 
     /// <summary>The voters that each region would have without unsafe recoveries; 0 = there was none.</summary>
-    public int VotersMin => _lostCount > 0 || All.Any(static store => store.Record.Lost)
+    /// <remarks>A recovery takes its lost stores out of the regions before a round has recorded them as lost.</remarks>
+    public int VotersMin => _lostCount > 0 || All.Any(store => store.Record.Lost || lead.Driver.State.IsLost(store.Id))
         ? Math.Min(lead.Options.VotersPerRegion, _stores.Count + _lostCount)
         : 0;
 
