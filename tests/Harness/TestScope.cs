@@ -21,8 +21,9 @@ internal sealed class TestScope
     private readonly ConcurrentDictionary<string, Func<string>> _diagnostics = new(StringComparer.Ordinal);
     private readonly ITestOutputHelper? _output;
     private readonly TestScope? _ofClass;
+    private readonly Lock _ending = new();
     private string? _owner;
-    private int _ended;
+    private bool _hasReported;
 
     private TestScope(ITestOutputHelper? output, TestScope? ofClass)
     {
@@ -97,14 +98,20 @@ internal sealed class TestScope
         }
     }
 
+    /// <summary>A test that exceeds its limit is ended twice at once: by the limit, and by its own return.</summary>
     public void End(bool hasFailed)
     {
-        if (hasFailed && Interlocked.Exchange(ref _ended, 1) == 0)
+        lock (_ending)
         {
-            _output?.Write(Diagnostics() + _ofClass?.Diagnostics());
+            if (hasFailed && !_hasReported)
+            {
+                _hasReported = true;
+                _output?.Write(Diagnostics() + _ofClass?.Diagnostics());
+            }
+
+            _diagnostics.Clear();
         }
 
-        _diagnostics.Clear();
         while (_owner is not null && KillOwnedProcesses() > 0)
         {
             // A process may have started another one meanwhile.
@@ -113,7 +120,7 @@ internal sealed class TestScope
     }
 
     private string Diagnostics() => string.Concat(
-        _diagnostics.OrderBy(static one => one.Key, StringComparer.Ordinal)
+        _diagnostics.ToArray().OrderBy(static one => one.Key, StringComparer.Ordinal)
             .Select(static one => $"--- {one.Key}\n{one.Value()}\n"));
 
     private int KillOwnedProcesses()
@@ -153,5 +160,7 @@ internal sealed class EndsTestScopeAttribute : BeforeAfterTestAttribute
     }
 
     public override void After(MethodInfo methodUnderTest, IXunitTest test) =>
-        TestScope.Current.End(hasFailed: TestContext.Current.TestState?.Result == TestResult.Failed);
+        TestScope.Current.End(
+            hasFailed: TestContext.Current.TestState?.Result == TestResult.Failed
+                || TestContext.Current.CancellationToken.IsCancellationRequested);
 }

@@ -12,7 +12,8 @@ public sealed class TimeLimitTests
         (int exitCode, string output) = await OwnProcess.RunExplicitAsync(
             $"{typeof(Misbehaving).FullName}.*", ("CI", "false"), ("KV_TEST_LIMIT_SECONDS", ""));
 
-        Assert.True(exitCode == 1, output);
+        TestScope.Current.OnFailure("output", () => output);
+        Assert.Equal(1, exitCode);
         Assert.Contains("Total: 5, Errors: 0, Failed: 3, Skipped: 1", output, StringComparison.Ordinal);
         Assert.Matches(@"Blocks \[FAIL\]\s+Test execution timed out after 1000 milliseconds", output);
         Assert.Matches(@"WaitsForever \[FAIL\]\s+Test execution timed out", output);
