@@ -187,3 +187,6 @@ class ClientTests(unittest.TestCase):
 
     def test_child_works_and_never_acts_for_its_parent(self):
         run_program("forks.py", "1")
+
+    def test_exits_while_a_daemon_thread_holds_the_lock_of_a_call(self):
+        run_program("exits.py")

@@ -1,12 +1,14 @@
 """Single attempts at one address, on a gRPC channel that opens on demand."""
 
 import os
+import sys
 import time
 from weakref import WeakSet
 
 import grpc
 
 from ._credentials import Headers, PemFiles
+from ._exit import outlive_exit
 from ._failure import Failure, to_failure
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
@@ -60,7 +62,7 @@ class Seed:
                 # Blocking in gRPC is fastest, but would occupy one of the ten threads of gevent's pool.
                 if is_blocking.get() and not uses_gevent():
                     return bytes(send(body, timeout=seconds, metadata=headers))
-                call = send.future(body, timeout=seconds, metadata=headers)
+                call = outlive_exit(send.future(body, timeout=seconds, metadata=headers))
         except grpc.RpcError as error:
             return to_failure(error)
         except ValueError as error:
@@ -78,7 +80,7 @@ class Seed:
     def _open(self) -> grpc.Channel:
         channel = self._channel
         if channel is None or not process.is_open(channel):
-            channel = process.open(self._create_channel)
+            channel = outlive_exit(process.open(self._create_channel))
             self._channel = channel
             self._channels_in_use.add(channel)
             self._opened = time.monotonic()
@@ -108,7 +110,7 @@ class Stream:
 
     def __init__(self, channel: grpc.Channel, call: grpc.Call) -> None:
         self._channel = channel  # Only a referenced channel is closed with its client, or before a fork.
-        self._call = call
+        self._call = outlive_exit(call)
         self._pid = os.getpid()
         self._next: bytes | Failure = _CLOSED
         self._arrived = Signal()
@@ -126,7 +128,7 @@ class Stream:
         return response
 
     def close(self) -> None:
-        if self._pid == os.getpid():
+        if self._pid == os.getpid() and not sys.is_finalizing():
             self._is_closed = True
             self._taken.set()
             self._call.cancel()
