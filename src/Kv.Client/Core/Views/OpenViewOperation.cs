@@ -4,6 +4,7 @@
 // opening. Whatever is not as it should be makes the attempt void: it is closed and another one begins after a wait.
 using System.ComponentModel;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -261,7 +262,10 @@ public sealed class OpenViewOperation : RegionOperation
     {
         HashSet<TransactionId> verdicts = [.. _parts.SelectMany(static part => part.Opened!.Verdicts)];
         List<ViewPart> parts = [];
-        foreach (Part part in _parts.Where(static part => !part.IsWitness))
+
+        // A split that the region cache did not know has added its part after the others.
+        foreach (Part part in _parts.Where(static part => !part.IsWitness)
+            .OrderBy(static part => part.Start.ToArray(), KeyOrder.Instance))
         {
             // Followers have less to do, and the first of them shall not be asked for everything.
             ulong[] followers =
