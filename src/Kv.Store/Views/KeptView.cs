@@ -13,6 +13,9 @@ internal sealed class KeptView(Instant openedAt)
     /// <summary>It ends then, whoever reads it.</summary>
     public Instant EndsAt { get; private set; } = openedAt;
 
+    /// <summary>The disk was not full at some time since the opening, so the view may have filled it.</summary>
+    public bool HasSeenFreeSpace { get; set; }
+
     /// <summary>By region, and by the entry that opened it: two leaders may each have opened one.</summary>
     public Dictionary<(RegionId Region, LogIndex Index), RegionView> Regions { get; } = [];
 

@@ -1,7 +1,7 @@
 // Owns what this store keeps of open views: regions as they were at one entry of their logs (View law). Pages of them
 // are read here, so that a backup which reads everything is in nobody's way. Invariant: what is kept here is given back
-// when its reader is silent, has read for too long, or has ended, and when the disk is full: the engine cannot compact
-// it away before.
+// when its reader is silent, has read for too long, or has ended, and when the disk becomes full: the engine cannot
+// compact it away before. A view that opens on a full disk stays, so that a backup is possible: no data is added then.
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
@@ -71,15 +71,11 @@ internal sealed class ViewLoop : Pump, IDisposable
     /// <summary>Tables that the engine has lost since the start.</summary>
     public int DropCount => _dropCount;
 
-    /// <summary>Whether a further view has room, on the disk too.</summary>
-    public string? WhyNotOpen()
-    {
-        DiskPicture disk = _room.Picture;
-        return disk.State == Protocol.Raft.V1.DiskState.Full || disk.IsPaused
-            ? "its disk is low on space, and the data of an open view cannot be compacted away"
-            : _count >= FairShare.CapacityOf(ViewsMax) ? $"{_count} views are open, which is the limit"
-            : null;
-    }
+    private bool IsDiskFull => _room.Picture.State == Protocol.Raft.V1.DiskState.Full;
+
+    /// <summary>Whether a further view has room.</summary>
+    public string? WhyNotOpen() =>
+        _count >= FairShare.CapacityOf(ViewsMax) ? $"{_count} views are open, which is the limit" : null;
 
     /// <summary>
     /// The apply loop has applied the opening of a view, and has not yet told anybody that it did.
@@ -149,7 +145,7 @@ internal sealed class ViewLoop : Pump, IDisposable
                     continue;
                 }
 
-                view = new KeptView(now);
+                view = new KeptView(now) { HasSeenFreeSpace = !IsDiskFull };
                 _views.Add(region.ViewId, view);
                 Owners.Keep(region.ViewId);
                 _count = _views.Count;
@@ -219,11 +215,11 @@ internal sealed class ViewLoop : Pump, IDisposable
 
     private void EndOld(Instant now)
     {
-        DiskPicture disk = _room.Picture;
-        bool isFull = disk.State == Protocol.Raft.V1.DiskState.Full;
+        bool isFull = IsDiskFull;
         foreach ((ulong id, KeptView view) in _views.ToArray())
         {
-            if (isFull || now >= view.KeptUntil || now >= view.EndsAt
+            view.HasSeenFreeSpace |= !isFull;
+            if ((isFull && view.HasSeenFreeSpace) || now >= view.KeptUntil || now >= view.EndsAt
                 || view.Regions.Values.Any(region => region.DropCount != _dropCount))
             {
                 End(id);

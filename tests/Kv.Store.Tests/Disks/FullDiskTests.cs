@@ -116,6 +116,21 @@ public sealed class FullDiskTests
         Assert.Equal((ulong)Mebi, full.FreeBytes);
     }
 
+    [Fact]
+    public void DiskThatFillsUp_EndsTheOpenViews_AndKeepsOneThatOpensAfterwards()
+    {
+        using var group = new StoreGroup(1, configure: WithMarks);
+        group.AwaitLeader();
+        ViewStepResult before = Views.ViewTests.Open(group, 1, view: 1);
+        Fill(group, 1);
+        group.Pass(6_000);
+        ViewStepResult after = Views.ViewTests.Open(group, 1, view: 2);
+        group.Pass(6_000);
+
+        Assert.NotNull(Views.ViewTests.Page(group, 1, before, view: 1).Error.ViewLost);
+        Assert.NotNull(Views.ViewTests.Page(group, 1, after, view: 2).ViewPage);
+    }
+
     /// <summary>It takes what deletes, and what it missed comes when it has room.</summary>
     [Fact]
     public void FollowerWithoutRoom_TakesLittleUserData_AndCatchesUpLater()

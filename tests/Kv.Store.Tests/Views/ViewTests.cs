@@ -141,7 +141,7 @@ public sealed class ViewTests
         Assert.Contains("views need protocol 6", answer.Error.Message, StringComparison.Ordinal);
     }
 
-    private static ViewStepResult Open(StoreGroup group, ulong leader, uint pauseMs = 500, ulong view = View)
+    internal static ViewStepResult Open(StoreGroup group, ulong leader, uint pauseMs = 500, ulong view = View)
     {
         StoreGroup.Answer opened = group.Ask(leader, new Request
         {
@@ -170,11 +170,11 @@ public sealed class ViewTests
         return answer.Response!.View.Confirmed;
     }
 
-    private static Response Page(StoreGroup group, ulong store, ViewStepResult opened)
+    internal static Response Page(StoreGroup group, ulong store, ViewStepResult opened, ulong view = View)
     {
         StoreGroup.Answer page = group.Ask(store, new Request
         {
-            ViewPage = new ViewPageRequest { ViewId = View, Index = opened.Index },
+            ViewPage = new ViewPageRequest { ViewId = view, Index = opened.Index },
         });
         group.Settle();
         return page.Response!;
