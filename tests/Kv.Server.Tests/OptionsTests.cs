@@ -90,6 +90,8 @@ public class OptionsTests
     [Theory]
     [InlineData("--nonsense", "unknown argument --nonsense")]
     [InlineData("--data", "--data needs a value")]
+    [InlineData("--data s3://bucket/kv", "on this machine, not a URL")]
+    [InlineData("--set access.auditFile=https://logs/audit", "on this machine, not a URL")]
     [InlineData("--set data", "--set data: it must be key=value")]
     [InlineData("--set datta=x", "--set datta is not a setting")]
     [InlineData("--set log.bytesmax=1", "(did you mean log.bytesMax?)")]

@@ -33,11 +33,11 @@ internal static class SettingTable
         One("http.api", "serve reads and writes under /v1 on the HTTP port",
             (o, v) => o with { HasHttpApi = SettingText.Flag(v) }),
         One("tls.certificate", "PEM file with this store's certificate: TLS on all ports",
-            (o, v) => o with { TlsCertificate = NotEmpty(v, "a file") }),
+            (o, v) => o with { TlsCertificate = LocalPath(v, "a file") }),
         One("tls.key", "PEM file with the private key, if it is not in the certificate file",
-            (o, v) => o with { TlsKey = NotEmpty(v, "a file") }),
+            (o, v) => o with { TlsKey = LocalPath(v, "a file") }),
         One("tls.ca", "PEM file with the CAs of stores and clients",
-            (o, v) => o with { TlsAuthorities = NotEmpty(v, "a file") }),
+            (o, v) => o with { TlsAuthorities = LocalPath(v, "a file") }),
         One("tls.clients", "open: clients show no certificate; optional: they may; certificate: they must",
             (o, v) => o with
             {
@@ -48,7 +48,7 @@ internal static class SettingTable
                     _ => Ports.CallerCertificate.Client,
                 },
             }),
-        One("access.auditFile", "the audit log", (o, v) => o with { AuditFile = NotEmpty(v, "a file") }),
+        One("access.auditFile", "the audit log", (o, v) => o with { AuditFile = LocalPath(v, "a file") }),
         One("access.staleMaxMs", "in mode on, serve no data after so long without placement; 0 = no limit",
             (o, v) => o with { Store = o.Store with { PolicyStaleMsMax = SettingText.Ms(v, 0, int.MaxValue) } }),
         Many("tls.peerHosts", "hosts of joining or moved stores whose certificates have no extended key usage",
@@ -59,7 +59,7 @@ internal static class SettingTable
             o with { AdvertisePeer = SettingText.Address(v) }),
         One("advertise.http", "address advertised for status and metrics", (o, v) =>
             o with { AdvertiseHttp = SettingText.Address(v) }),
-        One("data", "the data directory", (o, v) => o with { Data = NotEmpty(v, "a folder") }),
+        One("data", "the data directory", (o, v) => o with { Data = LocalPath(v, "a folder") }),
         One("engine", "rocksdb or memory", (o, v) => o with
         {
             Engine = SettingText.OneOf(v, "rocksdb", "memory") == "memory" ? EngineKind.Memory : EngineKind.RocksDb,
@@ -67,7 +67,7 @@ internal static class SettingTable
         Many("cluster.founders", "peer addresses of the stores that bootstrap the cluster; other stores join them",
             (o, v) => o with { Founders = Founders.Parse(v) }),
         One("cluster.adminTokenFile", "the founders bootstrap with access control on, and this token for the user root",
-            (o, v) => o with { AdminTokenFile = NotEmpty(v, "a file") }),
+            (o, v) => o with { AdminTokenFile = LocalPath(v, "a file") }),
         Many("cluster.join", "peer addresses of stores to join", (o, v) =>
             o with { Join = [.. v.Select(SettingText.Address)] }),
         One("cluster.founding", "auto: an empty store bootstraps a single-store cluster; wait: it waits for init",
@@ -219,8 +219,15 @@ internal static class SettingTable
     private static ServerOptions WithLimits(ServerOptions options, Func<Limits, Limits> apply) =>
         options with { Store = options.Store with { Limits = apply(options.Store.Limits) } };
 
-    private static string NotEmpty(string text, string what) =>
-        text.Length > 0 ? text : throw new FormatException(what);
+    private static string LocalPath(string text, string what)
+    {
+        if (text.Split("://") is [{ } scheme, _, ..] && Uri.CheckSchemeName(scheme))
+        {
+            throw new FormatException($"{what} on this machine, not a URL");
+        }
+
+        return text.Length > 0 ? text : throw new FormatException(what);
+    }
 
     private static string Host(string text) => Uri.CheckHostName(text) != UriHostNameType.Unknown
         ? text
