@@ -9,8 +9,9 @@
 # the last 4 hours stay, one for each hour of the last day, and one full backup for each of the last KEEP days. If
 # RESTIC_REPOSITORY is set, restic uploads each point with its base.
 #
+# The cluster records the time of each backup that was verified and uploaded, for its status and its alert.
 # METRIC is a file for node_exporter's textfile collector, such as /var/lib/prometheus/node-exporter/kv_backup.prom. It
-# holds the time of the last backup that was verified and uploaded. KVBACKUP_OPTIONS has options for 'kvctl backup'.
+# gets the time at which that backup finished. KVBACKUP_OPTIONS has options for 'kvctl backup'.
 set -euo pipefail
 
 fail() {
@@ -63,6 +64,11 @@ all_backups() {
   { full_backups && names_with 'kv-*Z-diff' manifest.json; } | LC_ALL=C sort
 }
 
+# Leaves out the backups that a wrong clock has dated in the future.
+until_now() {
+  LC_ALL=C awk -v now="$name" 'substr($0, 1, length(now)) <= now'
+}
+
 seconds_of() {
   date -u -d "${1:3:8} ${1:12:2}:${1:14:2}:${1:16:2}" +%s
 }
@@ -82,8 +88,8 @@ remove_unfinished() {
 # Prints the full backup on which a differential can be based. Prints nothing when a full backup is due.
 choose_base() {
   local base newest
-  base=$(full_backups | tail -n 1)
-  newest=$(all_backups | tail -n 1)
+  base=$(full_backups | until_now | tail -n 1)
+  newest=$(all_backups | until_now | tail -n 1)
   if [ -z "$base" ] || [ -e "$backups/.full-is-due" ] || [ $((started - $(seconds_of "$base"))) -ge "$day" ]; then
     return
   fi
@@ -144,10 +150,17 @@ upload() {
   restic forget --quiet --tag kvstore --group-by tags --keep-within 4h --keep-hourly 24 --keep-daily "$keep" "${prune[@]}"
 }
 
+# The backup is good even if this fails, as it does with stores before 0.4.0.
+record() {
+  kvctl backup verify "$backups/$1" --record >/dev/null ||
+    echo "kvbackup.sh: warning: the cluster has not recorded the backup $1" >&2
+}
+
 take_point() {
   local name=$1 base next=0
   [ ! -s "$backups/.next-point" ] || next=$(<"$backups/.next-point")
-  if [ "$started" -lt "$next" ] && [ -n "$(full_backups)" ]; then
+  # A longer wait comes from a wrong clock, or would leave a day without a backup.
+  if [ "$started" -lt "$next" ] && [ $((next - started)) -lt "$day" ] && [ -n "$(full_backups)" ]; then
     echo "kvbackup.sh: no backup before $(date -u -d "@$next" '+%F %T UTC'): backups read at most a quarter of the time"
     exit 0
   fi
@@ -167,6 +180,7 @@ take_point() {
   # Also if the upload fails: the disk must not fill up while the bucket is unreachable.
   thin_out_points
   ! $uploads || upload "${names[@]}"
+  record "${names[0]}"
 }
 
 mkdir -p "$backups"
@@ -182,6 +196,7 @@ else
   take_backup "$name"
   # Among the timer's points, a manual run must not remove the bases of differentials.
   if [ -e "$backups/.next-point" ]; then thin_out_points; else keep_newest_full; fi
+  record "$name"
 fi
 
 if [ -n "$metric" ]; then

@@ -79,3 +79,19 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: backups that stop and resume, while placement moves
+    interval: 5m
+    input_series:
+      - { series: 'kv_placement_last_backup_seconds{job="kvstore",instance="a"}', values: 3600x330 }
+      - { series: 'kv_placement_last_backup_seconds{job="kvstore",instance="b"}', values: _x331 3600x16 104000x12 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 27h50m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 28h10m
+        exp_samples:
+          - { labels: '{alertname="KvBackupTooOld"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 29h30m
+        exp_samples: []

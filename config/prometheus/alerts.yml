@@ -116,3 +116,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
           runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvauditfailing
+      - alert: KvBackupTooOld
+        # Only the store that runs placement has the metric, and that store changes.
+        expr: time() - max by (job) (max_over_time(kv_placement_last_backup_seconds[10m])) > 26 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has no verified backup of the last 26 hours"
+          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvbackuptooold

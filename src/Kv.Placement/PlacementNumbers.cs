@@ -5,8 +5,10 @@ namespace Kv.Placement;
 /// <param name="FailedCount">Operators that ended without being done.</param>
 /// <param name="SilentStoreCount">Stores that are not up.</param>
 /// <param name="BlockedRegionCount">Regions whose peers should be elsewhere, and have no place to go.</param>
+/// <param name="LastBackupUnixMs">The time of the newest verified backup; 0 = none was recorded.</param>
 public sealed record PlacementNumbers(
     IReadOnlyList<(string Scheduler, long Open, long Begun)> Schedulers,
     long FailedCount,
     long SilentStoreCount,
-    long BlockedRegionCount);
+    long BlockedRegionCount,
+    ulong LastBackupUnixMs);

@@ -21,6 +21,8 @@ internal static class PlacementRecords
 
     public static readonly byte[] AccessKey = "placement/access"u8.ToArray();
 
+    public static readonly byte[] BackupKey = "placement/backup"u8.ToArray();
+
     public static readonly byte[] OperatorPrefix = "placement/operator/"u8.ToArray();
 
     public static byte[] StoreKey(StoreId store) => Key(StorePrefix, store.Value);

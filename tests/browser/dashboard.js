@@ -100,7 +100,7 @@ async function faults() {
 }
 
 async function many() {
-  await see("#summary", "10,000 user regions");
+  await see("#summary", "10,000 user regions.*no verified backup");
   await find("user/07777/x");
   await see("#detail", "From user/07777 to user/07778");
   await page.focus("#next");

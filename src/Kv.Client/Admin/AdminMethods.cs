@@ -63,6 +63,9 @@ internal static class AdminMethods
 
     public static readonly GrpcMethod<SetRulesRequest, SetRulesResponse> SetRules = new(Service, "SetRules");
 
+    public static readonly GrpcMethod<RecordBackupRequest, RecordBackupResponse> RecordBackup =
+        new(Service, "RecordBackup");
+
     public static readonly GrpcMethod<ConfigShowRequest, ConfigShowResponse> ConfigShow = new(Service, "ConfigShow");
 
     public static readonly GrpcMethod<ConfigSetRequest, ConfigSetResponse> ConfigSet = new(Service, "ConfigSet");

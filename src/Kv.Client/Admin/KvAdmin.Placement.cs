@@ -108,6 +108,15 @@ public sealed partial class KvAdmin
         SetRulesRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.SetRules, request, cancellationToken);
 
+    /// <summary>Records that a backup was verified, for the cluster's status and its alert.</summary>
+    /// <param name="request">The backup's cluster and time.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The time of the newest recorded backup.</returns>
+    /// <exception cref="KvException">The call was rejected, or timed out.</exception>
+    public ValueTask<RecordBackupResponse> RecordBackupAsync(
+        RecordBackupRequest request, CancellationToken cancellationToken = default) =>
+        CallAsync(AdminMethods.RecordBackup, request, cancellationToken);
+
     /// <summary>Gets the placement settings that can be changed while the cluster runs.</summary>
     /// <param name="history">Whether to include past changes, newest first.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>

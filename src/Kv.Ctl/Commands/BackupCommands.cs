@@ -155,14 +155,18 @@ internal static class BackupCommands
     private static Command BuildVerify(CommandRunner runner)
     {
         Argument<string> folder = Folder("The backup directory.");
+        var record = new Option<bool>("--record")
+        {
+            Description = "Records the backup's time in its cluster, for 'cluster status' and the alert.",
+        };
         var command = new Command(
             "verify",
             "Verifies a backup's checksums and counts, without a cluster. Exit code 6: the backup is corrupt.")
         {
-            folder,
+            folder, record,
         };
         runner.Attach(command, (context, cancellationToken) => VerifyAsync(
-            context, context.Parsed.GetRequiredValue(folder), cancellationToken));
+            context, context.Parsed.GetRequiredValue(folder), context.Parsed.GetValue(record), cancellationToken));
         return command;
     }
 
@@ -201,12 +205,33 @@ internal static class BackupCommands
     }
 
     private static async Task<int> VerifyAsync(
-        CommandContext context, string folder, CancellationToken cancellationToken)
+        CommandContext context, string folder, bool records, CancellationToken cancellationToken)
     {
         var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+        if (records && backup.Manifest.Range is not null)
+        {
+            throw CtlException.Failure($"{folder} holds only a range of keys; --record needs a backup of the cluster");
+        }
+
         CheckupResult checkup = await CheckAsync(context, backup, KvRange.All, cancellationToken);
         context.Print(BackupReports.Checkup(backup, checkup.Damage));
-        return checkup.Damage.Count == 0 ? ExitCode.Success : throw Damaged(folder, checkup.Damage);
+        if (checkup.Damage.Count > 0)
+        {
+            throw Damaged(folder, checkup.Damage);
+        }
+
+        if (records)
+        {
+            await using KvAdmin admin = context.OpenAdministration(Patience);
+            var request = new Protocol.V1.RecordBackupRequest
+            {
+                ClusterId = backup.Manifest.ClusterId,
+                UnixMs = (ulong)backup.Manifest.PointTime.ToUnixTimeMilliseconds(),
+            };
+            await admin.RecordBackupAsync(request, cancellationToken);
+        }
+
+        return ExitCode.Success;
     }
 
     private static Task<CheckupResult> CheckAsync(

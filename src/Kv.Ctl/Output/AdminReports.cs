@@ -36,7 +36,8 @@ internal static partial class AdminReports
     /// <param name="isHalfRestored">Whether it holds only a part of a backup; null = not known.</param>
     /// <param name="verdict">Of the health check; null = not known. Plain output has none: its lines are fixed.</param>
     public static Report Status(ClusterStatusResponse answer, bool? isHalfRestored, string? verdict) =>
-        new Report { Facts = { (new Column("health", "health", IsPlain: false), Cell.OfOrNone(verdict ?? "")) } }
+        new Report()
+            .FactNotPlain("health", "health", Cell.OfOrNone(verdict ?? ""))
             .Fact("cluster", "cluster_id", ClusterId(answer.ClusterId))
             .Fact("placement on store", "placement_store_id", Cell.IdOrNone(answer.PlacementStore?.Id ?? 0))
             .Fact("placement term", "placement_term", Cell.Id(answer.PlacementTerm))
@@ -48,6 +49,9 @@ internal static partial class AdminReports
                 "kept back by stores", "older_store_ids",
                 answer.OlderStores.Count == 0 ? Cell.None : Cell.List(answer.OlderStores.Select(static id => $"{id}")))
             .Fact("half restored", "half_restored", isHalfRestored is { } half ? Cell.Of(half) : Cell.None)
+            .FactNotPlain(
+                "last verified backup", "last_backup_unix_ms",
+                answer.LastBackupUnixMs == 0 ? Cell.None : Cell.Time(answer.LastBackupUnixMs))
             .Fact("answered by", "answered_by", Address(answer.AnsweredBy))
             .List(StoreRows(answer.Stores));
 

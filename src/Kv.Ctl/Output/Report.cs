@@ -15,6 +15,13 @@ internal sealed class Report
         return this;
     }
 
+    /// <summary>A fact that plain output leaves out, because its lines are fixed since a release.</summary>
+    public Report FactNotPlain(string title, string name, Cell cell)
+    {
+        Facts.Add((new Column(title, name, IsPlain: false), cell));
+        return this;
+    }
+
     public Report List(ReportList list)
     {
         Lists.Add(list);

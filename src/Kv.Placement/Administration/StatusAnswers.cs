@@ -26,6 +26,7 @@ internal sealed class StatusAnswers(Leadership lead)
             ProtocolVersion = lead.Driver.State.ProtocolInForce,
             PolicyVersion = lead.Driver.State.Policy.Version,
             NewestProtocol = ProtocolVersion.Newest,
+            LastBackupUnixMs = lead.LastBackup.UnixMs,
         };
         response.Stores.AddRange(lead.Stores.All.Select(Of));
         if (response.ProtocolVersion < ProtocolVersion.Newest)

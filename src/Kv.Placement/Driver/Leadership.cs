@@ -32,6 +32,7 @@ internal sealed class Leadership
         Ids = new IdAllocator(this);
         Settings = new ClusterSettings(this);
         Access = new ClusterPolicy(driver.State, Records, driver.Clock, () => IsOver);
+        LastBackup = new LastBackup(Records, driver.Clock);
         Stores = new StoreTable(this);
         Liveness = new Liveness(this);
         Links = new StoreLinks(Stores, Liveness, driver);
@@ -86,6 +87,8 @@ internal sealed class Leadership
     public ClusterSettings Settings { get; }
 
     public ClusterPolicy Access { get; }
+
+    public LastBackup LastBackup { get; }
 
     public PlacementOptions Options => Settings.Options;
 
@@ -162,6 +165,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.AccessKey))
         {
             Access.Load(AccessRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.BackupKey))
+        {
+            LastBackup.Load(BackupRecord.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().StartsWith(PlacementRecords.OperatorPrefix))
         {

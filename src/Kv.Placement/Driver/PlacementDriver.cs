@@ -304,6 +304,11 @@ public sealed class PlacementDriver : Pump
         Post(done, lead => lead.AfterRecord(
             PlacementRecords.AccessKey, done, () => lead.Access.Set(request, user, storeToken, done)));
 
+    /// <summary>Records the time of a verified backup.</summary>
+    public void Ask(RecordBackupRequest request, Action<Answer<RecordBackupResponse>> done) =>
+        Post(done, lead => lead.AfterRecord(
+            PlacementRecords.BackupKey, done, () => lead.LastBackup.Record(request, lead.Cluster.ClusterId, done)));
+
     private void Post<T>(Action<Answer<T>> done, Action<Leadership> ask)
         where T : class => Post(() => done(Answer<T>.Busy), ask, () => done(default));
 

@@ -64,5 +64,6 @@ internal sealed class ScheduleRounds(Leadership lead)
         ],
         lead.Operators.History.FailedCount,
         lead.Views.StoresSeen.Count(static store => !store.Up),
-        lead.Schedulers.RepairPeers.BlockedCount);
+        lead.Schedulers.RepairPeers.BlockedCount,
+        lead.LastBackup.UnixMs);
 }

@@ -25,6 +25,12 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
         {
             Caller caller = PortCall.Of(context.GetHttpContext()).User;
             Require(caller.Admit(method.Name, new Need(right)));
+            if (request is RecordBackupRequest)
+            {
+                // A user who cannot take a backup must not silence the alert for missing ones.
+                Require(caller.Admit(method.Name, new Need(AccessRight.Read, ByteString.Empty, ByteString.Empty)));
+            }
+
             context.UserState[typeof(Identity)] = caller.Identity;
             var act = new AuditEvent(UserOf(context), caller.Address, method.Name, AuditOutcome.Failed, new(right));
             return right == AccessRight.Monitor || request is HotKeysRequest

@@ -20,6 +20,7 @@ internal static class CallRights
         ("kv.v1.Admin", "DrainStore" or "ChangeStore" or "RemoveStore" or "TransferLeader" or "SplitRegion"
             or "ChangePeers" or "MergeRegions" or "ScatterRegions" or "AddOperator" or "CancelOperator"
             or "PauseScheduler" or "SetRules" or "ConfigSet" or "SetLogLevel") => AccessRight.Operate,
+        ("kv.v1.Admin", "RecordBackup") => AccessRight.View,
         ("kv.v1.Admin", "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover")
             or ("kv.v1.Access", "SetPolicy") => AccessRight.Admin,
         _ => Need.NoRule,

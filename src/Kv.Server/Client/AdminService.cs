@@ -66,6 +66,9 @@ internal sealed class AdminService(
     public override Task<SetRulesResponse> SetRules(SetRulesRequest request, ServerCallContext context) =>
         AskAsync<SetRulesResponse>((placement, done) => placement.Ask(request, done), context);
 
+    public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
+        AskAsync<RecordBackupResponse>((placement, done) => placement.Ask(request, done), context);
+
     public override Task<ConfigShowResponse> ConfigShow(ConfigShowRequest request, ServerCallContext context) =>
         AskAsync<ConfigShowResponse>((placement, done) => placement.Ask(request, done), context);
 

@@ -117,7 +117,7 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
     {
         Task<HotRegionsResponse?> hot = TryAsync(_placement.Value.HotRegionsAsync(HotRegionsMax));
         Task<OperatorListResponse?> operators = TryAsync(_placement.Value.OperatorListAsync(ended: false));
-        Task<StoreListResponse?> listed = TryAsync(_placement.Value.StoreListAsync());
+        Task<ClusterStatusResponse?> listed = TryAsync(_placement.Value.ClusterStatusAsync());
         await Task.WhenAll(hot, operators, listed);
         ClusterSurvey survey = await SurveyAsync();
         if (await ComputeAsync(() => new ClusterHealth(survey).MayBeTransient))
@@ -126,7 +126,8 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
             survey = await SurveyAsync();
         }
 
-        IEnumerable<StoreStatus> known = (await listed)?.Stores ?? [];
+        ClusterStatusResponse? status = await listed;
+        IEnumerable<StoreStatus> known = status?.Stores ?? [];
         StoreRow[] stores = await Task.WhenAll(survey.Stores.Select(async store => StoreRow.Of(
             known.FirstOrDefault(one => one.Store.Id == store.Id) ?? new StoreStatus { Store = store },
             survey,
@@ -134,7 +135,8 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         (HotRegionsResponse? loads, OperatorListResponse? open) = (await hot, await operators);
         byte[] json = await ComputeAsync(() => JsonSerializer.SerializeToUtf8Bytes(
-            ClusterPage.Of(unixMs, survey, stores, loads, open), DashboardJson.Default.ClusterPage));
+            ClusterPage.Of(unixMs, survey, stores, loads, open) with { LastBackupUnixMs = status?.LastBackupUnixMs },
+            DashboardJson.Default.ClusterPage));
         return new Reading(survey, json, options.Clock.GetTimestamp());
     }
 

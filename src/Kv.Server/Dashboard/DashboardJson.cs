@@ -27,6 +27,9 @@ internal sealed record ClusterPage(
     /// <summary>Of the buckets of samples, in seconds.</summary>
     public IReadOnlyList<double> Bounds { get; } = MetricsCollector.Bounds;
 
+    /// <summary>Of the newest verified backup; 0 = there is none, null = placement has not responded.</summary>
+    public ulong? LastBackupUnixMs { get; init; }
+
     public static ClusterPage Of(
         long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators)
     {

@@ -5,6 +5,7 @@ interface Cluster {
   state: string;
   findings: { severity: string; text: string; next: string }[];
   bounds: number[];
+  lastBackupUnixMs: number | null;
   stores: Store[];
   regions: Region[];
   operators: { regionId: number; kind: string; what: string; reason: string; beganMsAgo: number }[] | null;

@@ -137,6 +137,8 @@ internal sealed class ServerMetrics
         Placement("kv.placement.stores.silent", static n => n.SilentStoreCount, "Stores that placement cannot reach.");
         Placement("kv.placement.regions.blocked", static n => n.BlockedRegionCount,
             "Regions with a replica that should move, but that no store can take.");
+        Placement("kv.placement.last.backup.seconds", static n => (long)(n.LastBackupUnixMs / 1_000),
+            "The Unix time of the newest verified backup; 0 = none was recorded.");
     }
 
     private void AddNetwork()

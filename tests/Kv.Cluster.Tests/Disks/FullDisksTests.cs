@@ -49,6 +49,12 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         Assert.True(count >= acknowledged);
         Assert.True(acknowledged > 3_000, "hardly anything fits");
 
+        // A backup takes longer than the stores need to notice that their disks are full.
+        string backup = Path.Combine(cluster.Cluster.Folder, "backup");
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", backup)).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", "verify", backup, "--record")).Succeeded();
+        Assert.InRange(Backups.BackupLab.Open(backup).Manifest.RowCount, count, Rows + 1);
+
         // Deleting makes room, and is taken by full stores.
         (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--all", "--yes")).Succeeded();
         await ReactsAsync("writes resume after the delete", async () => !await IsRefusedAsync(client));

@@ -32,6 +32,9 @@ public sealed class AlertTests : IDisposable
         using Process prometheus = StartPrometheus(cluster);
         await UntilAsync("kv_ready == 1", 3);
         await CheckMetricsAsync(cluster.Stores[0]);
+        await UntilAsync(Firing("KvBackupTooOld"), 1);
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", _folder["backup"])).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", "verify", _folder["backup"], "--record")).Succeeded();
         await UntilAsync("ALERTS", 0);
 
         await disks.Volumes[0].ResizeAsync(512 - (int)(disks.FreeBytes(0) >> 20) + 8);

@@ -83,8 +83,11 @@ async function refresh() {
   clearTimeout(late);
   if (!next || paused.checked) return;
   cluster = next;
-  const { id, state, stores, regions, findings, unixMs } = next;
+  const { id, state, stores, regions, findings, unixMs, lastBackupUnixMs } = next;
   const facts = [count(stores.length, "store"), count(regions.length, "user region"), `cluster ${id}`, time(unixMs)];
+  if (lastBackupUnixMs !== null) {
+    facts.push(lastBackupUnixMs ? `last verified backup ${time(lastBackupUnixMs)}` : "no verified backup");
+  }
   const safe = html("p", {}, "Every region survives the loss of any one store.");
   showVerdict(state, id ? facts.join(" · ") : "", findings.length > 0 ? advice(findings) : safe);
   if (lacksHistory(next)) restore(next, (await load("history.json")) ?? []);
