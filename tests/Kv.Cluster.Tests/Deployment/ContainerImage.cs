@@ -28,13 +28,15 @@ internal static class ContainerImage
         return lab;
     }
 
-    public static string Run(int at, Dictionary<string, string> variables, IEnumerable<string> command)
+    public static string Run(
+        int at, Dictionary<string, string> variables, IEnumerable<string> command, string? root = null)
     {
+        root ??= $"10.0.0.{at}";
         string[] words =
         [
             "nsenter", $"--net=/run/netns/10.0.0.{at}", "env", "-i", .. Image["ENV"],
             .. variables.Select(one => $"{one.Key}={one.Value}"),
-            "/usr/sbin/chroot", $"--userspec={Image["USER"].Single()}", $"/run/10.0.0.{at}", .. command,
+            "/usr/sbin/chroot", $"--userspec={Image["USER"].Single()}", $"/run/{root}", .. command,
         ];
         return string.Join(' ', words.Select(word => $"'{word}'"));
     }

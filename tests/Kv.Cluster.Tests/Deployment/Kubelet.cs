@@ -1,5 +1,6 @@
 // Owns the nodes of a lab's Kubernetes: it binds pods, runs their containers and probes, reports their status, and
 // stops them when they are deleted. Pod N runs at 10.0.0.(N + 1). Every image is the one of this build.
+using System.Text;
 using System.Text.RegularExpressions;
 using k8s;
 using k8s.Models;
@@ -17,9 +18,11 @@ internal sealed class Kubelet(Lab lab)
     public int RunningCount => _running.Count;
 
     /// <summary>The command line of a container. Pod 3 has no zone, as before Kubernetes 1.35.</summary>
-    public static string CommandOf(V1Container container, int pod)
+    public static string CommandOf(
+        V1Container container, int pod, Dictionary<string, string>? variables = null, string? root = null)
     {
-        var variables = new Dictionary<string, string> { ["KUBERNETES_SERVICE_HOST"] = "10.0.0.254" };
+        variables ??= [];
+        variables["KUBERNETES_SERVICE_HOST"] = "10.0.0.254";
         var fields = new Dictionary<string, string>
         {
             ["metadata.name"] = $"kvstore-{pod}",
@@ -33,7 +36,15 @@ internal sealed class Kubelet(Lab lab)
             variables[one.Name] = one.Value is null ? fields[one.ValueFrom.FieldRef.FieldPath] : Expand(one.Value);
         }
 
-        return ContainerImage.Run(pod + 1, variables, container.Command.Select(Expand));
+        return ContainerImage.Run(pod + 1, variables, container.Command.Select(Expand), root);
+    }
+
+    /// <summary>The command line of a container that takes its variables from a secret.</summary>
+    public async Task<string> CommandWithSecretsAsync(V1Container container, int at, string root)
+    {
+        V1Secret secret = await GetAsync<V1Secret>($"secret {container.EnvFrom.Single().SecretRef.Name}");
+        return CommandOf(
+            container, at, secret.Data.ToDictionary(one => one.Key, one => Encoding.UTF8.GetString(one.Value)), root);
     }
 
     public async Task<T> GetAsync<T>(string what) =>
@@ -106,7 +117,7 @@ internal sealed class Kubelet(Lab lab)
             await lab.RunAsync($"rm -rf /run/10.0.0.{number + 1}.volume/*");
         }
 
-        await MountSecretsAsync(pod);
+        await MountSecretsAsync(pod.Spec, "image");
         string binding = KubernetesJson.Serialize(
             new { metadata = new { name = pod.Name() }, target = new { name = $"worker-{number}.example" } });
         await lab.RunAsync(
@@ -115,16 +126,16 @@ internal sealed class Kubelet(Lab lab)
         _running[number] = new Container((await lab.RunAsync($"{command} &>{pod.Name()}.log & echo $!")).Trim());
     }
 
-    private async Task MountSecretsAsync(V1Pod pod)
+    public async Task MountSecretsAsync(V1PodSpec pod, string root)
     {
         IList<V1Secret> secrets = (await GetAsync<V1SecretList>("secrets")).Items;
-        foreach (V1Volume volume in pod.Spec.Volumes.Where(one => one.Secret is not null))
+        foreach (V1Volume volume in pod.Volumes.Where(one => one.Secret is not null))
         {
-            string path = pod.Spec.Containers.Single().VolumeMounts.Single(one => one.Name == volume.Name).MountPath;
+            string path = pod.Containers.Single().VolumeMounts.Single(one => one.Name == volume.Name).MountPath;
             if (secrets.SingleOrDefault(one => one.Name() == volume.Secret.SecretName) is not { } secret)
             {
                 Assert.True(volume.Secret.Optional);
-                await lab.RunAsync($"rm -rf /run/image{path}");
+                await lab.RunAsync($"rm -rf /run/{root}{path}");
                 continue;
             }
 
@@ -132,7 +143,7 @@ internal sealed class Kubelet(Lab lab)
             {
                 await lab.RunAsync($"""
                     base64 -d <<<{Convert.ToBase64String(bytes)} >/run/secret
-                    mkdir -p /run/image{path}; mv /run/secret /run/image{path}/{name}
+                    mkdir -p /run/{root}{path}; mv /run/secret /run/{root}{path}/{name}
                     """);
             }
         }

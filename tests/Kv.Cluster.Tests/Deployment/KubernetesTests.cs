@@ -12,7 +12,8 @@ public sealed class KubernetesTests : IAsyncLifetime
     private const string Apply = "kubectl apply -f config/kubernetes/kvstore.yaml";
 
     private static readonly string[] Pods = [.. Enumerable.Range(0, 4).Select(n => $"kvstore-{n}.kvstore.default.svc")];
-    private static readonly string Install = string.Concat(FirstTenMinutesTests.Blocks("docs/containers.md", "bash"));
+    private static readonly string[] Steps = FirstTenMinutesTests.Blocks("docs/containers.md", "bash");
+    private static readonly string Install = string.Concat(Steps[..^1]);
 
     private Lab _lab = null!;
     private Kubelet _kubelet = null!;
@@ -53,6 +54,7 @@ public sealed class KubernetesTests : IAsyncLifetime
 
         await LoseAVolumeAndUpgradeAsync();
         await CheckLoadAsync();
+        await RunTheBackupJobAsync();
     }
 
     [Fact]
@@ -78,6 +80,36 @@ public sealed class KubernetesTests : IAsyncLifetime
     private static string Evict(int pod) =>
         $"kubectl create --raw /api/v1/namespaces/default/pods/kvstore-{pod}/eviction -f - <<<"
         + $$"""'{ "apiVersion": "policy/v1", "kind": "Eviction", "metadata": { "name": "kvstore-{{pod}}" } }'""";
+
+    /// <summary>The job's image is this machine's Debian with the files of its Containerfile.</summary>
+    private async Task RunTheBackupJobAsync()
+    {
+        string tools = $"{Programs.RepositoryRoot}/artifacts/tools/backup/bin";
+        await _lab.RunAsync($$"""
+            mkdir -p s3/bucket
+            '{{tools}}/rclone' serve s3 --addr 10.0.0.254:9000 --auth-key backup,secret s3 &>rclone.log &
+            printf '%s\n' RESTIC_REPOSITORY=s3:http://10.0.0.254:9000/bucket/kvstore RESTIC_PASSWORD=password \
+              AWS_ACCESS_KEY_ID=backup AWS_SECRET_ACCESS_KEY=secret >restic.env
+            restic() { env $(<restic.env) '{{tools}}/restic' --no-cache "$@"; }
+            eventually restic init
+            {{Steps[^1]}}
+            kubectl create job first --from cronjob/kvstore-backup
+            add_machine job
+            install -D -t /run/job/opt/kvstore artifacts/native/* config/backup/kvbackup.sh '{{tools}}/restic'
+            { cat /run/image/etc/hosts; echo 10.0.0.1 kvstore.default.svc; } >/run/job/etc/hosts
+            install -d -o 7400 -g 7400 /run/job.volume /run/job/var/lib/kvstore
+            """);
+        V1PodSpec pod = (await _kubelet.GetAsync<V1Job>("job first")).Spec.Template.Spec;
+        await _kubelet.MountSecretsAsync(pod, "job");
+
+        await _lab.RunAsync($"""
+            mount -o remount,bind,ro /run/job
+            mount --bind /run/job.volume /run/job/var/lib/kvstore
+            {await _kubelet.CommandWithSecretsAsync(pod.Containers.Single(), at: 4, root: "job")}
+            restic ls latest | grep manifest.json
+            kvctl cluster status -o table | grep 'last verified backup.*[0-9]'
+            """);
+    }
 
     /// <summary>The rollout deletes pod 2 before pod 0 has a volume again.</summary>
     private async Task LoseAVolumeAndUpgradeAsync()

@@ -1,0 +1,60 @@
+# A restore point every 15 minutes, uploaded through restic. It needs the secrets kvstore-tls, kvstore-backup and
+# kvstore-restic; see docs/containers.md.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: kvstore-backups }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 100Gi }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: kvstore-backup }
+spec:
+  schedule: "*/15 * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # The next run is the retry.
+      backoffLimit: 0
+      template:
+        spec:
+          # Restic removes a killed run's lock at once only on a host of the same name.
+          hostname: kvstore-backup
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            fsGroup: 7400
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: { type: RuntimeDefault }
+          containers:
+            - name: kvbackup
+              image: kvstore-backup:0.4.0
+              command: [kvbackup.sh, --points, /var/lib/kvstore/backups, "7"]
+              envFrom:
+                - secretRef: { name: kvstore-restic }
+              env:
+                - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+                - { name: KVCTL_SEEDS, value: "kvstore.$(NAMESPACE).svc:7400" }
+                - { name: KVCTL_CA, value: /etc/kvstore/tls/ca.crt }
+                - { name: KVCTL_TOKEN_FILE, value: /etc/kvstore/backup/token }
+                # Restic writes temporary files, and the root is read-only.
+                - { name: TMPDIR, value: /var/lib/kvstore }
+              resources:
+                requests: { cpu: 500m, memory: 1Gi }
+                limits: { memory: 1Gi }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+              volumeMounts:
+                - { name: backups, mountPath: /var/lib/kvstore }
+                - { name: tls, mountPath: /etc/kvstore/tls, readOnly: true }
+                - { name: token, mountPath: /etc/kvstore/backup, readOnly: true }
+          volumes:
+            - { name: backups, persistentVolumeClaim: { claimName: kvstore-backups } }
+            - { name: tls, secret: { secretName: kvstore-tls, items: [{ key: ca.crt, path: ca.crt }] } }
+            - { name: token, secret: { secretName: kvstore-backup } }
