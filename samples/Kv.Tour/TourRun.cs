@@ -105,6 +105,10 @@ internal sealed class TourRun
         _checks.Title("Conditions, sequences, multi-get, range delete");
         await new GuardedSteps(client, _reference, _checks).RunAsync(cancellationToken);
 
+        _checks.Title("A range delete by mistake is undone");
+        await new UndoSteps(Kvctl, _cluster.Seeds, data, _checks)
+            .RunAsync(Path.Combine(_cluster.Folder, "backup"), cancellationToken);
+
         _checks.Title("Regions");
         await regions.CheckLeadersAsync(TimeProvider.System, StoreCount, cancellationToken);
         await regions.PrintAndCheckAsync(RegionCountMin, cancellationToken);
