@@ -82,16 +82,15 @@ build() {
   local -a restore=(--no-restore)
   [[ "$restored" == *" $project "* ]] || restore=()
   restored+="$project "
-  dotnet build "$folder/tree/tests/$project" -c Release -v q --nologo --artifacts-path "$folder/$project" "${restore[@]}" \
+  dotnet build "$folder/tree/tests/$project" -c Release -v q --nologo "${restore[@]}" \
     -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false >"$folder/build.log" 2>&1 </dev/null || {
     grep -E 'error [A-Z]+[0-9]+' "$folder/build.log" | sort -u | head -n 20 >&2 || tail -n 20 "$folder/build.log" >&2
     stop "$project does not build with ${symbol:-no bug} (whole output: $folder/build.log)"
   }
-  [ -z "$symbol" ] || git -C "$folder/tree" apply -R "tests/plants/$symbol.patch"
 }
 
 simulate() {
-  dotnet "$folder/Kv.Simulation/bin/Kv.Simulation/release/Kv.Simulation.dll" \
+  dotnet "$folder/tree/tests/Kv.Simulation/bin/Release/net10.0/Kv.Simulation.dll" \
     --jobs "$jobs" --no-shrink --until-failure "$@" </dev/null || true
 }
 
@@ -102,7 +101,7 @@ find_by_simulation() {
 
 # The chaos tests of changing memberships count their seeds from 100,001 on.
 find_by_raft_group() {
-  KV_TEST_SEEDS=$seeds dotnet "$folder/Kv.Raft.Tests/bin/Kv.Raft.Tests/release/Kv.Raft.Tests.dll" -noColor -noLogo \
+  KV_TEST_SEEDS=$seeds dotnet "$folder/tree/tests/Kv.Raft.Tests/bin/Release/net10.0/Kv.Raft.Tests.dll" -noColor -noLogo \
     -method '*Chaos_ChangingMembership*' </dev/null 2>&1 |
     sed -n 's/.*InvalidOperationException : seed 1\([0-9]*\): /\1|/p' | head -n 1 | sed 's/^0*//' || true
 }
@@ -122,7 +121,8 @@ run_classes() {
   for class in "$@"; do
     filters+=(-class "$project.${class#*/}")
   done
-  dotnet "$folder/$project/bin/$project/release/$project.dll" -noColor -noLogo "${filters[@]}" </dev/null 2>&1 || true
+  dotnet "$folder/tree/tests/$project/bin/Release/net10.0/$project.dll" -noColor -noLogo "${filters[@]}" \
+    -trait- Tier=Soak </dev/null 2>&1 || true
 }
 
 # Where simulated worlds hardly ever come to harm by a bug, a test of the class that its line names has to fail.
@@ -187,6 +187,8 @@ while IFS='|' read -r symbol where what; do
     build "$(project_of "$where")" "$symbol"
     found=$(find_by_tests "$where")
   fi
+  # Only now, since tests read scripts from the tree.
+  git -C "$folder/tree" apply -R "tests/plants/$symbol.patch"
   count=$((count + 1))
   if [ -n "$found" ]; then
     note "$symbol" "$what" "${found%%|*}" "$where: ${found#*|}"

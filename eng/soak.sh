@@ -38,6 +38,7 @@ power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                
 recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
+undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
 watch       | KV_TEST_WATCH        | 300     | *.Copies_UnderKills*                    | seconds of ten watchers under faults
@@ -74,6 +75,10 @@ for project in "${projects[@]}"; do
   build_release "tests/$project"
 done
 [ "${projects[0]}" != Kv.Cluster.Tests ] || use_native_server
+if [ "$name" = undo ]; then
+  eng/publish.sh kvctl
+  export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
+fi
 if [ "$name" = upgrade ]; then
   released_versions | xargs -n 1 eng/release.sh
 fi

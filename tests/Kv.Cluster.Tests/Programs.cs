@@ -8,7 +8,8 @@ internal static class Programs
     /// <summary>The long tier and the soaks name the native program.</summary>
     public static string KvServer => Environment.GetEnvironmentVariable("KV_TEST_KVSERVER") ?? Find("kvserver");
 
-    public static string KvCtl => Find("kvctl");
+    /// <summary>The soaks name the native program where they measure it.</summary>
+    public static string KvCtl => Environment.GetEnvironmentVariable("KV_TEST_KVCTL") ?? Find("kvctl");
 
     /// <summary>Where the whole test run puts its results; not made.</summary>
     public static string ResultsFolder =>

@@ -38,13 +38,16 @@ internal sealed class BackupLab(TestCluster cluster, KvClient client) : IAsyncDi
     /// <summary>Each pair is a key, an equals sign and a value.</summary>
     public async Task PutAsync(params string[] pairs)
     {
-        var batch = new WriteBatch();
-        foreach (string[] pair in pairs.Select(static pair => pair.Split('=')))
+        foreach (string[] chunk in pairs.Chunk(10_000))
         {
-            batch.Put(pair[0], pair[1]);
-        }
+            var batch = new WriteBatch();
+            foreach (string[] pair in chunk.Select(static pair => pair.Split('=')))
+            {
+                batch.Put(pair[0], pair[1]);
+            }
 
-        await client.BatchAsync(batch);
+            await client.BatchAsync(batch);
+        }
     }
 
     public async Task<string> ScanAsync(string prefix) => string.Join(

@@ -15,6 +15,9 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
     private const int ValueBytes = 1_000;
     private const int RegionMiB = 64;
 
+    /// <summary>Rows whose keys begin with the same five bytes.</summary>
+    private const int PrefixRows = 10_000;
+
     /// <summary>More than placement makes at a time.</summary>
     private const int RegionsMin = 70;
 
@@ -33,6 +36,36 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
     [Soak]
     public async Task RestoreAndBackup_OfMuchData_NeedLittleMemory() => Assert.InRange(
         await RestoreAndBackUpAsync(TestVariables.Number("KV_TEST_BACKUP_MB", 10_240)), 1, MemoryMiBMax);
+
+    /// <summary>The data has to be far larger than the prefix, or reading all of the backup would pass.</summary>
+    [Fact]
+    [Soak]
+    public async Task DeletedPrefix_ComesBackWithinTenSeconds_WhileAnotherIsWritten()
+    {
+        int mebi = TestVariables.Number("KV_TEST_BACKUP_MB", 5_120);
+        string made = Path.Combine(_folder, "made");
+        MakeBackup(made, mebi);
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 3, regions: 1);
+        await using KvClient client = await cluster.ConnectAsync();
+        await RunAsync(cluster, mebi, "restore", made);
+        string prefix = $"0x{Convert.ToHexString(Key(region: 7, row: 0), 0, 5)}";
+        (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--prefix", prefix, "--yes")).Succeeded();
+
+        long begun = Stopwatch.GetTimestamp();
+        Task<KvctlResult> restore =
+            KvctlProcess.RunAsync(cluster.Seeds, "restore", made, "--prefix", prefix, "--missing", "-o", "json");
+        int writes = 0;
+        while (!restore.IsCompleted)
+        {
+            await client.PutAsync($"other/{writes++}", "1", TestContext.Current.CancellationToken);
+        }
+
+        TimeSpan took = Stopwatch.GetElapsedTime(begun);
+        output.WriteLine($"10 MB came back in {took}, beside {writes} other writes");
+        Assert.Contains($"\"add\": {PrefixRows}", (await restore).Succeeded().Output, StringComparison.Ordinal);
+        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        await RunAsync(cluster, mebi, "backup", Path.Combine(_folder, "copied"), "--rate", "0");
+    }
 
     /// <summary>Returns kvctl's peak memory in MiB.</summary>
     private async Task<long> RestoreAndBackUpAsync(int mebi)
@@ -79,7 +112,7 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
                 Revision = 1,
                 Time = manifest.Time,
             });
-            for (int row = 0; row < mebi * 1_048_576L / regions / (ValueBytes + 8); row++)
+            for (int row = 0; row < mebi * 1_048_576L / regions / (ValueBytes + 9); row++)
             {
                 byte[] value = new byte[ValueBytes];
                 random.Fill(value);
@@ -93,7 +126,9 @@ public sealed class BackupSizeTests(ITestOutputHelper output) : IDisposable
     }
 
     private static byte[] Key(int region, int row) =>
-        [.. BitConverter.GetBytes(region).Reverse(), .. BitConverter.GetBytes(row).Reverse()];
+    [
+        .. BitConverter.GetBytes(region).Reverse(), (byte)(row / PrefixRows), .. BitConverter.GetBytes(row).Reverse(),
+    ];
 
     private async Task<long> RunAsync(TestCluster cluster, int mebi, params string[] args)
     {

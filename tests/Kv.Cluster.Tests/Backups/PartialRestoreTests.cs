@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Backup.Partial;
 using Kv.Ctl.Transfer;
@@ -149,6 +151,7 @@ public sealed class PartialRestoreTests
         await lab.JsonAsync(["delete-range", "--prefix", "t/", "--yes", "--save", lab["saved"], .. admin]);
 
         Assert.True(BackupLab.Open(lab["saved"]).Manifest.IsClosed);
+        (await lab.RunAsync(["backup", "verify", lab["b"], "--record", .. tenant])).FailedWith(1, "read on all keys");
         (await lab.RunAsync(["restore", lab["saved"], "--dry-run", .. tenant])).FailedWith(1, "right write");
         (await lab.RunAsync(["restore", lab["b"], "--prefix", "t/", .. tenant])).FailedWith(1, "right write", "t/b/1");
         Assert.Equal("", (await lab.RunAsync(["scan", .. admin])).Output);
@@ -172,6 +175,45 @@ public sealed class PartialRestoreTests
         await lab.PutAsync("t/25=new");
         await lab.JsonAsync("restore", lab["it's saved"], "--prefix", "t/", "--replace", "--yes");
         Assert.Equal("t/1=1 t/2=2 t/3=3 t/4=4", await lab.ScanAsync("t/"));
+    }
+
+    [Fact]
+    [Long]
+    public async Task Replace_ThatIsKilledAndRepeated_RestoresItsTenant_AndDisturbsNoOther()
+    {
+        var random = new DeterministicRandom(TestVariables.Seed());
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync([.. Enumerable.Range(0, 30_000).Select(static i => $"t/{i:d5}=old")]);
+        string saved = await lab.ScanAsync("t/");
+        await lab.JsonAsync("backup", lab["b"]);
+        await lab.PutAsync([.. Enumerable.Range(10_000, 30_000).Select(static i => $"t/{i:d5}=bad")]);
+        await lab.Client.DeleteRangeAsync("t/0", "t/1", Token);
+        await using KvLock held = await lab.Client.LockAsync("t/lock", TimeSpan.FromMinutes(10), Token);
+        string[] restore = ["restore", lab["b"], "--prefix", "t/", "--replace", "--yes"];
+
+        long allocated = 0;
+        for (int kill = 0; kill < 3; kill++)
+        {
+            // The restore writes in key order, so this key shows how far it is.
+            string reached = $"t/{(kill * 10_000) + random.Next(5_000):d5}";
+            using Process process = KvctlProcess.Start(lab.Cluster.Seeds, restore);
+            while (await lab.Client.GetTextAsync(reached, null, Token) != "old")
+            {
+                await lab.Client.PutAsync("u/other", $"{++allocated}", Token);
+                await lab.Client.NextSequenceAsync("t/ids", 1, Token);
+            }
+
+            process.Kill();
+            await KvctlProcess.WaitAsync(process);
+        }
+
+        await lab.JsonAsync(restore);
+
+        Assert.Equal(saved, await lab.ScanAsync("t/0") + " " + await lab.ScanAsync("t/1") + " "
+            + await lab.ScanAsync("t/2") + await lab.ScanAsync("t/3"));
+        Assert.Equal($"u/other={allocated}", await lab.ScanAsync("u/"));
+        Assert.Equal(allocated, await lab.Client.GetSequenceAsync("t/ids", Token));
+        Assert.Equal(held.Token, (await lab.Client.GetWithRevisionAsync("t/lock", null, Token))!.Value.Revision);
     }
 
     /// <summary>Keys to add, change and delete, sequences to raise, and keys with a lease.</summary>

@@ -4,7 +4,9 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Cluster.Tests.Faults;
 using Kv.Ctl.Backup;
+using Kv.Ctl.Data;
 using Kv.Ctl.Transfer;
+using Kv.Engine.Files;
 
 namespace Kv.Cluster.Tests.Backups;
 
@@ -176,6 +178,108 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
+    public async Task KeyThatGotATtlAfterTheBase_AndHasExpired_IsNotRestored()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("t/expires=permanent", "t/stays=1");
+        await lab.JsonAsync("backup", lab["full"]);
+        await lab.Client.PutAsync("t/expires", "brief", new PutOptions { TimeToLive = TimeSpan.FromSeconds(2) }, Token);
+        await lab.JsonAsync("backup", lab["differential"], "--base", lab["full"]);
+        await Wait.UntilAsync(async () => await lab.ScanAsync("t/expires") is { Length: > 0 } left ? left : null);
+
+        await lab.JsonAsync("restore", lab["differential"], "--missing");
+
+        Assert.Equal("t/stays=1", await lab.ScanAsync("t/"));
+    }
+
+    /// <summary>After a cold copy is restored, regions repeat their revisions with other data.</summary>
+    [Fact]
+    [Long]
+    public async Task Differential_OfRegionsWhoseRevisionsHaveNotRisen_HoldsTheirChanges()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("a=1");
+        await lab.JsonAsync("backup", lab["full"]);
+        BackupManifest full = BackupLab.Open(lab["full"]).Manifest;
+        full = full with { Regions = [.. full.Regions.Select(static region => region with { Revision = 1 << 20 })] };
+        await File.WriteAllBytesAsync(lab["full/manifest.json"], ManifestJson.Write(full), Token);
+        await lab.PutAsync("a=2");
+
+        JsonElement taken = await lab.JsonAsync("backup", lab["differential"], "--base", lab["full"]);
+
+        Assert.Equal(1, taken.GetProperty("changed_keys").GetInt32());
+    }
+
+    [Fact]
+    [Long]
+    public async Task TimeOfAPoint_IsTakenAfterItsViewHasOpened()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using IKvData data = await ClientData.OpenAsync(
+            new ConnectionSettings(lab.Cluster.Seeds, TimeSpan.FromMinutes(1)), Token);
+        BackupManifest begun = ClusterDescription.Empty();
+        await lab.PutAsync("mistake=1");
+        DateTimeOffset afterTheMistake = DateTimeOffset.UtcNow;
+        var options = new BackupOptions { Folder = lab["b"], Concurrency = 1 };
+
+        BackupManifest taken = await new BackupRunner(data, options, new(), TextWriter.Null, TimeProvider.System)
+            .RunAsync(begun, Token);
+
+        Assert.InRange(taken.Time, afterTheMistake, DateTimeOffset.UtcNow);
+    }
+
+    [Fact]
+    [Long]
+    public async Task FullAndDifferentialOfOneView_UnderTransfersSplitsMergesAndKills_HaveTheSameRows()
+    {
+        var random = new DeterministicRandom(TestVariables.Seed());
+        using var folder = new TemporaryFolder();
+        await using TestCluster cluster = await TestCluster.StartAsync(regions: 6);
+        await using Transfers transfers = await Transfers.StartAsync(cluster, writers: 4);
+        await using KvClient client = await cluster.ConnectAsync();
+        var session = KvExpectation.Revision((await client.PutAsync("session", "1", OneHour, Token)).Revision);
+        await client.PutAsync("range/0", "1", Token);
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", folder["base"])).Succeeded();
+        for (int point = 0; point < 3; point++)
+        {
+            await client.TouchAsync("session"u8.ToArray(), session, TimeSpan.FromHours(2 + point), Token);
+            await client.NextSequenceAsync("numbers", 1, Token);
+            await client.DeleteRangeAsync("range/", "range0", Token);
+            await client.PutAsync($"range/{point + 1}", "1", Token);
+            await using KvView view = await client.OpenViewAsync(KvRange.All, cancellationToken: Token);
+            await DisturbAsync(cluster, point, random);
+            await CopyAsync(view, folder[$"full{point}"], fullBackup: null);
+            await CopyAsync(view, folder[$"diff{point}"], BackupLab.Open(folder["base"]));
+
+            Assert.Equal(
+                await BackupLab.RowsOfAsync(folder[$"full{point}"]),
+                await BackupLab.RowsOfAsync(folder[$"diff{point}"]));
+        }
+    }
+
+    [Fact]
+    [Long]
+    public async Task Record_OfAVerifiedBackup_ShowsInTheStatus_AndOfACorruptOrForeignOneDoesNot()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using BackupLab other = await BackupLab.StartAsync();
+        await lab.JsonAsync("backup", lab["good"]);
+        await lab.JsonAsync("backup", lab["corrupt"]);
+        await File.AppendAllTextAsync(lab["corrupt/region-000000.rows"], "x", Token);
+
+        JsonElement verified = await lab.JsonAsync("backup", "verify", lab["good"], "--record");
+        (await lab.RunAsync("backup", "verify", lab["corrupt"], "--record")).FailedWith(6, "corrupt");
+        (await other.RunAsync("backup", "verify", lab["good"], "--record")).FailedWith(1, "and this is cluster");
+
+        Assert.Equal($"{verified.GetProperty("unix_ms")}", await LastBackupAsync(lab));
+        Assert.Equal("", await LastBackupAsync(other));
+
+        static async Task<string> LastBackupAsync(BackupLab of) =>
+            $"{(await of.JsonAsync("cluster", "status")).GetProperty("last_backup_unix_ms")}";
+    }
+
+    [Fact]
+    [Long]
     public async Task ViewOfABackup_WhoseReaderHangs_IsReleased()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
@@ -217,6 +321,25 @@ public sealed class RestorePointTests(ITestOutputHelper output)
             await lab.JsonAsync("restore", lab[$"{point}"], "--replace", "--yes");
             await Transfers.CheckSumAsync(lab.Client);
         }
+    }
+
+    private static async Task CopyAsync(KvView view, string folder, FinishedBackup? fullBackup)
+    {
+        BackupManifest manifest = ClusterDescription.Empty();
+        if (fullBackup is not null)
+        {
+            manifest = manifest with { Base = new(fullBackup.Manifest.Id, fullBackup.Manifest.Checksum, "../base") };
+        }
+
+        using var writer = BackupWriter.Begin(new PosixFileSystem(), folder, manifest);
+        var copier = new RegionCopier(writer, fullBackup, new RateLimit(0, TimeProvider.System), new());
+        var regions = new List<BackupRegion>();
+        foreach (KvViewRegion region in view.Regions)
+        {
+            regions.Add(await copier.CopyAsync(view, region, regions.Count, Token));
+        }
+
+        writer.Finish(manifest with { Regions = regions });
     }
 
     private static async Task DisturbAsync(TestCluster cluster, int point, DeterministicRandom random)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Backups;
 
@@ -112,31 +113,38 @@ public sealed class ScheduledBackupTests
         Assert.Equal(5, Directory.GetDirectories(lab["b"]).Length);
     }
 
-    /// <summary>Runs the commands of docs/backup.md, each after the accident that it is for.</summary>
     [Fact]
-    public async Task EveryAccidentOfTheManual_IsUndone_AlsoFromAnEncryptedBucketAlone()
+    public async Task Point_IsUploadedWithItsBase_AndRecordedOnlyAfterThat()
     {
-        OptionalTool.Require(File.Exists($"{Tools}/restic"), "restic and rclone are missing: run eng/setup.sh --long");
         await using BackupLab lab = await BackupLab.StartAsync();
-        await using BackupLab empty = await BackupLab.StartAsync();
-        await lab.PutAsync(["shop/7/a=plain-secret", .. Enumerable.Range(0, 500).Select(static i => $"k{i}={i:d100}")]);
-        string page = (await File.ReadAllTextAsync(
-                $"{Programs.RepositoryRoot}/docs/backup.md", TestContext.Current.CancellationToken))
-            .Replace("/var/backups/kvstore", "b").Replace("2027-01-05T14:07Z", "$mistake");
-        string Steps(string title)
-        {
-            string section = page.Split($"\n## {title}\n")[1].Split("\n## ")[0];
-            return string.Concat(section.Split("```bash\n").Skip(1).Select(static block => block.Split("```")[0]));
-        }
+
+        string said = await BashAsync(lab.Cluster, lab[""], """
+            mkdir bin
+            printf '#!/bin/sh\n[ "$1" != backup ] || { echo "$@" >>../uploads; [ -e ../works ]; }\n' >bin/restic
+            chmod +x bin/restic
+            export PATH=$PWD/bin:$PATH RESTIC_REPOSITORY=somewhere
+            recorded() { kvctl cluster status -o json | grep -c '"last_backup_unix_ms": [0-9]' || true; }
+            if kvbackup.sh --points b >/dev/null; then exit 1; fi
+            recorded
+            sleep 1
+            touch works
+            # A wrong clock has postponed the next point by a year.
+            echo $((EPOCHSECONDS + 365 * 86400)) >b/.next-point
+            kvbackup.sh --points b >/dev/null
+            recorded
+            tail -n 1 uploads | sed 's/.* -- //; s/[0-9]//g'
+            """);
+
+        Assert.Equal("0\n1\nkv-TZ-diff kv-TZ\n", said);
+    }
+
+    [Fact]
+    public async Task WrongDeleteAndBadData_AreUndoneByTheManual()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync(["shop/7/a=older", .. Enumerable.Range(0, 500).Select(static i => $"k{i}={i:d100}")]);
 
         await BashAsync(lab.Cluster, lab[""], $$"""
-            export AWS_ACCESS_KEY_ID=backup AWS_SECRET_ACCESS_KEY=secret RESTIC_PASSWORD=password HOME=$PWD
-            mkdir -p s3/bucket
-            rclone serve s3 --addr 127.0.0.1:0 --auth-key backup,secret s3 >rclone.log 2>&1 &
-            trap "kill $!" EXIT
-            until grep -q 'http://127.0.0.1' rclone.log; do sleep 0.1; done
-            export RESTIC_REPOSITORY=s3:$(grep -o 'http://127.0.0.1:[0-9]*' rclone.log)/bucket/kvstore
-            restic init
             kvbackup.sh --points b
             kvctl put shop/7/b newer
             sleep 1; rm b/.next-point
@@ -149,19 +157,75 @@ public sealed class ScheduledBackupTests
             kvctl put shop/7/a bad
             {{Steps("A deployment wrote bad data")}}
             {{Steps("Take backups")}}
-            rm -r b saved .cache
-            export KVCTL_SEEDS={{empty.Cluster.Seeds[0]}}
-            {{Steps("All machines are gone")}}
-            if grep -r plain-secret s3; then exit 1; fi
             """);
 
-        Assert.Equal("shop/7/a=plain-secret shop/7/b=newer", await lab.ScanAsync("shop/"));
-        Assert.Equal("check/7/a=plain-secret check/7/b=newer", await lab.ScanAsync("check/"));
-        Assert.Equal($"{await lab.ScanAsync("k")} {await lab.ScanAsync("shop/")}", await empty.ScanAsync(""));
+        Assert.Equal("shop/7/a=older shop/7/b=newer", await lab.ScanAsync("shop/"));
+        Assert.Equal("check/7/a=older check/7/b=newer", await lab.ScanAsync("check/"));
+    }
+
+    [Fact]
+    public async Task ClusterWithTlsAndAccessControl_ComesBackFromAnEncryptedBucketAlone()
+    {
+        OptionalTool.Require(File.Exists($"{Tools}/restic"), "restic and rclone are missing: run eng/setup.sh --long");
+        using var folder = new TemporaryFolder();
+        IReadOnlyList<int> ports = FreePorts.Choose(3);
+
+        await BashAsync([$"127.0.0.1:{ports[0]}"], folder.Path, $$"""
+            deploy() {
+              kvctl cert ca; kvctl cert store 127.0.0.1; openssl rand -hex 32 >root.token
+              KV_TLS_CA=certs/ca.crt KV_TLS_CERTIFICATE=certs/127.0.0.1.crt KV_TLS_KEY=certs/127.0.0.1.key \
+                KV_CLUSTER_FOUNDERS=127.0.0.1:{{ports[1]}} KV_CLUSTER_ADMINTOKENFILE=root.token \
+                '{{Programs.KvServer}}' --data data --listen-client 127.0.0.1:{{ports[0]}} \
+                --listen-peer 127.0.0.1:{{ports[1]}} --listen-http 127.0.0.1:{{ports[2]}} &>store.log &
+              store=$!
+              until kvctl get a &>/dev/null || [ $? = 3 ]; do kill -0 $store; sleep 0.2; done
+            }
+            contents() { kvctl export - 2>/dev/null; kvctl role list -o plain; kvctl user list -o plain | cut -f 1,2; }
+            export AWS_ACCESS_KEY_ID=backup AWS_SECRET_ACCESS_KEY=secret RESTIC_PASSWORD=password HOME=$PWD/machine
+            export KVCTL_CA=certs/ca.crt KVCTL_TOKEN_FILE=root.token
+            mkdir -p s3/bucket machine
+            rclone serve s3 --addr 127.0.0.1:0 --auth-key backup,secret s3 &>rclone.log &
+            until grep -q 'http://127.0.0.1' rclone.log; do sleep 0.1; done
+            export RESTIC_REPOSITORY=s3:$(grep -o 'http://127.0.0.1:[0-9]*' rclone.log)/bucket/kvstore
+            restic init
+
+            cd machine; deploy
+            seq 500 | sed 's/.*/{"key":"k&","value":"plain-secret-&"}/' | kvctl import -
+            kvctl role grant shop write --prefix shop/
+            kvctl user add cart --role shop
+            kvctl user add backup --role backup >backup.token
+            KVCTL_TOKEN_FILE=backup.token kvbackup.sh --points b
+            kvctl put shop/1 plain-secret-newer
+            sleep 1; rm b/.next-point
+            KVCTL_TOKEN_FILE=backup.token kvbackup.sh --points b
+            ls -d b/*-diff
+            kvctl cluster status -o table | grep 'last verified backup.*[0-9]'
+            before=$(contents)
+            grep -q plain-secret-newer <<<"$before"
+            kill -KILL $store; wait $store || true
+            cd ..; rm -r machine
+
+            mkdir machine; cd machine; deploy
+            {{Steps("All machines are gone")}}
+            diff <(echo "$before") <(contents)
+            if grep -r plain-secret ../s3 || env -u KVCTL_TOKEN_FILE kvctl get shop/1; then exit 1; fi
+            """);
     }
 
     /// <summary>Runs commands that have kvctl and kvbackup.sh in their path, and returns their output.</summary>
-    internal static async Task<string> BashAsync(TestCluster cluster, string folder, string commands)
+    internal static Task<string> BashAsync(TestCluster cluster, string folder, string commands) =>
+        BashAsync(cluster.Seeds, folder, commands);
+
+    /// <summary>The commands of one section of docs/backup.md.</summary>
+    private static string Steps(string title)
+    {
+        string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/backup.md")
+            .Replace("/var/backups/kvstore", "b").Replace("2027-01-05T14:07Z", "$mistake");
+        string section = page.Split($"\n## {title}\n")[1].Split("\n## ")[0];
+        return string.Concat(section.Split("```bash\n").Skip(1).Select(static block => block.Split("```")[0]));
+    }
+
+    private static async Task<string> BashAsync(IReadOnlyList<string> seeds, string folder, string commands)
     {
         ProcessStartInfo start = OwnSession.Of("/bin/bash", ["-euo", "pipefail", "-c", commands]);
         start.WorkingDirectory = folder;
@@ -173,7 +237,7 @@ public sealed class ScheduledBackupTests
             $"{Programs.RepositoryRoot}/config/backup",
             Tools,
             start.Environment["PATH"]);
-        start.Environment["KVCTL_SEEDS"] = string.Join(',', cluster.Seeds);
+        start.Environment["KVCTL_SEEDS"] = string.Join(',', seeds);
         start.Environment["KVBACKUP_OPTIONS"] = "--rate 100 --concurrency 2";
         start.Environment.Remove("RESTIC_REPOSITORY");
         using Process process = TestScope.Start(start);
