@@ -13,6 +13,12 @@ internal sealed class RestoreClaim : IDisposable
     /// <summary>What was seen longer ago, or before this process was stopped for a while, is looked at again.</summary>
     private static readonly TimeSpan TrustTime = TimeSpan.FromSeconds(3);
 
+    /// <summary>
+    /// How often progress is saved. Each save puts the mark's key into a table of rows from elsewhere, which the stores
+    /// then have to compact with all that lies between.
+    /// </summary>
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(30);
+
     private static readonly byte[] Key = ByteText.ToBytes(RestoreMark.Key);
 
     private readonly IKvClient _client;
@@ -20,6 +26,7 @@ internal sealed class RestoreClaim : IDisposable
     private readonly RestoreMark _mark;
     private ulong _revision;
     private long _seenAt;
+    private long _savedAt;
 
     private RestoreClaim(IKvClient client, RestoreMark mark, ulong revision) =>
         (_client, _mark, _revision) = (client, mark, revision);
@@ -50,7 +57,10 @@ internal sealed class RestoreClaim : IDisposable
         try
         {
             _mark.SetWritten(region, isWritten);
-            await SaveAsync(cancellationToken);
+            if (!isWritten || TimeProvider.System.GetElapsedTime(_savedAt) >= SaveInterval)
+            {
+                await SaveAsync(cancellationToken);
+            }
         }
         finally
         {
@@ -109,6 +119,7 @@ internal sealed class RestoreClaim : IDisposable
                         Key, KvExpectation.Revision(_revision), text, cancellationToken);
                 _revision = receipt.Applied ? receipt.Revision : throw Taken();
                 Volatile.Write(ref _seenAt, askedAt);
+                _savedAt = askedAt;
                 return;
             }
             catch (KvUndeterminedException) when (!cancellationToken.IsCancellationRequested)

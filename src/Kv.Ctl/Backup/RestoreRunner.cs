@@ -14,6 +14,12 @@ internal sealed class RestoreRunner(
     IKvData data, KvAdmin admin, FinishedBackup backup, int concurrency, TransferCounters counters,
     TextWriter messages)
 {
+    /// <summary>Enough to keep one region busy across its syncs.</summary>
+    private const int BlocksInFlightMax = 64;
+
+    /// <summary>So many stores hold each region, by default.</summary>
+    private const int StoresPerRegion = 3;
+
     private readonly IKvClient _client = data.Client;
     private readonly RestoreTarget _target = new(data, admin, backup.Manifest, messages);
     private readonly RestoredRows _rows = new(data.Client, TimeProvider.System);
@@ -37,8 +43,11 @@ internal sealed class RestoreRunner(
             _client, mark.AdvancedBy(sequenceAdvance), revision, cancellationToken);
         await _target.PrepareAsync(claim.Revision, cancellationToken);
         counters.SetEnd(2 * backup.Manifest.Bytes);
-        await ForEachRegionAsync(WriteAsync, claim, cancellationToken);
-        await ForEachRegionAsync(CompareAsync, claim, cancellationToken);
+        await WriteAllAsync(claim, cancellationToken);
+        await Parallel.ForEachAsync(
+            Enumerable.Range(0, backup.Manifest.Regions.Count),
+            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
+            async (region, token) => await CompareAsync(region, claim, token));
         await claim.EndAsync(cancellationToken);
     }
 
@@ -91,13 +100,22 @@ internal sealed class RestoreRunner(
             ? row with { Sequence = next + Math.Min(claim.SequenceAdvance, long.MaxValue - next) }
             : row);
 
-    private Task ForEachRegionAsync(
-        Func<int, RestoreClaim, CancellationToken, Task> work, RestoreClaim claim,
-        CancellationToken cancellationToken) =>
-        Parallel.ForEachAsync(
+    /// <summary>
+    /// Writes in key order, and only as many regions at a time as the stores can take side by side. A store that gets
+    /// the rows of several regions mixed has to compact them again and again.
+    /// </summary>
+    private async Task WriteAllAsync(RestoreClaim claim, CancellationToken cancellationToken)
+    {
+        int storeCount = (await admin.ClusterStatusAsync(cancellationToken)).Stores.Count;
+        await Parallel.ForEachAsync(
             Enumerable.Range(0, backup.Manifest.Regions.Count),
-            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
-            async (region, token) => await work(region, claim, token));
+            new ParallelOptions
+            {
+                MaxDegreeOfParallelism = Math.Clamp(storeCount / StoresPerRegion, 1, concurrency),
+                CancellationToken = cancellationToken,
+            },
+            async (region, token) => await WriteAsync(region, claim, token));
+    }
 
     private async Task WriteAsync(int number, RestoreClaim claim, CancellationToken cancellationToken)
     {
@@ -108,20 +126,32 @@ internal sealed class RestoreRunner(
             return;
         }
 
-        await Parallel.ForEachAsync(
-            InBlocksAsync(RowsOfAsync(region, claim)),
-            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
-            async (block, token) =>
+        var inFlight = new Queue<Task>();
+        try
+        {
+            await foreach (IReadOnlyList<KvViewRow> block in InBlocksAsync(RowsOfAsync(region, claim)))
             {
-                await claim.ConfirmAsync(token);
-                await _rows.WriteAsync(block, token);
-                foreach (KvViewRow row in block)
-                {
-                    counters.AddRow(RowCodec.BytesOf(row));
-                    counters.Advance(RowCodec.BytesOf(row));
-                }
-            });
+                await claim.ConfirmAsync(cancellationToken);
+                inFlight.Enqueue(WriteAsync(block, cancellationToken));
+                await (inFlight.Count < BlocksInFlightMax ? Task.CompletedTask : inFlight.Dequeue());
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(inFlight);
+        }
+
         await claim.SetWrittenAsync(number, isWritten: true, cancellationToken);
+    }
+
+    private async Task WriteAsync(IReadOnlyList<KvViewRow> block, CancellationToken cancellationToken)
+    {
+        await _rows.WriteAsync(block, cancellationToken);
+        foreach (KvViewRow row in block)
+        {
+            counters.AddRow(RowCodec.BytesOf(row));
+            counters.Advance(RowCodec.BytesOf(row));
+        }
     }
 
     private async Task CompareAsync(int number, RestoreClaim claim, CancellationToken cancellationToken)

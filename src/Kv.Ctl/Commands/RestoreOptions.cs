@@ -53,7 +53,7 @@ internal sealed class RestoreOptions
     };
 
     public Option<int> Concurrency { get; } = CommandArguments.Concurrency(
-        preset: 4, max: 64, "Regions restored at a time, and writes in flight for each");
+        preset: 4, max: 64, "Most regions, or batches of a partial restore, in progress at a time");
 
     public Option<bool> AllowOpen { get; } = new("--allow-open")
     {
