@@ -99,17 +99,25 @@ internal static partial class Program
                 IsJournal = Journal.IsStandardError(),
             }));
         using var reload = new ReloadSignal();
-        using var stop = new CancellationTokenSource();
+
+        // Never disposed: the supervisor's pipe may close at any time until the process has ended.
+        var stop = new CancellationTokenSource();
         StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
-        using PosixSignalRegistration term =
-            PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => OnSignal(context, stop, limit));
-        using PosixSignalRegistration interrupt =
-            PosixSignalRegistration.Create(PosixSignal.SIGINT, context => OnSignal(context, stop, limit));
+        Action<PosixSignalContext> onSignal = context => OnSignal(context, stop, limit);
+        options = options with { OnState = SystemdState.Report, Reload = reload };
+        if (options.IsSupervised)
+        {
+            // Ctrl-C and systemd signal the application too, which needs its store until it has stopped.
+            onSignal = static context => context.Cancel = true;
+            options = new Supervision(Console.In, Console.Out, () => Stop(stop, limit)).Begin(options);
+        }
+
+        using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, onSignal);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, onSignal);
         try
         {
             IDisposable? traces = TraceExport.Start(options, loggers.CreateLogger("server"));
-            int code = await ServerProcess.RunAsync(
-                options with { OnState = SystemdState.Report, Reload = reload }, loggers, limit.Note, stop.Token);
+            int code = await ServerProcess.RunAsync(options, loggers, limit.Note, stop.Token);
             if (code == ExitCode.Stopped)
             {
                 // A store that has failed must not wait for a collector.
@@ -159,6 +167,11 @@ internal static partial class Program
             Environment.Exit(ExitCode.Stopped);
         }
 
+        Stop(stop, limit);
+    }
+
+    private static void Stop(CancellationTokenSource stop, StopLimit limit)
+    {
         limit.Begin();
         stop.Cancel();
     }

@@ -13,6 +13,9 @@ public sealed class PosixFileSystem : IFileSystem
     /// <summary>The file whose flock is the folder's lock; it holds the holder's process id as text.</summary>
     public const string LockFileName = "LOCK";
 
+    /// <summary>How the error for a locked directory begins.</summary>
+    public const string InUse = "the directory is in use by process";
+
     private const uint FileMode = 0x1A0; // rw-r-----
     private const uint FolderMode = 0x1E8; // rwxr-x---
     private const int ErrorExists = 17;
@@ -112,7 +115,7 @@ public sealed class PosixFileSystem : IFileSystem
             int error = Marshal.GetLastPInvokeError();
             using PosixFile taken = new(lockPath, descriptor);
             string reason = error == Libc.ErrorWouldBlock
-                ? $"the directory is in use by process {ReadHolder(taken)}"
+                ? $"{InUse} {ReadHolder(taken)}"
                 : Libc.Describe(error);
             throw new StorageException(path, SyncSites.FolderLock, reason);
         }

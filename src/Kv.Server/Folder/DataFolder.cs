@@ -173,10 +173,18 @@ internal sealed class DataFolder : IDisposable
 
     public void Dispose()
     {
+        CloseEngine();
+        Unlock();
+    }
+
+    public void CloseEngine()
+    {
         _reserveThread?.Stop(TimeSpan.FromSeconds(1));
         Engine.Dispose();
-        _lock?.Dispose();
     }
+
+    /// <summary>Lets another store open the directory. The engine must be closed.</summary>
+    public void Unlock() => _lock?.Dispose();
 
     /// <summary>Engine and log may lie on volumes of their own: the fullest counts.</summary>
     private static long FreeBytes(IFileSystem files, string path)

@@ -18,7 +18,10 @@ public sealed class EmbeddedStore : IAsyncDisposable
         _running = Task.Run(
             () => ServerProcess.RunAsync(options with { Switch = _switch }, loggers, _stop.Token));
 
-    /// <summary>Completes when the store has ended; throws what ended it, unless it was asked to stop.</summary>
+    /// <summary>
+    /// Completes when the store has ended and has released its threads, ports and directory. Throws what ended it,
+    /// unless it was asked to stop.
+    /// </summary>
     public Task Ended => _running;
 
     /// <summary>Completes when its ports listen; never when it ends before.</summary>

@@ -9,6 +9,9 @@ internal sealed class Readiness
     /// <summary>It is a store of a cluster, and opens what it has: it serves in a moment.</summary>
     public const string Starting = "starting";
 
+    /// <summary>How the reason of a store that stops begins.</summary>
+    public const string Stopping = "stopping";
+
     private readonly Lock _lock = new();
     private volatile string? _whyNotServing = Starting;
     private volatile string? _whyBehind = Starting;

@@ -60,6 +60,7 @@ internal sealed class ServerProcess : IDisposable
         _calls = new FoundingCalls(tls?.Calls);
         _options = options;
         _readiness = new Readiness { OnState = options.OnState };
+        options.OnReadiness?.Invoke(_readiness);
         _admissions = new PortAdmissions(options);
         _access = new StoreAccess(options, folder, loggers.CreateLogger("access"));
         _client = new StoreClient(options, loggers, _access.Token);
@@ -99,6 +100,11 @@ internal sealed class ServerProcess : IDisposable
         {
             IFileSystem files = new PosixFileSystem();
             StoreTls? tls = StoreTls.Open(options, log);
+            if (options.IsSupervised && !await FolderLockWait.WaitAsync(files, options.Data, log, stop))
+            {
+                return ExitCode.Stopped;
+            }
+
             DataFolder folder = DataFolder.Open(
                 options, faults is null ? files : new FaultInjectingFileSystem(files, faults));
             using var process = new ServerProcess(options, tls, folder, own) { OnStopStep = onStopStep };
@@ -178,13 +184,21 @@ internal sealed class ServerProcess : IDisposable
         {
             OnStopStep?.Invoke("closing the ports");
             Task closing = listeners.DisposeAsync().AsTask();
-            if (code == ExitCode.Stopped)
+            bool isInsideAHost = _options.Switch is not null;
+            if (code != ExitCode.Stopped && isInsideAHost)
             {
-                await closing;
-                OnStopStep?.Invoke("leaving the runtime");
+                await CloseAsync(isClean: false);
             }
 
-            // Else nothing is waited for: the end of the process closes the ports, and tells everyone at once.
+            // A failed kvserver waits for nothing: the end of its process closes the ports, and tells everyone at once.
+            if (code == ExitCode.Stopped || isInsideAHost)
+            {
+                await closing;
+
+                // Last, since a store that waits for this lock takes the same ports.
+                _folder.Unlock();
+                OnStopStep?.Invoke("leaving the runtime");
+            }
         }
     }
 
@@ -348,7 +362,7 @@ internal sealed class ServerProcess : IDisposable
 
     private async Task<int> EndAsync(StartException end)
     {
-        _readiness.Set($"stopping: {end.Message}");
+        _readiness.Set($"{Readiness.Stopping}: {end.Message}");
         ServingStore? store = _serving;
         if (end.ExitCode == ExitCode.Stopped && store is not null)
         {
@@ -367,25 +381,33 @@ internal sealed class ServerProcess : IDisposable
         {
             // Nothing is flushed or handed over: what failed may be what a clean end would need. The log is the truth.
             _log.LogCritical("stopped: {Reason} (exit code {Code})", end.Message, end.ExitCode);
-            return end.ExitCode;
+
+            // A host learns the cause from an exception. Its process goes on, so the caller releases everything.
+            return _options.Switch is null ? end.ExitCode : throw end;
         }
 
-        if (store is not null)
+        await CloseAsync(isClean: true);
+        _log.LogInformation("stopped: {Reason}", end.Message);
+        return ExitCode.Stopped;
+    }
+
+    /// <summary>Ends all threads and closes all files. Only a clean end syncs.</summary>
+    private async Task CloseAsync(bool isClean)
+    {
+        if (_serving is { } store)
         {
             OnStopStep?.Invoke("ending calls");
             _door.Close("the store is stopping");
             _exchange.Close();
             await _client.DisposeAsync();
             OnStopStep?.Invoke("ending loops and connections, and syncing");
-            await store.DisposeAsync();
+            await store.CloseAsync(syncs: isClean);
         }
 
         OnStopStep?.Invoke("closing the engine");
         _entry.Stop();
         _upkeep.Stop();
-        _folder.Dispose();
-        _log.LogInformation("stopped: {Reason}", end.Message);
-        return ExitCode.Stopped;
+        _folder.CloseEngine();
     }
 
     private void OnPumpFailed(Pump pump, Exception e)

@@ -18,7 +18,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Hosting;
 
-internal sealed class ServingStore : IAsyncDisposable
+internal sealed class ServingStore
 {
     /// <summary>Between two looks at what is still led here; a region takes a few of these.</summary>
     private const int HandOverStepMs = 10;
@@ -233,7 +233,7 @@ internal sealed class ServingStore : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
+    public async Task CloseAsync(bool syncs)
     {
         IReadOnlyList<string> stuck = _pumps.Stop();
         if (stuck.Count > 0)
@@ -246,8 +246,13 @@ internal sealed class ServingStore : IAsyncDisposable
 
         await _transport.DisposeAsync();
         Store.Dispose();
-        _folder.Engine.SyncWal();
-        _log.Dispose();
+        using (_log)
+        {
+            if (syncs)
+            {
+                _folder.Engine.SyncWal();
+            }
+        }
     }
 
     private static Instant Earlier(Instant a, Instant b) => a < b ? a : b;

@@ -20,12 +20,16 @@ internal sealed record CommandLine(
         ["--log-format"] = "logging.format",
     };
 
+    /// <summary>The process that started this one controls it through its standard input.</summary>
+    public bool IsSupervised { get; init; }
+
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         var settings = new List<(string, string, string)>();
         string? file = null;
         bool help = false;
         bool version = false;
+        bool isSupervised = false;
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
@@ -44,6 +48,9 @@ internal sealed record CommandLine(
                     break;
                 case "--version":
                     version = true;
+                    break;
+                case "--supervised":
+                    isSupervised = true;
                     break;
                 case "--wait-init":
                     settings.Add(("cluster.founding", "wait", name));
@@ -69,7 +76,7 @@ internal sealed record CommandLine(
             }
         }
 
-        return new CommandLine(settings, file, help, version);
+        return new CommandLine(settings, file, help, version) { IsSupervised = isSupervised };
     }
 
     private static (string Key, string Value, string Said) KeyAndValue(string pair)

@@ -37,7 +37,7 @@ internal static partial class OptionsReader
     /// <summary>Throws <see cref="StartException"/> naming what is wrong.</summary>
     public static ServerOptions Read(CommandLine line, IDictionary environment)
     {
-        var options = new ServerOptions();
+        var options = new ServerOptions { IsSupervised = line.IsSupervised };
         HashSet<string> given = new(StringComparer.Ordinal);
         string? file = line.ConfigFile ?? environment["KV_CONFIG"] as string;
         foreach ((string key, IReadOnlyList<string> values) in file is null ? [] : ConfigFile.Read(file))
@@ -83,13 +83,14 @@ internal static partial class OptionsReader
             "kvserver [--config FILE] [--data DIR] [--listen-client ADDRESS:PORT] [--listen-peer ADDRESS:PORT]");
         text.AppendLine(
             "         [--listen-http ADDRESS:PORT] [--wait-init | --join ADDRESS:PORT,…] [--engine rocksdb|memory]");
-        text.AppendLine("         [--tls-cert FILE] [--tls-key FILE] [--tls-ca FILE]");
+        text.AppendLine("         [--tls-cert FILE] [--tls-key FILE] [--tls-ca FILE] [--supervised]");
         text.AppendLine(
             "         [--log-level LEVEL] [--log-format text|json] [--set KEY=VALUE]… [--version] [--help]");
         text.AppendLine();
         text.AppendLine("By default a store uses ./data and 127.0.0.1:7400 to 7402, and is a cluster by itself.");
         text.AppendLine("With --wait-init, an empty store waits for 'kvctl cluster init' instead.");
         text.AppendLine("Empty stores with the same cluster.founders bootstrap one cluster, or join the existing one.");
+        text.AppendLine("With --supervised, the store ignores SIGINT and SIGTERM, and stops when its input closes.");
         text.AppendLine();
         text.AppendLine("Settings, in a file, as environment variable or by --set; later ones win:");
         ILookup<string, string> defaults = DocumentedDefaults();

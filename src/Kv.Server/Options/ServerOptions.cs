@@ -104,6 +104,12 @@ public sealed record ServerOptions
     /// <summary>For stores inside a test's process; null in every other life.</summary>
     internal HostSwitch? Switch { get; init; }
 
+    /// <summary>An application runs this store as its child process; see <see cref="Supervision"/>.</summary>
+    internal bool IsSupervised { get; init; }
+
+    /// <summary>Receives the store's readiness as soon as that exists.</summary>
+    internal Action<Readiness>? OnReadiness { get; init; }
+
     /// <inheritdoc cref="Readiness.OnState"/>
     internal Action<string?>? OnState { get; init; }
 
