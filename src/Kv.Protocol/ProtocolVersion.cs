@@ -53,4 +53,10 @@ public static class ProtocolVersion
     /// set while the previous release still runs placement.
     /// </summary>
     public const string HoldLabel = "kvstore.upgrade-hold";
+
+    /// <summary>
+    /// The value of <see cref="HoldLabel"/> on a store that an application runs. No administrator can remove it, since
+    /// that removal would outlast the application's next upgrade.
+    /// </summary>
+    public const string EmbeddedHold = "embedded";
 }

@@ -71,6 +71,13 @@ internal static class UpgradeCommands
                 "not all stores run the new version yet, so the hold stays; 'kvctl upgrade status' lists them");
         }
 
+        if (status.Stores.FirstOrDefault(IsEmbeddedHolding) is { } embedded)
+        {
+            throw CtlException.Failure(
+                $"store {embedded.Store.Id} is embedded in an application, which holds the upgrade; deploy the "
+                    + $"application with KvStore:FinalizeVersion set to {embedded.Store.Version}");
+        }
+
         if (isDryRun)
         {
             return status;
@@ -102,6 +109,9 @@ internal static class UpgradeCommands
     }
 
     private static bool IsHolding(StoreStatus store) => store.Store.Labels.ContainsKey(ProtocolVersion.HoldLabel);
+
+    private static bool IsEmbeddedHolding(StoreStatus store) =>
+        store.Store.Labels.GetValueOrDefault(ProtocolVersion.HoldLabel) == ProtocolVersion.EmbeddedHold;
 
     private static Report ReportOf(ClusterStatusResponse status)
     {

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
@@ -72,6 +73,11 @@ internal sealed class StoreEntry(StoreRecord record)
         var labels = new Dictionary<string, string>(Info.Labels, StringComparer.Ordinal);
         foreach ((string name, string value) in Record.Labels)
         {
+            if (name == ProtocolVersion.HoldLabel && labels.GetValueOrDefault(name) == ProtocolVersion.EmbeddedHold)
+            {
+                continue;
+            }
+
             if (value.Length == 0)
             {
                 labels.Remove(name);
