@@ -7,7 +7,7 @@ set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
-libraries=(Kv.Client Kv.Client.Extensions Kv.Client.AspNetCore Kv.Client.Admin Kv.Client.Testing)
+libraries=(Kv.Client Kv.Client.Extensions Kv.Client.AspNetCore Kv.Client.Admin Kv.Client.Testing Kv.Embedded)
 log=artifacts/pack.log
 server=$PWD/artifacts/native
 
@@ -39,5 +39,6 @@ for project in "${libraries[@]}"; do
   pack "src/$project" "${how[@]}"
 done
 pack src/Kv.Ctl "${how[@]}" -p:KvServerFolder="$server/"
+pack src/Kv.Embedded "${how[@]}" -p:KvServerFolder="$server/"
 pack src/Kv.Server "${how[@]}" -p:KvServerTool="$server/"
 say "$(find "$feed" -name '*.nupkg' -printf '%f\n' | sort | paste -sd' ' -) in $feed, after $SECONDS s"

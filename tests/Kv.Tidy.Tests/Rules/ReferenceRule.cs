@@ -24,6 +24,7 @@ public static class ReferenceRule
         ["Kv.Client.AspNetCore"] = ["Kv.Client"],
         ["Kv.Client.Extensions"] = ["Kv.Client"],
         ["Kv.Client.Testing"] = ["Kv.Client", "Kv.Server"],
+        ["Kv.Embedded"] = ["Kv.Client"],
         ["Kv.Ctl"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
         ["Kv.Server"] = ["Kv.Store", "Kv.Placement", "Kv.Engine", "Kv.Protocol", "Kv.Rpc", "Kv.Client"],
     };
@@ -81,7 +82,7 @@ public static class ReferenceRule
 
         if (project.Path.StartsWith("samples/", StringComparison.Ordinal))
         {
-            return target is "Kv.Client" or "Kv.Client.Extensions" or "Kv.Client.Testing";
+            return target is "Kv.Client" or "Kv.Client.Extensions" or "Kv.Client.Testing" or "Kv.Embedded";
         }
 
         return target == "Kv.Base"

@@ -1,0 +1,172 @@
+using System.Reflection;
+using Kv.Protocol;
+using Microsoft.Extensions.Configuration;
+
+namespace Kv.Embedded;
+
+/// <summary>What the configuration makes of this instance: a member with a store, or only a client.</summary>
+internal sealed record InstancePlan
+{
+    public const string Section = "KvStore";
+
+    private const string DevelopmentFolder = ".kvstore";
+
+    private static readonly string[] Required = ["Data", "Self", "Members"];
+    private static readonly string[] OwnKeys = [.. Required, "FinalizeVersion", "Labels"];
+
+    /// <summary>The release of this package and of its store, such as 0.4.0.</summary>
+    public static string Release { get; } = typeof(InstancePlan).Assembly
+        .GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+
+    /// <summary>The client addresses of all members, this instance's first.</summary>
+    public required IReadOnlyList<string> Seeds { get; init; }
+
+    /// <summary>Null = this instance is not a member.</summary>
+    public required StoreSettings? Store { get; init; }
+
+    /// <summary>Relative paths in the settings start here.</summary>
+    public required string BaseFolder { get; init; }
+
+    /// <summary>The CA of the stores; null = they have no TLS.</summary>
+    public string? CaFile { get; init; }
+
+    /// <exception cref="InvalidOperationException">A setting is missing or wrong.</exception>
+    public static InstancePlan Read(IConfigurationSection section, bool isDevelopment, string baseFolder)
+    {
+        string? Value(string key) => StoreSettings.TextOf(section.GetSection(key));
+        if (isDevelopment && Value("Members") is null)
+        {
+            return Private(Value("Data") ?? MakeDevelopmentFolder(baseFolder), baseFolder, section);
+        }
+
+        // A guess would make three instances three clusters, on disks that the next deployment deletes.
+        if (Required.Where(key => Value(key) is null).ToArray() is [_, ..] missing)
+        {
+            throw new InvalidOperationException(
+                $"KvStore needs {string.Join(" and ", missing.Select(static key => $"{Section}:{key}"))}: a "
+                    + "persistent directory (Data), this instance's name (Self) and the names of all instances with a "
+                    + "store (Members). Only the environment Development runs without them. For a separate cluster, "
+                    + "set the connection string 'Kv'");
+        }
+
+        MemberAddress[] members =
+        [
+            .. Value("Members")!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Select(static text => Parse(text, "Members")),
+        ];
+        MemberAddress? self = FindSelf(Value("Self")!, members);
+        StoreSettings settings = SettingsOf(section, Value("Data")!);
+        if (self is not null)
+        {
+            AddAddresses(settings, self);
+            string founders = string.Join(',', members.Select(static member => member.Peer));
+            settings.Add("cluster.founders", founders, $"{Section}:Members (as peer addresses)");
+        }
+
+        return new InstancePlan
+        {
+            Seeds = [.. members.OrderBy(member => member != self).Select(static member => member.Client)],
+            Store = self is null ? null : settings,
+            BaseFolder = baseFolder,
+            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
+        };
+    }
+
+    /// <summary>A cluster of one store, on free loopback ports.</summary>
+    public static InstancePlan Private(string data, string baseFolder, IConfigurationSection? section = null)
+    {
+        MemberAddress address = MemberAddress.FindFree();
+        StoreSettings settings = SettingsOf(section, data);
+        if (section is not null && section.GetSection("Listen").GetChildren().Any(IsAddress))
+        {
+            throw new InvalidOperationException(
+                $"{Section}:Listen needs {Section}:Members; for fixed ports, set Self and Members to 127.0.0.1:7400");
+        }
+
+        AddAddresses(settings, address);
+        return new InstancePlan
+        {
+            Seeds = [address.Client],
+            Store = settings,
+            BaseFolder = baseFolder,
+            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
+        };
+
+        static bool IsAddress(IConfigurationSection setting) =>
+            !setting.Key.Equals("AllowPlaintext", StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static string MakeDevelopmentFolder(string baseFolder)
+    {
+        string folder = Directory.CreateDirectory(Path.Combine(baseFolder, DevelopmentFolder)).FullName;
+        File.WriteAllText(Path.Combine(folder, ".gitignore"), "*\n");
+        return Path.Combine(folder, "data");
+    }
+
+    private static MemberAddress Parse(string text, string key) => MemberAddress.Parse(text)
+        ?? throw new InvalidOperationException($"{Section}:{key}: '{text}' is neither a host nor host:port");
+
+    private static MemberAddress? FindSelf(string text, MemberAddress[] members)
+    {
+        if (members.Length % 2 == 0 || members.Distinct().Count() < members.Length)
+        {
+            throw new InvalidOperationException(
+                $"{Section}:Members has {members.Length} entries; it needs an odd number of different ones");
+        }
+
+        MemberAddress self = Parse(text, "Self");
+        bool hasPort = text.Contains(':') && !text.EndsWith(']');
+        MemberAddress[] named =
+            [.. members.Where(member => member.IsNamed(self.Host) && (!hasPort || member.Port == self.Port))];
+        return named.Length <= 1
+            ? named.SingleOrDefault()
+            : throw new InvalidOperationException(
+                $"{Section}:Self is '{text}', which fits several members; write it as it is in {Section}:Members");
+    }
+
+    private static StoreSettings SettingsOf(IConfigurationSection? section, string data)
+    {
+        var settings = new StoreSettings();
+        settings.Add("data", data, $"{Section}:Data");
+        settings.Add("logging.format", "json");
+        foreach (IConfigurationSection child in section?.GetChildren() ?? [])
+        {
+            if (!OwnKeys.Contains(child.Key, StringComparer.OrdinalIgnoreCase))
+            {
+                settings.Add(child.Key, child);
+            }
+        }
+
+        // The store shares memory and cores with the application.
+        settings.Add("memory.bytesMax", "512MiB");
+        settings.Add("cpu.scheduling", "normal");
+        settings.Add("labels", LabelsOf(section), $"{Section}:Labels");
+        return settings;
+    }
+
+    /// <summary>Without the hold, a package update would finalize itself, and no rollback could start.</summary>
+    private static string LabelsOf(IConfigurationSection? section)
+    {
+        string? labels = section is null ? null : StoreSettings.TextOf(section.GetSection("Labels"));
+        string? finalized = section?["FinalizeVersion"]?.Trim();
+        if (!string.IsNullOrEmpty(finalized) && !Version.TryParse(finalized.Split('-')[0], out _))
+        {
+            throw new InvalidOperationException(
+                $"{Section}:FinalizeVersion is '{finalized}', which is no release such as {Release}");
+        }
+
+        // A single store without a configuration has no rolling deployment, and nobody who would finalize it.
+        bool holds = finalized != Release && section?.GetSection("Members").Exists() == true;
+        return holds ? $"{labels},{ProtocolVersion.HoldLabel}={ProtocolVersion.EmbeddedHold}" : labels ?? "";
+    }
+
+    private static void AddAddresses(StoreSettings settings, MemberAddress self)
+    {
+        string[] ports = ["client", "peer", "http"];
+        for (int offset = 0; offset < ports.Length; offset++)
+        {
+            settings.Add($"listen.{ports[offset]}", self.At(self.ListenHost, offset));
+            settings.Add($"advertise.{ports[offset]}", self.At(self.Host, offset));
+        }
+    }
+}
