@@ -18,6 +18,7 @@ bank        | KV_TEST_BANK         | 600     | *.Transfers_AfterTheFaults*      
 contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*                     | seconds of 32 callers on 2, 10 and 100 keys
 damage      | KV_TEST_DAMAGE       | 10000   | *.RandomDamageTests.*                   | corrupted places in one store
 disks       |                      |         | *.FreeSpaceChanges_*                    | volumes that fill up
+embedded    | KV_TEST_KILLS        | 50      | *.ManyKills_LoseNothing*                | kills of embedded stores and their applications
 faults      | KV_TEST_FAULTS       | all     | *.DiskFaultTests.* *.EngineFaultTests.* | disk faults
 files       | KV_TEST_FILES        | all     | *.FileTableTests.*                      | accidents of files
 founding    | KV_TEST_FOUNDINGS    | 50      | *.InitTests.*                           | bootstraps under kills
@@ -75,6 +76,10 @@ for project in "${projects[@]}"; do
   build_release "tests/$project"
 done
 [ "${projects[0]}" != Kv.Cluster.Tests ] || use_native_server
+if [ "$name" = embedded ]; then
+  build_release KvStore.sln
+  eng/publish.sh kvctl
+fi
 if [ "$name" = undo ]; then
   eng/publish.sh kvctl
   export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
