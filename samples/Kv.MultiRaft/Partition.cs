@@ -34,7 +34,7 @@ internal sealed class Partition(IKvClient kv) : IDisposable
     {
         await foreach (KvChanges changes in kv.WatchAsync(KvRange.Key("head"), null, cancellationToken))
         {
-            if (changes is [.., var head])
+            if (changes is [.., { Kind: KvChangeKind.Put } head])
             {
                 await ApplyUpToAsync(NumberOf(head.ValueText), cancellationToken);
             }

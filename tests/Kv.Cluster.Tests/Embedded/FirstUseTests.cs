@@ -24,14 +24,15 @@ public sealed class FirstUseTests(ITestOutputHelper output)
             for visit in 1 2; do
               dotnet run --no-build --urls http://127.0.0.1:5000 &>log &
               eventually curl -fs 127.0.0.1:5000
-              grep -s VmRSS /proc/$(pgrep -x kvserver)/status >>../memory
+              grep -s VmRSS /proc/$(pgrep -x kvserver)/status >>memory
               pkill -KILL -x shop
               while pgrep -x kvserver >/dev/null; do sleep 0.1; done
             done
+            cd ..
             """);
 
         Assert.Equal("12", said);
-        output.WriteLine(await lab.RunAsync("cat ../memory"));
+        output.WriteLine(await lab.RunAsync("cat shop/memory"));
         Assert.Contains("KVSTORE001", await workshop.RunAsync(
             "dotnet publish shop -r win-x64 -p:UseAppHost=false || true"));
     }
@@ -87,7 +88,7 @@ public sealed class FirstUseTests(ITestOutputHelper output)
             {steps[1]}
             """);
 
-        Assert.EndsWith("50", await lab.RunAsync(steps[2]));
+        Assert.Matches("(?m)^50", await lab.RunAsync(steps[2]));
     }
 
     private static async Task BuildShopAsync(Workshop workshop)

@@ -6,6 +6,11 @@ namespace Kv.Cluster.Tests.Embedded;
 /// <summary>A directory outside the repository, with the packages of this build and a shell that uses them.</summary>
 internal sealed class Workshop : IAsyncDisposable
 {
+    private static readonly string Feed = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-feed");
+
+    // The tests that open a workshop are in one collection, so they run one at a time.
+    private static bool s_isPacked;
+
     private readonly TemporaryFolder _folder = new();
     private readonly TypedShell _shell;
 
@@ -32,11 +37,16 @@ internal sealed class Workshop : IAsyncDisposable
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget/packages");
         await File.WriteAllTextAsync(workshop["nuget.config"], $"""
             <configuration>
-              <packageSources><add key="kvstore" value="feed" /></packageSources>
+              <packageSources><add key="kvstore" value="{Feed}" /></packageSources>
               <fallbackPackageFolders><add key="machine" value="{cache}" /></fallbackPackageFolders>
             </configuration>
             """);
-        await workshop.RunAsync($"'{Programs.RepositoryRoot}/eng/packages.sh' --built \"$PWD/feed\"");
+        if (!s_isPacked)
+        {
+            await workshop.RunAsync($"'{Programs.RepositoryRoot}/eng/packages.sh' --built '{Feed}'");
+            s_isPacked = true;
+        }
+
         return workshop;
     }
 
