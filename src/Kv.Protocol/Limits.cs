@@ -11,6 +11,9 @@ public sealed record Limits
 
     public const int ValueBytesCeiling = 8 * 1024 * 1024;
 
+    /// <summary>Most key ranges that a transaction checks.</summary>
+    public const int TransactionRangesMax = 100;
+
     /// <summary>Longest key that can be written, in bytes. Empty keys are rejected for point operations.</summary>
     public int KeyBytesMax { get; init; } = KeyBytesCeiling;
 

@@ -47,6 +47,10 @@ public static class MutationKinds
         {
             Protocol = ProtocolVersion.KeptTtl, IsInTransactions = true, ReadsValue = true,
         },
+        new(MutationKind.CheckRange, EndKey, RangeVersion)
+        {
+            Protocol = ProtocolVersion.RangeIntents, IsInTransactions = true, Right = AccessRight.Read,
+        },
     ];
 
     public static IReadOnlyList<MutationRow> All => Rows;

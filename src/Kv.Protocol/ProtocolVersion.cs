@@ -45,6 +45,9 @@ public static class ProtocolVersion
     /// <summary>The engine may keep large values in blob files, which earlier releases cannot repair.</summary>
     public const uint BlobFiles = 8;
 
+    /// <summary>Transactions hold ranges: version 5 of commands.</summary>
+    public const uint RangeIntents = 8;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = KeyedOutcomes;
 

@@ -103,7 +103,8 @@ public sealed class ParserFuzzTests : IDisposable
         var identity = new CommandIdentity(new SessionId(1, 2), 3, 4, 1);
         var step =
             new CommandStep { Kind = StepKind.Hold, Transaction = new(new SessionId(1, 2), 3, 4), Anchor = [2, 1] };
-        byte[] write = EntryCodec.EncodeWrite(identity, keys, mutations);
+        mutations[^1].EndKey = ByteString.CopyFrom(2);
+        byte[] write = EntryCodec.EncodeWrite(identity, keys[..^1], mutations[..^1]);
         byte[] entry = EntryCodec.EncodeEntry(1, 2, [write, EntryCodec.EncodeStep(identity, step, keys, mutations)]);
         return FuzzAsync([entry], static input =>
         {

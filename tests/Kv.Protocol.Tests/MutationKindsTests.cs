@@ -21,7 +21,10 @@ public sealed class MutationKindsTests
         {
             var mutation = new Mutation { Kind = row.Kind, Number = 7, TtlMs = 8, Expected = new() { Revision = 9 } };
             mutation.Value = Google.Protobuf.ByteString.CopyFromUtf8("v");
-            byte[] command = EntryCodec.EncodeWrite(default, [[2, 1]], [mutation], [[2, 2]]);
+            mutation.EndKey = Google.Protobuf.ByteString.CopyFrom(2);
+            byte[] command = row.Kind == MutationKind.CheckRange
+                ? EntryCodec.EncodeStep(default, default, [[2, 1]], [mutation])
+                : EntryCodec.EncodeWrite(default, [[2, 1]], [mutation], [[2, 2]]);
             var entry = new EntryReader(EntryCodec.EncodeEntry(1, 1, [command]));
 
             Assert.True(entry.TryRead(out CommandReader reader));

@@ -92,12 +92,13 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
     /// <summary>Each kind alone, and behind a check that most users may do.</summary>
     private static IEnumerable<(Mutation[] All, bool Allowed)> Writes(string user) =>
         from kind in Enum.GetValues<MutationKind>()
-        from at in kind == MutationKind.DeleteRange ? Ranges : Keys.Select(key => (A: key, B: ""))
+        let isRange = kind is MutationKind.DeleteRange or MutationKind.CheckRange
+        from at in isRange ? Ranges : Keys.Select(key => (A: key, B: ""))
         from isSecond in (bool[])[false, true]
         let last = new Mutation { Kind = kind, Key = B(at.A), EndKey = B(at.B) }
         select (isSecond ? [new() { Kind = MutationKind.Check, Key = B("a") }, last] : new[] { last },
-            (!isSecond || Has(user, AccessRight.Read, "a")) && (kind == MutationKind.DeleteRange
-                ? Has(user, AccessRight.DeleteRange, at)
+            (!isSecond || Has(user, AccessRight.Read, "a")) && (isRange
+                ? Has(user, kind == MutationKind.CheckRange ? AccessRight.Read : AccessRight.DeleteRange, at)
                 : Has(user, kind == MutationKind.Check ? AccessRight.Read : AccessRight.Write, at.A)));
 
     private static IEnumerable<(IMessage, bool)> CasesOf(MethodDescriptor method, string user) =>

@@ -12,6 +12,8 @@ public static class RequestNeeds
         (Request.CommandOneofCase.Get, 0) => new Need(AccessRight.Read, request.Get.Key),
         (Request.CommandOneofCase.MultiGet, _) when index < request.MultiGet.Keys.Count =>
             new Need(AccessRight.Read, request.MultiGet.Keys[index]),
+        (Request.CommandOneofCase.MultiGet, _) when index - request.MultiGet.Keys.Count < request.Wait?.Ranges.Count =>
+            Of(request.Wait.Ranges[index - request.MultiGet.Keys.Count], request.MultiGet),
         (Request.CommandOneofCase.Scan, 0) => new Need(AccessRight.Read, request.Scan.StartKey, request.Scan.EndKey),
         (Request.CommandOneofCase.Changes, 0) => new Need(
             AccessRight.Read,
@@ -35,9 +37,14 @@ public static class RequestNeeds
     private static Need Of(TransactionStep step) => step.Kind switch
     {
         StepKind.Hold or StepKind.Ask => new Need(AccessRight.Read, step.Key),
+        StepKind.Decide when step.Mutations.Count == 0 && !step.Key.IsEmpty => new Need(AccessRight.Read, step.Key),
         StepKind.Decide or StepKind.Settle or StepKind.Forget => new Need(AccessRight.Any),
         _ => new Need(Need.NoRule),
     };
+
+    private static Need Of(ReservedRange range, MultiGetRequest read) => range.Index < read.Keys.Count
+        ? new Need(AccessRight.Read, read.Keys[(int)range.Index], range.EndKey)
+        : new Need(Need.NoRule);
 
     private static Need Of(Mutation mutation) => MutationKinds.Find(mutation.Kind) is { } row
         ? new Need(row.Right, mutation.Key, row.Takes(MutationFields.EndKey) ? mutation.EndKey : null)

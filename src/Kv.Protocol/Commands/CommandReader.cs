@@ -16,7 +16,7 @@ public ref struct CommandReader
         Options = (OutcomeOptions)kind & OutcomeOptions.All;
         kind -= (byte)Options;
         Version = _reader.ReadByte();
-        IsStep = kind == (byte)CommandKind.Step && Version is EntryCodec.StepVersion or EntryCodec.KeepingStepVersion;
+        IsStep = kind == (byte)CommandKind.Step && EntryCodec.BodyVersionOf(Version) != 0;
         if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
         {
             throw new UnknownCommandException(
@@ -31,7 +31,7 @@ public ref struct CommandReader
         if (IsStep)
         {
             Step = EntryCodec.ReadStep(ref _reader);
-            Version = Version == EntryCodec.StepVersion ? EntryCodec.ExpiringVersion : EntryCodec.KeepingVersion;
+            Version = EntryCodec.BodyVersionOf(Version);
         }
 
         FirstIndex = IsPlain ? 0 : (uint)_reader.ReadVarInt32(int.MaxValue);
@@ -108,7 +108,7 @@ public ref struct CommandReader
         ReadOnlySpan<byte> key = _reader.ReadBytes();
         if (kind > MutationKind.SequenceReset)
         {
-            mutation = ReadNewer(kind);
+            mutation = ReadNewer(kind, key);
         }
 
         mutation.Kind = kind;
@@ -149,8 +149,8 @@ public ref struct CommandReader
         return true;
     }
 
-    /// <summary>What follows the key of a mutation that only version 3 knows.</summary>
-    private CommandMutation ReadNewer(MutationKind kind)
+    /// <summary>What follows the key of a mutation that versions from 3 know.</summary>
+    private CommandMutation ReadNewer(MutationKind kind, scoped ReadOnlySpan<byte> key)
     {
         var mutation = default(CommandMutation);
         switch (kind)
@@ -182,6 +182,9 @@ public ref struct CommandReader
                 mutation.Expected = touched;
                 mutation.ExpectedRevision = touchedRevision;
                 mutation.TtlMs = _reader.ReadVarUInt64();
+                break;
+            case MutationKind.CheckRange when Version >= EntryCodec.RangeVersion:
+                mutation.End = ReadEnd(key);
                 break;
             case EntryCodec.Sweep when Version >= EntryCodec.ExpiringVersion:
                 mutation.ExpectedRevision = _reader.ReadVarUInt64();

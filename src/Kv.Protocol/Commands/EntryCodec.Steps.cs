@@ -14,6 +14,9 @@ public static partial class EntryCodec
     /// <summary>Steps whose body is a write of <see cref="KeepingVersion"/>.</summary>
     public const byte KeepingStepVersion = 2;
 
+    /// <summary>Steps whose body is of <see cref="RangeVersion"/>, and a Decide without mutations.</summary>
+    public const byte RangeStepVersion = 3;
+
     private const byte Committed = 1;
 
     /// <summary>Enough for the identities, flags and lengths of a step.</summary>
@@ -29,9 +32,7 @@ public static partial class EntryCodec
             + mutations.Sum(static mutation => mutation.CalculateSize() + SpanWriter.VarUInt64BytesMax);
         var output = new ArrayBufferWriter<byte>(bytes);
         var writer = new SpanWriter(output);
-        bool keepsTtl = mutations.Any(
-            static mutation => MutationKinds.Of(mutation.Kind).EntryVersion >= KeepingVersion);
-        WriteStart(output, writer, CommandKind.Step, keepsTtl ? KeepingStepVersion : StepVersion, identity);
+        WriteStart(output, writer, CommandKind.Step, StepVersionOf(step.Kind, mutations), identity);
         writer.WriteByte((byte)step.Kind);
         step.Transaction.Session.Write(output.GetSpan(SessionId.Bytes));
         output.Advance(SessionId.Bytes);
@@ -45,6 +46,15 @@ public static partial class EntryCodec
         WriteMutations(writer, internalKeys, mutations, internalEnds: null);
         return output.WrittenSpan.ToArray();
     }
+
+    /// <summary>The version of the mutations in a step of this version; 0 = this release does not know it.</summary>
+    internal static byte BodyVersionOf(byte stepVersion) => stepVersion switch
+    {
+        StepVersion => ExpiringVersion,
+        KeepingStepVersion => KeepingVersion,
+        RangeStepVersion => RangeVersion,
+        _ => 0,
+    };
 
     internal static CommandStep ReadStep(scoped ref SpanReader reader)
     {
@@ -71,6 +81,22 @@ public static partial class EntryCodec
             PatienceMs = (uint)reader.ReadVarInt32(int.MaxValue),
             Anchor = reader.ReadBytes(),
             Spans = reader.ReadBytes(),
+        };
+    }
+
+    private static byte StepVersionOf(StepKind kind, IReadOnlyList<Mutation> mutations)
+    {
+        byte newest = kind == StepKind.Decide && mutations.Count == 0 ? RangeVersion : ExpiringVersion;
+        for (int i = 0; i < mutations.Count; i++)
+        {
+            newest = Math.Max(newest, MutationKinds.Of(mutations[i].Kind).EntryVersion);
+        }
+
+        return newest switch
+        {
+            RangeVersion => RangeStepVersion,
+            KeepingVersion => KeepingStepVersion,
+            _ => StepVersion,
         };
     }
 }

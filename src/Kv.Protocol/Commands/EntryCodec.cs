@@ -16,6 +16,7 @@
 // Put under a lease: as a put that ends. Touch: key, expectation, time to live in ms (varint). End of a lease:
 //           key, revision (varint), region time of its end (varint).
 // Version 4: the same as 3 with one more kind. Put that keeps the TTL: as a put that ends.
+// Version 5, only in steps: the same as 4 with one more kind. Check of a range: first key, end key.
 // Expectation: kind (1 byte: 1 absent, 2 value, 3 revision), then value (length-prefixed) or revision (varint).
 using System.Buffers;
 using Kv.Base;
@@ -53,6 +54,9 @@ public static partial class EntryCodec
 
     /// <summary>Writes with a put that keeps the TTL (<see cref="ProtocolVersion.KeptTtl"/>).</summary>
     public const byte KeepingVersion = 4;
+
+    /// <summary>The mutations of a step with range intents (<see cref="ProtocolVersion.RangeIntents"/>).</summary>
+    public const byte RangeVersion = 5;
 
     /// <summary>
     /// Removes a value if it is still the one of the revision and dead by region time; leaders propose it, and no
@@ -232,6 +236,9 @@ public static partial class EntryCodec
             case MutationKind.DeleteRange:
                 Invariant.Require(internalEnd is not null);
                 writer.WriteBytes(internalEnd);
+                break;
+            case MutationKind.CheckRange:
+                writer.WriteBytes(KeySpace.ToInternal(mutation.EndKey.Span));
                 break;
             case MutationKind.Sequence or MutationKind.SequenceReset:
                 Invariant.Require(mutation.Number >= 0);

@@ -13,6 +13,7 @@ DESCRIPTOR: _descriptor.FileDescriptor
 MUTATION_KIND_ADD: MutationKind
 MUTATION_KIND_APPEND: MutationKind
 MUTATION_KIND_CHECK: MutationKind
+MUTATION_KIND_CHECK_RANGE: MutationKind
 MUTATION_KIND_COMPARE_AND_DELETE: MutationKind
 MUTATION_KIND_COMPARE_AND_PUT: MutationKind
 MUTATION_KIND_DELETE: MutationKind
@@ -189,18 +190,20 @@ class KeyValue(_message.Message):
     def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., ttl_ms: _Optional[int] = ...) -> None: ...
 
 class KeyWait(_message.Message):
-    __slots__ = ["action", "max_ms", "reservation", "shared", "waited_ms"]
+    __slots__ = ["action", "max_ms", "ranges", "reservation", "shared", "waited_ms"]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     MAX_MS_FIELD_NUMBER: _ClassVar[int]
+    RANGES_FIELD_NUMBER: _ClassVar[int]
     RESERVATION_FIELD_NUMBER: _ClassVar[int]
     SHARED_FIELD_NUMBER: _ClassVar[int]
     WAITED_MS_FIELD_NUMBER: _ClassVar[int]
     action: ReservationAction
     max_ms: int
+    ranges: _containers.RepeatedCompositeFieldContainer[ReservedRange]
     reservation: int
     shared: _containers.RepeatedScalarFieldContainer[int]
     waited_ms: int
-    def __init__(self, max_ms: _Optional[int] = ..., waited_ms: _Optional[int] = ..., reservation: _Optional[int] = ..., action: _Optional[_Union[ReservationAction, str]] = ..., shared: _Optional[_Iterable[int]] = ...) -> None: ...
+    def __init__(self, max_ms: _Optional[int] = ..., waited_ms: _Optional[int] = ..., reservation: _Optional[int] = ..., action: _Optional[_Union[ReservationAction, str]] = ..., shared: _Optional[_Iterable[int]] = ..., ranges: _Optional[_Iterable[_Union[ReservedRange, _Mapping]]] = ...) -> None: ...
 
 class MultiGetRequest(_message.Message):
     __slots__ = ["context", "exists_only", "keys", "max_staleness_ms", "mode"]
@@ -342,6 +345,14 @@ class Request(_message.Message):
     write: WriteCommand
     def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
+class ReservedRange(_message.Message):
+    __slots__ = ["end_key", "index"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    index: int
+    def __init__(self, index: _Optional[int] = ..., end_key: _Optional[bytes] = ...) -> None: ...
+
 class Response(_message.Message):
     __slots__ = ["changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
@@ -415,7 +426,7 @@ class RoutesResponse(_message.Message):
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., routes: _Optional[_Iterable[_Union[_common_pb2.RegionRoute, _Mapping]]] = ..., stores: _Optional[_Iterable[_Union[_common_pb2.StoreInfo, _Mapping]]] = ..., region_time: _Optional[int] = ..., cluster_id: _Optional[int] = ..., more: bool = ..., from_store: bool = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["bytes_max", "context", "end_key", "keys_only", "limit", "mode", "reverse", "start_key"]
+    __slots__ = ["bytes_max", "context", "end_key", "keys_only", "limit", "mode", "reverse", "start_key", "transaction"]
     BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     CONTEXT_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
@@ -424,6 +435,7 @@ class ScanRequest(_message.Message):
     MODE_FIELD_NUMBER: _ClassVar[int]
     REVERSE_FIELD_NUMBER: _ClassVar[int]
     START_KEY_FIELD_NUMBER: _ClassVar[int]
+    TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     bytes_max: int
     context: RegionContext
     end_key: bytes
@@ -432,7 +444,8 @@ class ScanRequest(_message.Message):
     mode: ReadMode
     reverse: bool
     start_key: bytes
-    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., reverse: bool = ..., limit: _Optional[int] = ..., keys_only: bool = ..., mode: _Optional[_Union[ReadMode, str]] = ..., bytes_max: _Optional[int] = ...) -> None: ...
+    transaction: _common_pb2.TransactionId
+    def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., reverse: bool = ..., limit: _Optional[int] = ..., keys_only: bool = ..., mode: _Optional[_Union[ReadMode, str]] = ..., bytes_max: _Optional[int] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ...) -> None: ...
 
 class ScanResponse(_message.Message):
     __slots__ = ["more", "next_key", "region_error", "region_time", "rows"]
