@@ -1,6 +1,5 @@
 using Kv.Protocol;
 using Kv.Protocol.Commands;
-using Kv.Protocol.V1;
 
 namespace Kv.Store.Apply;
 
@@ -47,7 +46,7 @@ internal ref struct CommandSpan
         bool any = false;
         while (command.TryRead(out CommandMutation mutation))
         {
-            bool isRange = mutation.Kind == MutationKind.DeleteRange;
+            bool isRange = !mutation.End.IsEmpty;
             if (!descriptor.Contains(mutation.Key)
                 || (isRange && mutation.End.SequenceCompareTo(descriptor.End) > 0))
             {

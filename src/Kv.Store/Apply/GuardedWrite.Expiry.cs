@@ -36,6 +36,10 @@ internal sealed partial class GuardedWrite
                 Counts.Count(mutation.Kind);
                 Holds(mutation, key, index);
                 break;
+            case MutationKind.CheckRange:
+                // Its client scans the range: apply reads no rows for it.
+                Counts.Count(mutation.Kind);
+                break;
             case MutationKind.PutLease or MutationKind.Touch:
                 Counts.Count(mutation.Kind);
                 if (Holds(mutation, key, index))

@@ -188,6 +188,7 @@ internal sealed partial class RegionApplier
         OutcomeTail? tail = WriteTail(batch);
         IReadOnlyList<RegionDescriptor> parts = RegionSplit.Parts(region, split);
         IReadOnlyList<OnceTable> tables = OnceTable.Split(batch, _once, tail, parts, _outcomeBytesMax, _state.Floor);
+        Holds.CutRanges(parts, batch);
         var born = new List<BornPeer>(parts.Count - 1);
         for (int i = 1; i < parts.Count; i++)
         {

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Kv.Protocol;
+using Kv.Protocol.Commands;
 using Kv.Store.Transactions;
 
 namespace Kv.Store.Reads;
@@ -18,7 +19,8 @@ internal sealed record HeldEdge(byte[] Key, Hold Hold, bool IsFirst, ByteString 
         ReadRequest read, RegionDescriptor region, HoldSet? holds, ref byte[] start, ref byte[] end)
     {
         if (holds is null || read.Scan is not { } scan || region.IsSystem
-            || holds.FirstBlocked(start, end, scan.Reverse) is not { } held)
+            || holds.FirstBlocked(start, end, scan.Reverse, TransactionIdentity.FromMessage(scan.Transaction))
+                is not { } held)
         {
             return null;
         }

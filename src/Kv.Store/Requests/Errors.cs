@@ -211,7 +211,7 @@ internal static class Errors
         Message = "a transaction holds the key",
         KeyHeld = new KeyHeld
         {
-            Key = ByteString.CopyFrom(KeySpace.StartToUser(internalKey)),
+            Key = HeldKeyOf(internalKey),
             Transaction = hold.Transaction.ToMessage(),
             Anchor = ByteString.CopyFrom(KeySpace.StartToUser(hold.Anchor)),
             IsLate = hold.IsLate(now),
@@ -221,8 +221,15 @@ internal static class Errors
     public static RegionError KeyQueued(ReadOnlySpan<byte> internalKey) => new()
     {
         Message = "earlier requests wait for the key",
-        KeyHeld = new KeyHeld { Key = ByteString.CopyFrom(KeySpace.StartToUser(internalKey)) },
+        KeyHeld = new KeyHeld { Key = HeldKeyOf(internalKey) },
     };
+
+    /// <summary>The caller resolves the intent by this key, and a bound of a range may be empty or too long.</summary>
+    private static ByteString HeldKeyOf(ReadOnlySpan<byte> internalKey)
+    {
+        ReadOnlySpan<byte> key = KeySpace.StartToUser(internalKey);
+        return ByteString.CopyFrom(key.IsEmpty ? [0] : key[..Math.Min(key.Length, Limits.KeyBytesCeiling)]);
+    }
 
     private static long Mebibytes(long bytes) => (bytes + (1 << 19)) >> 20;
 

@@ -20,6 +20,16 @@ internal static class MutationChecks
     public static RegionError? Check(
         WriteCommand write, Limits limits, ProtocolInForce protocol, out List<byte[]> keys, out bool hasRange)
     {
+        RegionError? wrong = CheckAnyKinds(write, limits, protocol, out keys, out hasRange);
+        return hasRange && write.Mutations.Any(static one => one.Kind == MutationKind.CheckRange)
+            ? Errors.Invalid("mutations", "only a transaction can check a range: use Transact")
+            : wrong;
+    }
+
+    /// <summary>The same for the mutations of a transaction's step.</summary>
+    public static RegionError? CheckAnyKinds(
+        WriteCommand write, Limits limits, ProtocolInForce protocol, out List<byte[]> keys, out bool hasRange)
+    {
         keys = [];
         hasRange = false;
         if (write.Mutations.Count == 0)
@@ -49,7 +59,7 @@ internal static class MutationChecks
 
             bytes += mutation.Key.Length + mutation.Value.Length + mutation.EndKey.Length
                 + (mutation.Expected?.Value.Length ?? 0);
-            hasRange |= mutation.Kind == MutationKind.DeleteRange;
+            hasRange |= mutation.Kind is MutationKind.DeleteRange or MutationKind.CheckRange;
             keys.Add(KeySpace.ToInternal(mutation.Key.Span));
         }
 

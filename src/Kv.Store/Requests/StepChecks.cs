@@ -7,8 +7,8 @@ namespace Kv.Store.Requests;
 
 internal static class StepChecks
 {
-    /// <summary>Enough for a transaction of as many keys as one may have, each in a region of its own.</summary>
-    private const int SpansMax = 1_000;
+    /// <summary>Enough for a transaction of the most keys and ranges, each in a region of its own.</summary>
+    private const int SpansMax = 1_000 + Limits.TransactionRangesMax;
 
     /// <summary>A transaction that lets others wait longer than this has been forgotten by its owner.</summary>
     private const uint PatienceMsMax = 60_000;
@@ -25,12 +25,14 @@ internal static class StepChecks
         }
 
         bool writes = step.Kind is StepKind.Hold or StepKind.Decide;
+        bool onlyDecides = step is { Kind: StepKind.Decide, Mutations: [], Key.IsEmpty: false }
+            && protocol.Current >= ProtocolVersion.RangeIntents;
         if (step.Kind is < StepKind.Hold or > StepKind.Forget)
         {
             return Errors.Invalid("kind", $"a step of kind {(int)step.Kind} is not known to this store");
         }
 
-        if (writes != step.Mutations.Count > 0)
+        if (!onlyDecides && writes != step.Mutations.Count > 0)
         {
             return Errors.Invalid("mutations", writes ? "the step holds no mutation" : "the step takes no mutation");
         }
@@ -45,7 +47,8 @@ internal static class StepChecks
             return Errors.Invalid("transaction", "the step does not say which transaction it is for");
         }
 
-        if (step.Kind != StepKind.Decide && MutationChecks.KnownKey(step.Key.Span, limits) is { } wrong)
+        if ((step.Kind != StepKind.Decide || onlyDecides)
+            && MutationChecks.KnownKey(step.Key.Span, limits) is { } wrong)
         {
             return wrong;
         }
@@ -75,7 +78,7 @@ internal static class StepChecks
                 $"a patience of {step.PatienceMs} ms is too long, {PatienceMsMax} are allowed");
         }
 
-        return writes ? Mutations(step, limits, protocol) : null;
+        return step.Mutations.Count > 0 ? Mutations(step, limits, protocol) : null;
     }
 
     private static bool IsSpan(KeySpan span, Limits limits) => !span.StartKey.IsEmpty
@@ -84,15 +87,34 @@ internal static class StepChecks
 
     private static RegionError? Mutations(TransactionStep step, Limits limits, ProtocolInForce protocol)
     {
+        int rangeCount = 0;
         foreach (Mutation mutation in step.Mutations)
         {
             if (MutationKinds.Find(mutation.Kind) is not { IsInTransactions: true })
             {
                 return Errors.Invalid("mutations", $"a transaction has no mutation of kind {mutation.Kind}");
             }
+
+            if (mutation.Kind == MutationKind.CheckRange && Range(step.Kind, mutation, ++rangeCount, limits) is { } bad)
+            {
+                return bad;
+            }
         }
 
-        return MutationChecks.Check(
+        return MutationChecks.CheckAnyKinds(
             new WriteCommand { Mutations = { step.Mutations } }, limits, protocol, out _, out _);
+    }
+
+    /// <summary>An open end must not mean the region's end: the rest of the range would be unlocked.</summary>
+    private static RegionError? Range(StepKind kind, Mutation range, int number, Limits limits)
+    {
+        if (kind != StepKind.Hold || range.EndKey.IsEmpty)
+        {
+            return Errors.Invalid("mutations", "a range intent needs a HOLD step and an end key");
+        }
+
+        return number > Limits.TransactionRangesMax
+            ? Errors.Invalid("mutations", $"the step has more than {Limits.TransactionRangesMax} ranges")
+            : MutationChecks.KnownKey(range.Key.Span, limits);
     }
 }

@@ -104,25 +104,25 @@ internal sealed class WriteDoor(
             return error;
         }
 
-        if (keys.Find(other => !region!.Descriptor.Contains(other)) is { } outside)
+        if (FindOutside(keys, step.Mutations, region!.Descriptor) is { } outside)
         {
-            return Errors.KeyNotInRegion(region!, outside);
+            return Errors.KeyNotInRegion(region, outside);
         }
 
         var transaction = TransactionIdentity.FromMessage(step.Once ?? step.Transaction);
         CommandIdentity identity = default;
-        if (step.Identity is not null && CheckIdentity(step.Identity, region!, out identity) is { } bad)
+        if (step.Identity is not null && CheckIdentity(step.Identity, region, out identity) is { } bad)
         {
             return bad;
         }
 
         long intentBytes = IntentBytesOf(step);
-        if ((CheckAdmission(region!) ?? CheckDisk(region!, step.Mutations) ?? CheckIntents(intentBytes)) is { } refused)
+        if ((CheckAdmission(region) ?? CheckDisk(region, step.Mutations) ?? CheckIntents(intentBytes)) is { } refused)
         {
             return refused;
         }
 
-        region!.Load.NoteWrite(key);
+        region.Load.NoteWrite(key);
         OutcomeOptions options = OptionsOf(transaction?.Session);
         bool recordsFailure = step.Kind == StepKind.Ask && options != OutcomeOptions.None;
         var command = new CommandStep
@@ -249,6 +249,26 @@ internal sealed class WriteDoor(
         return ends;
     }
 
+    /// <summary>A key of a step, or the end of one of its ranges, that the region does not have.</summary>
+    private static byte[]? FindOutside(List<byte[]> keys, IList<Mutation> mutations, RegionDescriptor region)
+    {
+        for (int i = 0; i < keys.Count; i++)
+        {
+            if (!region.Contains(keys[i]))
+            {
+                return keys[i];
+            }
+
+            if (!mutations[i].EndKey.IsEmpty
+                && BeyondEnd([KeySpace.ToInternal(mutations[i].EndKey.Span)], region) is { } beyond)
+            {
+                return beyond;
+            }
+        }
+
+        return null;
+    }
+
     private static bool CoversAll(List<byte[]> starts, byte[]?[] ends, RegionDescriptor region) => starts.Zip(ends).Any(
         range => range.First.AsSpan().SequenceEqual(region.Start) && range.Second.AsSpan().SequenceEqual(region.End));
 
@@ -327,7 +347,8 @@ internal sealed class WriteDoor(
     {
         if (step.Kind == StepKind.Hold)
         {
-            return step.Mutations.Sum(one => (long)Transactions.HoldTable.MarkBytes + one.Key.Length + step.Key.Length);
+            return step.Mutations.Sum(
+                one => (long)Transactions.HoldTable.MarkBytes + one.Key.Length + one.EndKey.Length + step.Key.Length);
         }
 
         long spanBytes = step.Spans.Sum(static span => (long)span.CalculateSize());

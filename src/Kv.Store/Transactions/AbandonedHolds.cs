@@ -51,7 +51,7 @@ internal sealed class AbandonedHolds(TimeProvider clock, RegionTable regions, Ac
     {
         foreach ((byte[] key, KeyMarks marks) in holds.All)
         {
-            foreach (Hold hold in marks.Holds)
+            foreach (Hold hold in marks.Holds.Concat(marks.Ranges))
             {
                 Look(region.Id, hold.Transaction, key, hold.Anchor, now, seen);
             }

@@ -30,6 +30,9 @@ internal enum HoldKind : byte
 internal sealed record Hold(
     TransactionIdentity Transaction, byte[] Anchor, ulong RegionTime, uint PatienceMs, HoldKind Kind, byte[] Stored)
 {
+    /// <summary>Of a range intent, the end of its range; otherwise null.</summary>
+    public byte[]? End { get; init; }
+
     /// <summary>Whether it keeps others from reading.</summary>
     public bool Blocks => Kind != HoldKind.Shared;
 

@@ -1,15 +1,18 @@
 // Owns what readers know of a region's holds. Immutable: apply replaces it after a batch is in the engine, and before
 // anything of the batch is answered (Verdict law). Whoever reads takes it first and his view of the engine then: a
 // value that the view does not have yet is then still held. Who reads several keys sees the same one again after that.
+using Kv.Protocol.Commands;
 
 namespace Kv.Store.Transactions;
 
 /// <summary>The marked keys of a region at one moment.</summary>
-internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks)
+internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks, params RangeIntent[] ranges)
 {
     public int Count => keys.Length;
 
     public IEnumerable<(byte[] Key, KeyMarks Marks)> All => keys.Zip(marks);
+
+    public IReadOnlyList<RangeIntent> Ranges => ranges;
 
     /// <summary>The hold that keeps others from reading the key; null = they may.</summary>
     public Hold? Blocking(ReadOnlySpan<byte> key) => Find(key)?.Blocking;
@@ -20,15 +23,25 @@ internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks)
         return place < keys.Length && key.SequenceEqual(keys[place]) ? marks[place] : null;
     }
 
-    /// <summary>The first key of [start, end) that nobody may read, or the last one; null = there is none.</summary>
-    public (byte[] Key, Hold Hold)? FirstBlocked(byte[] start, byte[] end, bool reverse)
+    /// <summary>The marked keys of [start, end).</summary>
+    public IEnumerable<(byte[] Key, KeyMarks Marks)> Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        int first = PlaceOf(start);
+        return Enumerable.Range(first, Math.Max(0, PlaceOf(end) - first)).Select(at => (keys[at], marks[at]));
+    }
+
+    /// <summary>
+    /// The first key of [start, end) that only its holder may read, or the last one; null = there is none, besides
+    /// those of <paramref name="reader"/>.
+    /// </summary>
+    public (byte[] Key, Hold Hold)? FirstBlocked(byte[] start, byte[] end, bool reverse, TransactionIdentity? reader)
     {
         int first = PlaceOf(start);
         int behind = PlaceOf(end);
         for (int i = 0; i < behind - first; i++)
         {
             int place = reverse ? behind - 1 - i : first + i;
-            if (marks[place].Blocking is { } hold)
+            if (marks[place].Blocking is { } hold && hold.Transaction != reader)
             {
                 return (keys[place], hold);
             }

@@ -1,5 +1,5 @@
 // Owns what transactions have left in one region, as apply knows it: the batch being built included. A copy of what aux
-// says, without the values, read from there when the region has any (Verdict law). Invariant: both indexes name exactly
+// says, without the values, read from there when the region has any (Verdict law). Invariant: the indexes name exactly
 // what the marks hold.
 using Kv.Base;
 using Kv.Engine;
@@ -17,9 +17,12 @@ internal sealed class HoldTable
     private readonly SortedDictionary<byte[], KeyMarks> _marks = new(KeyOrder.Instance);
     private readonly Dictionary<TransactionIdentity, SortedSet<byte[]>> _held = [];
     private readonly Dictionary<TransactionIdentity, byte[]> _anchors = [];
+    private readonly List<RangeIntent> _ranges = [];
 
     /// <summary>Marked keys.</summary>
     public int Count => _marks.Count;
+
+    public IReadOnlyList<RangeIntent> Ranges => _ranges;
 
     /// <summary>An estimate. Nothing that is applied uses it.</summary>
     public long MemoryBytes { get; private set; }
@@ -64,15 +67,15 @@ internal sealed class HoldTable
     /// <summary>Transactions that have taken effect by the keys of this region.</summary>
     public IEnumerable<TransactionIdentity> Decided() => _anchors.Keys;
 
-    /// <summary>The first held key of [start, end).</summary>
-    public (byte[] Key, Hold Hold)? FirstHeld(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    /// <summary>The first key of [start, end) that may not be written, or not even be read.</summary>
+    public (byte[] Key, Hold Hold)? FirstHeld(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool reads)
     {
         foreach ((byte[] key, KeyMarks marks) in _marks)
         {
             if (marks.Holds.Count > 0 && key.AsSpan().SequenceCompareTo(start) >= 0
-                && key.AsSpan().SequenceCompareTo(end) < 0)
+                && key.AsSpan().SequenceCompareTo(end) < 0 && (reads ? marks.Blocking : marks.Holds[0]) is { } hold)
             {
-                return (key, marks.Holds[0]);
+                return (key, hold);
             }
         }
 
@@ -85,14 +88,11 @@ internal sealed class HoldTable
         if (_marks.Remove(key, out KeyMarks? before))
         {
             MemoryBytes -= BytesOf(key, before);
-            foreach (Hold hold in before.Holds)
+            RemoveHeld(key, before.Holds);
+            if (before.Ranges.Count > 0)
             {
-                SortedSet<byte[]> keys = _held[hold.Transaction];
-                keys.Remove(key);
-                if (keys.Count == 0)
-                {
-                    _held.Remove(hold.Transaction);
-                }
+                RemoveHeld(key, before.Ranges);
+                _ranges.RemoveAll(range => range.Start.AsSpan().SequenceEqual(key));
             }
 
             foreach (Verdict verdict in before.Verdicts)
@@ -108,15 +108,11 @@ internal sealed class HoldTable
 
         MemoryBytes += BytesOf(key, marks);
         _marks.Add(key, marks.WithoutValues());
-        foreach (Hold hold in marks.Holds)
+        AddHeld(key, marks.Holds);
+        if (marks.Ranges.Count > 0)
         {
-            if (!_held.TryGetValue(hold.Transaction, out SortedSet<byte[]>? keys))
-            {
-                keys = new SortedSet<byte[]>(KeyOrder.Instance);
-                _held.Add(hold.Transaction, keys);
-            }
-
-            keys.Add(key);
+            AddHeld(key, marks.Ranges);
+            _ranges.AddRange(marks.Ranges.Select(range => new RangeIntent(key, range)));
         }
 
         foreach (Verdict verdict in marks.Verdicts)
@@ -144,7 +140,7 @@ internal sealed class HoldTable
     }
 
     /// <summary>What readers look at.</summary>
-    public HoldSet ToSet() => new([.. _marks.Keys], [.. _marks.Values]);
+    public HoldSet ToSet() => new([.. _marks.Keys], [.. _marks.Values], [.. _ranges]);
 
     private static long BytesOf(byte[] key, KeyMarks marks)
     {
@@ -154,11 +150,43 @@ internal sealed class HoldTable
             bytes += MarkBytes + Math.Max(key.Length, marks.Holds[i].Anchor.Length);
         }
 
+        for (int i = 0; i < marks.Ranges.Count; i++)
+        {
+            bytes += MarkBytes + key.Length + marks.Ranges[i].End!.Length + marks.Ranges[i].Anchor.Length;
+        }
+
         for (int i = 0; i < marks.Verdicts.Count; i++)
         {
             bytes += MarkBytes + key.Length + marks.Verdicts[i].Spans.Length;
         }
 
         return bytes;
+    }
+
+    private void AddHeld(byte[] key, IReadOnlyList<Hold> holds)
+    {
+        for (int i = 0; i < holds.Count; i++)
+        {
+            if (!_held.TryGetValue(holds[i].Transaction, out SortedSet<byte[]>? keys))
+            {
+                keys = new SortedSet<byte[]>(KeyOrder.Instance);
+                _held.Add(holds[i].Transaction, keys);
+            }
+
+            keys.Add(key);
+        }
+    }
+
+    /// <summary>A transaction may have several holds at one key.</summary>
+    private void RemoveHeld(byte[] key, IReadOnlyList<Hold> holds)
+    {
+        for (int i = 0; i < holds.Count; i++)
+        {
+            if (_held.TryGetValue(holds[i].Transaction, out SortedSet<byte[]>? keys) && keys.Remove(key)
+                && keys.Count == 0)
+            {
+                _held.Remove(holds[i].Transaction);
+            }
+        }
     }
 }

@@ -25,37 +25,85 @@ internal enum KeyUse : byte
     Admitted = 8,
 }
 
-/// <summary>One internal key of a request.</summary>
-internal readonly record struct KeyClaim(ByteString Key, KeyUse Use)
+/// <summary>One internal key of a request, or the range from it to below <paramref name="End"/>.</summary>
+internal readonly record struct KeyClaim(ByteString Key, KeyUse Use, byte[]? End = null)
 {
-    public static KeyClaim[] Of(Request request, HoldSet? holds) => request.CommandCase switch
+    /// <summary>It shares the key with transactions that have read it, and still waits for range intents.</summary>
+    public bool IsTouch { get; init; }
+
+    public static KeyClaim[] Of(Request request) => request.CommandCase switch
     {
         Request.CommandOneofCase.Get => [New(request.Get.Key.Span, KeyUse.Read)],
         Request.CommandOneofCase.MultiGet => OfMultiGet(request),
-        Request.CommandOneofCase.Scan => OfScan(request.Scan),
-        Request.CommandOneofCase.Write => [.. request.Write.Mutations.SelectMany(one => OfMutation(one, holds))],
-        Request.CommandOneofCase.Step => [.. request.Step.Mutations.SelectMany(one => OfMutation(one, holds))],
+        Request.CommandOneofCase.Scan when request.Scan.Transaction is null => OfScan(request.Scan),
+        Request.CommandOneofCase.Write => [.. request.Write.Mutations.SelectMany(OfMutation)],
+        Request.CommandOneofCase.Step => [.. request.Step.Mutations.SelectMany(OfMutation)],
         _ => [],
     };
 
-    /// <summary>The holds that keep this claim waiting.</summary>
-    public IEnumerable<Hold> BlockingHolds(HoldSet? holds)
+    /// <summary>Whether it has a key of the other claim.</summary>
+    public bool Overlaps(KeyClaim other) => Key.Span.SequenceCompareTo(other.Key.Span) <= 0
+        ? Contains(other.Key)
+        : other.Contains(Key);
+
+    /// <summary>The holds that keep this claim waiting, each with a key of the claim.</summary>
+    public IEnumerable<(ByteString Key, Hold Hold)> BlockingHolds(HoldSet? holds)
     {
         bool writes = Use == KeyUse.Write;
-        return holds?.Find(Key.Span)?.Holds.Where(hold => writes || hold.Blocks) ?? [];
+        if (End is null)
+        {
+            foreach (Hold hold in holds?.Find(Key.Span)?.Holds ?? [])
+            {
+                if (writes || hold.Blocks)
+                {
+                    yield return (Key, hold);
+                }
+            }
+        }
+        else
+        {
+            foreach ((byte[] key, KeyMarks marks) in holds?.Between(Key.Span, End) ?? [])
+            {
+                foreach (Hold hold in marks.Holds.Where(writes ? static _ => true : static hold => hold.Blocks))
+                {
+                    yield return (UnsafeByteOperations.UnsafeWrap(key), hold);
+                }
+            }
+        }
+
+        for (int i = 0; (writes || IsTouch) && i < holds?.Ranges.Count; i++)
+        {
+            if (holds.Ranges[i].Overlaps(Key.Span, End))
+            {
+                yield return (Key, holds.Ranges[i].Hold);
+            }
+        }
     }
 
     private static KeyClaim New(ReadOnlySpan<byte> userKey, KeyUse use) =>
         new(UnsafeByteOperations.UnsafeWrap(KeySpace.ToInternal(userKey)), use);
 
+    private static KeyClaim NewRange(Mutation range, KeyUse use) =>
+        New(range.Key.Span, use) with { End = KeySpace.EndToInternal(range.EndKey.Span) };
+
     private static KeyClaim[] OfMultiGet(Request request)
     {
-        HashSet<uint>? shared = request.Wait is { Action: ReservationAction.Reserve } wait ? [.. wait.Shared] : null;
-        return
+        KeyWait? wait = request.Wait is { Action: ReservationAction.Reserve } ? request.Wait : null;
+        HashSet<uint>? shared = wait is null ? null : [.. wait.Shared];
+        KeyClaim[] claims =
         [
             .. request.MultiGet.Keys.Select((key, index) => New(
                 key.Span, shared is null ? KeyUse.Read : shared.Contains((uint)index) ? KeyUse.Share : KeyUse.Write)),
         ];
+        foreach (ReservedRange range in wait?.Ranges.Take(Limits.TransactionRangesMax) ?? [])
+        {
+            if (range.Index < claims.Length)
+            {
+                claims[range.Index] = claims[range.Index] with { End = KeySpace.EndToInternal(range.EndKey.Span) };
+            }
+        }
+
+        return claims;
     }
 
     /// <summary>A page ends before a held key, so a scan only waits for the key where it begins.</summary>
@@ -63,16 +111,16 @@ internal readonly record struct KeyClaim(ByteString Key, KeyUse Use)
         : scan.EndKey.Span is [.. var last, 0] ? [New(last, KeyUse.Read)]
         : [];
 
-    private static IEnumerable<KeyClaim> OfMutation(Mutation mutation, HoldSet? holds) => mutation.Kind switch
+    private static IEnumerable<KeyClaim> OfMutation(Mutation mutation) => mutation.Kind switch
     {
         MutationKind.Sequence or MutationKind.SequenceReset => [],
-        MutationKind.Check or MutationKind.Touch => [New(mutation.Key.Span, KeyUse.Share)],
-        MutationKind.DeleteRange => (holds?.All ?? [])
-            .Where(held => held.Marks.Holds.Count > 0 && IsInRange(KeySpace.ToUser(held.Key), mutation))
-            .Select(static held => new KeyClaim(UnsafeByteOperations.UnsafeWrap(held.Key), KeyUse.Write)),
+        MutationKind.Check => [New(mutation.Key.Span, KeyUse.Share)],
+        MutationKind.Touch => [New(mutation.Key.Span, KeyUse.Share) with { IsTouch = true }],
+        MutationKind.CheckRange => [NewRange(mutation, KeyUse.Share)],
+        MutationKind.DeleteRange => [NewRange(mutation, KeyUse.Write)],
         _ => [New(mutation.Key.Span, KeyUse.Write)],
     };
 
-    private static bool IsInRange(ReadOnlySpan<byte> key, Mutation range) => key.SequenceCompareTo(range.Key.Span) >= 0
-        && (range.EndKey.IsEmpty || key.SequenceCompareTo(range.EndKey.Span) < 0);
+    /// <summary>Of a key that is not below the first.</summary>
+    private bool Contains(ByteString key) => End is null ? key == Key : key.Span.SequenceCompareTo(End) < 0;
 }

@@ -33,16 +33,21 @@ internal sealed class KeyQueue(RegionHandle region)
 
     // Admitted requests without a response, and reservations.
     private readonly List<KeyWaiter> _admitted = [];
-    private readonly Dictionary<ByteString, KeyUse> _taken = [];
+    private readonly TakenKeys _taken = new();
+
+    // A reservation cannot wait for writes that have bypassed the queue, and some write of a busy range always has. So
+    // all writes queue for a while after a range was reserved, and the next run of that transaction finds it quiet.
+    private Instant? _queuesAllUntil;
 
     public RegionHandle Region => region;
 
     public IReadOnlyList<KeyWaiter> Waiting => _waiting;
 
     /// <summary>Whether a new request could overtake a waiting one or a reservation.</summary>
-    public bool IsContended => _waiting.Count > 0 || _admitted.Exists(static one => one.Reserves);
+    public bool IsContended =>
+        _waiting.Count > 0 || _queuesAllUntil is not null || _admitted.Exists(static one => one.Reserves);
 
-    public bool IsEmpty => _waiting.Count == 0 && _admitted.Count == 0;
+    public bool IsEmpty => _waiting.Count == 0 && _admitted.Count == 0 && _queuesAllUntil is null;
 
     /// <summary>Whether anything has changed since <see cref="Serve"/>.</summary>
     public bool IsChanged { get; private set; }
@@ -50,6 +55,7 @@ internal sealed class KeyQueue(RegionHandle region)
     public void Add(KeyWaiter waiter, Instant now)
     {
         IsChanged = true;
+        _queuesAllUntil = waiter.ReservesRange ? now.PlusMs(ReservationMs) : _queuesAllUntil;
         bool hasTurn = waiter.Reservation != 0
             && _admitted.RemoveAll(one => one.Reserves && one.Reservation == waiter.Reservation) > 0;
         if (waiter.Releases)
@@ -85,6 +91,7 @@ internal sealed class KeyQueue(RegionHandle region)
     {
         IsChanged = false;
         _admitted.RemoveAll(one => one.ReservedUntil is { } end && end <= now);
+        _queuesAllUntil = _queuesAllUntil <= now ? null : _queuesAllUntil;
         _taken.Clear();
         _callerCosts.Clear();
         _admitted.ForEach(one => Take(one, isAdmitted: true));
@@ -143,10 +150,11 @@ internal sealed class KeyQueue(RegionHandle region)
     private (ByteString Key, Hold? Hold)? FindObstacle(KeyWaiter waiter, HoldSet? holds)
     {
         ByteString? queued = null;
-        bool isRetry = false;
+        bool isRetry = waiter.TakesHolds
+            && holds?.Ranges.Any(one => one.Hold.Transaction == waiter.Transaction) == true;
         foreach (KeyClaim claim in waiter.Claims)
         {
-            foreach (Hold hold in claim.BlockingHolds(holds))
+            foreach ((ByteString key, Hold hold) in claim.BlockingHolds(holds))
             {
                 isRetry |= hold.Transaction == waiter.Transaction;
 
@@ -154,11 +162,11 @@ internal sealed class KeyQueue(RegionHandle region)
                 if (!isRetry
                     && !(waiter.IsWrite && _admitted.Exists(one => one.Settles && one.Transaction == hold.Transaction)))
                 {
-                    return (claim.Key, hold);
+                    return (key, hold);
                 }
             }
 
-            if ((_taken.GetValueOrDefault(claim.Key) & ConflictsOf(claim, waiter)) != KeyUse.None)
+            if ((_taken.UsesOf(claim) & ConflictsOf(claim, waiter)) != KeyUse.None)
             {
                 queued ??= claim.Key;
             }
@@ -176,10 +184,10 @@ internal sealed class KeyQueue(RegionHandle region)
         }
 
         bool leavesNothing = isAdmitted && waiter.IsWrite && !waiter.TakesHolds;
-        foreach ((ByteString key, KeyUse use) in waiter.Claims)
+        foreach (KeyClaim claim in waiter.Claims)
         {
-            _taken[key] = _taken.GetValueOrDefault(key)
-                | (!leavesNothing ? use : use == KeyUse.Write ? KeyUse.Admitted : KeyUse.None);
+            KeyUse left = claim.Use == KeyUse.Write ? KeyUse.Admitted : KeyUse.None;
+            _taken.Add(leavesNothing ? claim with { Use = left } : claim);
         }
     }
 }

@@ -119,7 +119,7 @@ internal sealed class KeyQueues : Pump
     {
         RegionHandle? region = request.RegionId != 0
             ? _regions.Find(new RegionId(request.RegionId))
-            : KeyClaim.Of(request, holds: null) is [var first, ..] ? _regions.FindByKey(first.Key.Span) : null;
+            : KeyClaim.Of(request) is [var first, ..] ? _regions.FindByKey(first.Key.Span) : null;
         if (region is null)
         {
             return null;
@@ -133,7 +133,7 @@ internal sealed class KeyQueues : Pump
             return null;
         }
 
-        KeyClaim[] claims = KeyClaim.Of(request, holds);
+        KeyClaim[] claims = KeyClaim.Of(request);
         return changesQueue || (isQueued ? claims.Length > 0 : IsBlocked(claims, holds))
             ? new KeyWaiter(request, sink, region, claims, _answered) { ArrivedAt = Instant.Now(_clock) }
             : null;

@@ -18,6 +18,9 @@ internal sealed class KeyWaiter(
 
     private const int ClaimBytes = 256;
 
+    /// <summary>Each claim is compared with every range that waits, so few ranges may.</summary>
+    private const int RangeClaimBytes = 16 << 10;
+
     private uint _waitedMs;
 
     public RegionHandle Region => region;
@@ -34,7 +37,8 @@ internal sealed class KeyWaiter(
     public KeyClaim[] Claims => claims;
 
     /// <summary>What the request counts against the bound of the queues.</summary>
-    public long Cost { get; } = request.CalculateSize() + ((long)ClaimBytes * claims.Length);
+    public long Cost { get; } =
+        request.CalculateSize() + claims.Sum(static claim => claim.End is null ? ClaimBytes : (long)RangeClaimBytes);
 
     public required Instant ArrivedAt { get; init; }
 
@@ -64,6 +68,8 @@ internal sealed class KeyWaiter(
     public ulong Reservation => request.Wait?.Reservation ?? 0;
 
     public bool Reserves => request is { MultiGet: not null, Wait.Action: ReservationAction.Reserve };
+
+    public bool ReservesRange => Reserves && request.Wait.Ranges.Count > 0;
 
     public bool Releases => request is { MultiGet: not null, Wait.Action: ReservationAction.Release };
 

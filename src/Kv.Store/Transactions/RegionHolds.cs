@@ -15,11 +15,6 @@ internal sealed class RegionHolds(RegionApplier owner)
     /// <summary>Most keys of a region that transactions have marked at a time; further ones wait.</summary>
     public const int MarkedKeysMax = 10_000;
 
-    /// <summary>
-    /// While others have read a key for so long, nobody joins them: a writer would wait for ever.
-    /// </summary>
-    private const ulong SharedMicroseconds = 20_000;
-
     // Null = the region has had none since this peer was loaded.
     private HoldTable? _marks;
     private bool _marksChanged;
@@ -57,6 +52,18 @@ internal sealed class RegionHolds(RegionApplier owner)
         }
 
         Set(HoldTable.Join(tables));
+    }
+
+    /// <summary>Before the parts of a split take their marks. The batch is empty, and cannot be read through.</summary>
+    public void CutRanges(IReadOnlyList<RegionDescriptor> parts, ApplyBatch batch)
+    {
+        foreach ((byte[] key, List<Hold> ranges) in RangeCuts.Of(_marks?.Ranges ?? [], parts))
+        {
+            byte[]? beside = batch.Engine.Get(ColumnFamily.Aux, key);
+            ReadOnlySpan<byte> stored = AuxRecord.ReadMarks(beside);
+            KeyMarks marks = stored.IsEmpty ? new KeyMarks([], []) : KeyMarks.Decode(stored);
+            WriteMarks(key, marks.WithRanges([.. ranges]), beside, AuxRecord.ReadExpiry(beside), batch);
+        }
     }
 
     /// <summary>Null = the region has none.</summary>
@@ -119,7 +126,9 @@ internal sealed class RegionHolds(RegionApplier owner)
         step.Committed &=
             (step.Transaction.Session, step.Transaction.Sequence) != (identity.Session, identity.Sequence);
         bool holds = step.Kind == StepKind.Hold;
-        var span = CommandSpan.Of(command, descriptor);
+        CommandSpan span = command.MutationCount > 0
+            ? CommandSpan.Of(command, descriptor)
+            : new() { First = step.Anchor, Last = step.Anchor, IsInRegion = descriptor.Contains(step.Anchor) };
         if (!span.IsInRegion)
         {
             return new CommandResult(CommandStatus.KeyNotInRegion, 0, 0, owner.State.RegionTime);
@@ -130,7 +139,7 @@ internal sealed class RegionHolds(RegionApplier owner)
             return refused;
         }
 
-        if (Count + command.MutationCount > MarkedKeysMax)
+        if (IsTooMany(command))
         {
             return new CommandResult(CommandStatus.TooManyHolds, 0, 0, owner.State.RegionTime);
         }
@@ -171,6 +180,19 @@ internal sealed class RegionHolds(RegionApplier owner)
         return owner.Remember(identity, index, span, told, guarded);
     }
 
+    private bool IsTooMany(CommandReader command)
+    {
+        int keyCount = Count + command.MutationCount;
+        int added = 0;
+        while (command.Version >= EntryCodec.RangeVersion && command.TryRead(out CommandMutation mutation))
+        {
+            added += mutation.Kind == MutationKind.CheckRange ? 1 : 0;
+        }
+
+        return (command.MutationCount > 0 && keyCount > MarkedKeysMax)
+            || (added > 0 && added + _marks?.Ranges.Count > RangeIntent.CountMax);
+    }
+
     /// <summary>
     /// What the mutations make of their keys stays beside them. Keys that are only checked are shared with others.
     /// </summary>
@@ -188,10 +210,17 @@ internal sealed class RegionHolds(RegionApplier owner)
 
         // All keys are read before any is marked: damage has to show before anything takes effect.
         var kinds = new SortedDictionary<byte[], HoldKind>(KeyOrder.Instance);
+        List<RangeIntent>? ranges = null;
+        var shared = new Hold(step.Transaction, anchor, owner.State.RegionTime, step.PatienceMs, HoldKind.Shared, []);
         while (again.TryRead(out CommandMutation mutation))
         {
             byte[] key = mutation.Key.ToArray();
-            if (!kinds.ContainsKey(key))
+            if (mutation.Kind == MutationKind.CheckRange)
+            {
+                batch.Read(ColumnFamily.Aux, key);
+                (ranges ??= []).Add(new RangeIntent(key, shared with { End = mutation.End.ToArray() }));
+            }
+            else if (!kinds.ContainsKey(key))
             {
                 kinds.Add(key, KindOf(key, batch, guarded));
             }
@@ -200,8 +229,12 @@ internal sealed class RegionHolds(RegionApplier owner)
         foreach ((byte[] key, HoldKind kind) in kinds)
         {
             guarded.TryFindEffect(key, out byte[]? stored);
-            var hold = new Hold(step.Transaction, anchor, owner.State.RegionTime, step.PatienceMs, kind, stored ?? []);
-            Mark(key, KeyMarks.With(ReadMarks(key, batch), hold), batch);
+            Mark(key, KeyMarks.With(ReadMarks(key, batch), shared with { Kind = kind, Stored = stored ?? [] }), batch);
+        }
+
+        for (int i = 0; i < ranges?.Count; i++)
+        {
+            Mark(ranges[i].Start, KeyMarks.With(ReadMarks(ranges[i].Start, batch), ranges[i].Hold), batch);
         }
 
         return told;
@@ -263,7 +296,7 @@ internal sealed class RegionHolds(RegionApplier owner)
         foreach (byte[] key in keys)
         {
             KeyMarks marks = ReadMarks(key, batch)!;
-            Hold own = marks.Holds.First(each => each.Transaction == transaction);
+            Hold? own = marks.Holds.FirstOrDefault(each => each.Transaction == transaction);
             Mark(key, marks.WithoutHolds(transaction), batch, step.Committed ? own : null);
         }
 
@@ -322,6 +355,11 @@ internal sealed class RegionHolds(RegionApplier owner)
             batch.Delete(ColumnFamily.Data, key);
         }
 
+        WriteMarks(key, marks, beside, noted, batch);
+    }
+
+    private void WriteMarks(byte[] key, KeyMarks? marks, byte[]? beside, ulong noted, ApplyBatch batch)
+    {
         DeleteNote note = AuxRecord.ReadNote(beside);
         if (AuxRecord.Of(AuxRecord.ReadSequence(beside), noted, marks?.Encode(), note) is { } record)
         {
@@ -349,10 +387,7 @@ internal sealed class RegionHolds(RegionApplier owner)
         return expiry > 0 && (expiry & StoredValue.Lease) == 0;
     }
 
-    /// <summary>
-    /// The answer when somebody else holds a key that the command needs; null = nobody does. Sequences are nobody's
-    /// concern, and what is held is not swept.
-    /// </summary>
+    /// <summary>The answer when somebody else holds a key that the command needs; null = nobody does.</summary>
     /// <param name="command">Its mutations are still to be read.</param>
     /// <param name="joins">It would hold the keys that it reads itself.</param>
     public CommandResult? WhyNot(CommandReader command, bool joins)
@@ -362,31 +397,10 @@ internal sealed class RegionHolds(RegionApplier owner)
             return null;
         }
 
+        var conflicts = new HoldConflicts(_marks, owner.State.RegionTime, joins);
         while (command.TryRead(out CommandMutation mutation))
         {
-            if (mutation.Kind is MutationKind.Sequence or MutationKind.SequenceReset or EntryCodec.Sweep
-                or EntryCodec.EndLease)
-            {
-                continue;
-            }
-
-            byte[] key = mutation.Key.ToArray();
-            Hold? hold = null;
-            if (mutation.Kind == MutationKind.DeleteRange)
-            {
-                if (_marks.FirstHeld(key, mutation.End) is { } first)
-                {
-                    (key, hold) = first;
-                }
-            }
-            else if (_marks.Find(key) is { Holds.Count: > 0 } marks)
-            {
-                bool shares = mutation.Kind == MutationKind.Check
-                    && !(joins && marks.Holds[0].RegionTime + SharedMicroseconds < owner.State.RegionTime);
-                hold = shares || mutation.Kind == MutationKind.Touch ? marks.Blocking : marks.Holds[0];
-            }
-
-            if (hold is not null)
+            if (conflicts.Find(mutation) is var (key, hold))
             {
                 return new CommandResult(CommandStatus.KeyHeld, 0, 0, owner.State.RegionTime)
                 {
