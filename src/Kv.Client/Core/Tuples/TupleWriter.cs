@@ -1,0 +1,96 @@
+using System.Buffers.Binary;
+using System.Globalization;
+
+namespace Kv.Client.Core;
+
+internal static class TupleWriter
+{
+    public static byte[] Write(object?[] values)
+    {
+        var key = new List<byte>();
+        for (int i = 0; i < values.Length; i++)
+        {
+            if (!TryWrite(key, values[i]))
+            {
+                throw new ArgumentException(
+                    $"value {i} of the tuple is a {values[i]!.GetType().Name}; a tuple takes null, bytes, strings, "
+                        + "integers, doubles, booleans and GUIDs",
+                    nameof(values));
+            }
+        }
+
+        return [.. key];
+    }
+
+    private static bool TryWrite(List<byte> key, object? value)
+    {
+        switch (value)
+        {
+            case null:
+                key.Add(TupleCode.Null);
+                return true;
+            case byte[] bytes:
+                WriteEscaped(key, TupleCode.Bytes, bytes);
+                return true;
+            case ReadOnlyMemory<byte> memory:
+                WriteEscaped(key, TupleCode.Bytes, memory.Span);
+                return true;
+            case string text:
+                WriteEscaped(key, TupleCode.Text, TextBytes.Of(text, "values"));
+                return true;
+            case sbyte or byte or short or ushort or int or uint or long:
+                WriteInteger(key, Convert.ToInt64(value, CultureInfo.InvariantCulture));
+                return true;
+            case ulong large:
+                WriteInteger(key, large);
+                return true;
+            case double number:
+                // Negative numbers sort in the reverse order of their bits, and before the others.
+                ulong bits = BitConverter.DoubleToUInt64Bits(number);
+                WriteNumber(key, TupleCode.Double, bits < TupleCode.SignBit ? bits | TupleCode.SignBit : ~bits, 8);
+                return true;
+            case bool flag:
+                key.Add(flag ? TupleCode.True : TupleCode.False);
+                return true;
+            case Guid id:
+                key.Add(TupleCode.Guid);
+                key.AddRange(id.ToByteArray(bigEndian: true));
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private static void WriteEscaped(List<byte> key, byte code, ReadOnlySpan<byte> bytes)
+    {
+        key.Add(code);
+        foreach (byte one in bytes)
+        {
+            key.Add(one);
+            if (one == 0)
+            {
+                key.Add(TupleCode.Escape);
+            }
+        }
+
+        key.Add(0);
+    }
+
+    /// <summary>A negative integer is the complement of its magnitude.</summary>
+    private static void WriteInteger(List<byte> key, Int128 number)
+    {
+        ulong magnitude = (ulong)Int128.Abs(number);
+        int length = (71 - (int)ulong.LeadingZeroCount(magnitude)) / 8;
+        bool isNegative = number < 0;
+        WriteNumber(
+            key, (byte)(TupleCode.Zero + (isNegative ? -length : length)), isNegative ? ~magnitude : magnitude, length);
+    }
+
+    private static void WriteNumber(List<byte> key, byte code, ulong bits, int length)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, bits);
+        key.Add(code);
+        key.AddRange(bytes[^length..]);
+    }
+}
