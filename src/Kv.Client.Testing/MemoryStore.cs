@@ -105,6 +105,7 @@ internal sealed class MemoryStore
             });
             old.End = _regions[place + 1].Start;
             old.Version++;
+            _holds.Split(ByteString.CopyFrom(key.Span));
         }
     }
 
@@ -218,7 +219,8 @@ internal sealed class MemoryStore
     {
         Request.CommandOneofCase.Get => _holds.WhyNot([request.Get.Key], reads: true),
         Request.CommandOneofCase.MultiGet => _holds.WhyNot(request.MultiGet.Keys, reads: true),
-        Request.CommandOneofCase.Scan => _holds.WhyNot(request.Scan.StartKey, request.Scan.EndKey, reads: true),
+        Request.CommandOneofCase.Scan =>
+            _holds.WhyNot(request.Scan.StartKey, request.Scan.EndKey, reads: true, request.Scan.Transaction),
         Request.CommandOneofCase.Changes when request.Changes.Sync =>
             _holds.WhyNot(request.Changes.Steps[0].StartKey, request.Changes.EndKey, reads: true),
         Request.CommandOneofCase.Write when !region.Outcomes.ContainsKey(request.Write.Identity.Sequence) =>

@@ -108,7 +108,7 @@ internal sealed class MemoryWrites(TimeProvider clock)
             {
                 Grow(mutation, told, result);
             }
-            else if (mutation.Kind != MutationKind.Check)
+            else if (mutation.Kind is not (MutationKind.Check or MutationKind.CheckRange))
             {
                 Change(mutation, region, result.Revision);
                 if (mutation.Kind == MutationKind.GetAndPut)

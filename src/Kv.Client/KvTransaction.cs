@@ -39,6 +39,22 @@ public sealed class KvTransaction
         await GetAsync(key).ConfigureAwait(false) is { } value ? Encoding.UTF8.GetString(value) : null;
 
     /// <summary>
+    /// Reads the rows of a key range, including the transaction's own writes. The transaction commits only if no row
+    /// was added, changed or deleted since. If the limit stops the scan, that holds for the keys up to its last row.
+    /// </summary>
+    /// <param name="range">The range, such as <see cref="KvRange.Prefix"/> or <see cref="KvTuple.Range"/>.</param>
+    /// <param name="limit">The maximum number of rows, 0 or more; null = all.</param>
+    /// <param name="reverse">Whether the scan runs in descending key order.</param>
+    /// <param name="keysOnly">Whether the scan omits values.</param>
+    /// <returns>The rows in scan order. A row that the transaction has written has revision 0.</returns>
+    /// <exception cref="KvInvalidRequestException">
+    /// The transaction would have scanned more than 100 ranges, 10,000 rows or 4 MiB.
+    /// </exception>
+    public ValueTask<IReadOnlyList<KeyValueEntry>> ScanAsync(
+        KvRange range, int? limit = null, bool reverse = false, bool keysOnly = false) =>
+        _state.ScanAsync(new ScanShape(_prefix.Add(range), limit, reverse, keysOnly), _prefix);
+
+    /// <summary>
     /// Reads a key without validating it at the commit, so that a later change of the key causes no conflict.
     /// </summary>
     /// <param name="key">The key.</param>

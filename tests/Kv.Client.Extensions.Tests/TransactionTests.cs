@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
 using Kv.Client.Testing;
 
@@ -150,6 +152,35 @@ public sealed class TransactionTests
 
         Assert.Contains("jobs/nightly", lost.Message, StringComparison.Ordinal);
         Assert.Equal("1", await fake.Client.GetTextAsync("report", Ct));
+    }
+
+    /// <summary>Otherwise a reader that follows a changing index would lose again and again.</summary>
+    [Fact]
+    public async Task SecondRun_ThatReadsAnotherKey_KeepsItsReservation()
+    {
+        await using var fake = new KvFake();
+        using var test = new Activity("test").Start();
+        var steps = new ConcurrentQueue<string>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == "Kv.Client",
+            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
+                span.TraceId == test.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            ActivityStarted = span => steps.Enqueue(span.OperationName),
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await fake.Client.TransactAsync(
+            async tx =>
+            {
+                await (await tx.GetAsync("index") is null ? fake.Client.PutAsync("index", "").AsTask() : ReadAsync(tx));
+                tx.Put("result", "");
+            },
+            Ct);
+
+        Assert.Equal(["reserve", "get", "commit"], steps.SkipWhile(static step => step != "reserve"));
+
+        static Task ReadAsync(KvTransaction tx) => tx.GetAsync("record").AsTask();
     }
 
     private static long NumberOf(string? text) =>

@@ -21,6 +21,12 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>Whether its requests always say how they wait for held keys.</summary>
     internal virtual bool Queues => false;
 
+    /// <summary>Whether it completes with <see cref="WasHeld"/> instead of waiting for an intent.</summary>
+    internal bool EndsIfHeld { get; set; }
+
+    /// <summary>Whether it has ended at an intent, and has no result.</summary>
+    internal bool WasHeld { get; private set; }
+
     /// <summary>How long its caller has waited before this operation, which counts in the queues of keys.</summary>
     internal virtual long WaitedBeforeMs => 0;
 
@@ -50,7 +56,16 @@ public abstract class RegionOperation : ClientOperation
     internal abstract bool OnResult(ClientPump pump, RegionCall call, Response response);
 
     /// <summary>An error that means something special here. True = the operation has dealt with it.</summary>
-    internal virtual bool OnError(ClientPump pump, RegionCall call, RegionError error) => false;
+    internal virtual bool OnError(ClientPump pump, RegionCall call, RegionError error)
+    {
+        WasHeld = EndsIfHeld && error.KeyHeld is not null;
+        if (WasHeld)
+        {
+            pump.Finish(this, error: null);
+        }
+
+        return WasHeld;
+    }
 
     /// <summary>The call failed for good.</summary>
     internal virtual void OnCallFailed(ClientPump pump, RegionCall call, KvException error) => pump.Finish(this, error);

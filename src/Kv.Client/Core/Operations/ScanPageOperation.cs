@@ -51,6 +51,9 @@ public sealed class ScanPageOperation : RegionOperation
     /// <summary>Of the page; 0 = the store's limit.</summary>
     internal uint BytesMax { get; init; }
 
+    /// <summary>Where the range leaves the region of the page, in scan order. Valid once completed.</summary>
+    internal ByteString RegionBound => Reverse ? _pageStart : _pageEnd;
+
     internal override string Kind => "scan";
 
     internal override bool IsWrite => false;
@@ -101,7 +104,7 @@ public sealed class ScanPageOperation : RegionOperation
             return false;
         }
 
-        ByteString bound = Reverse ? _pageStart : _pageEnd;
+        ByteString bound = RegionBound;
         bool more = page.More && page.NextKey != bound;
         if (more && !LiesInPage(page.NextKey))
         {

@@ -85,7 +85,11 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
             request.Unreachable = new UnreachableLeader { StoreId = Region.LeaderStoreId, ForMs = forMs };
         }
 
-        if (Operation.Queues || HasQueued || pump.Options.AttemptTimeout < ShortAttempt)
+        if (Operation.EndsIfHeld)
+        {
+            request.Wait = new KeyWait();
+        }
+        else if (Operation.Queues || HasQueued || pump.Options.AttemptTimeout < ShortAttempt)
         {
             request.Wait = new KeyWait
             {
@@ -169,7 +173,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public void CutTo(int mutationCount, int newCostBytes)
     {
-        Invariant.Require(mutationCount > 0 && mutationCount < MutationCount && !InFlight);
+        Invariant.Require(mutationCount > 0 && mutationCount <= MutationCount && !InFlight);
         MutationCount = mutationCount;
         CostBytes = newCostBytes;
     }

@@ -1,12 +1,12 @@
 // Owns the commit of one transaction: attempts under identities of their own, until one has taken effect or a condition
-// does not hold (Verdict law). All regions but the last hold their keys, then the last one decides. Invariants: a
-// Decide is never cut, joined or stamped anew; holds go freely only while no Decide has left, afterwards the client
-// asks first.
+// does not hold (Verdict law). All regions but the last hold their keys, then the last one decides. With ranges, the
+// last one holds too, and the rescan comes before the Decide (Range law). Invariants: a Decide is never cut, joined or
+// stamped anew; holds go freely only while no Decide has left, afterwards the client asks first.
 using System.ComponentModel;
 using Google.Protobuf;
-using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
 
 namespace Kv.Client.Core;
 
@@ -25,14 +25,14 @@ public sealed class CommitOperation : RegionOperation
 
     // Twice as many as a transaction takes that waits for nobody.
     private const int PatienceRoundTrips = 12;
-    private const int MutationOverheadBytes = 16;
 
-    private readonly Mutation[] _mutations;
+    private readonly CommitMutations _mutations;
     private readonly List<RegionCall> _holds = [];
     private RegionCall? _start;
     private RegionCall? _next;
     private RegionCall? _decide;
     private RegionCall? _ask;
+    private RangeRescan? _rescan;
     private TransactionId? _transaction;
     private int _unheld;
     private int _patienceMs;
@@ -42,11 +42,10 @@ public sealed class CommitOperation : RegionOperation
     private string? _lastError;
 
     /// <summary>
-    /// Takes conditions (CHECK), PUT, PUT_EXPIRING, DELETE, ADD and APPEND, which must not be changed afterwards. Of
-    /// one key they take effect in the order given.
+    /// Takes conditions (CHECK, CHECK_RANGE), PUT, PUT_EXPIRING, DELETE, ADD and APPEND, which must not be changed
+    /// afterwards. Of one key they take effect in the order given.
     /// </summary>
-    public CommitOperation(IReadOnlyList<Mutation> mutations) =>
-        _mutations = [.. mutations.OrderBy(static one => one.Key.Memory, KeyOrder.Instance)];
+    public CommitOperation(IReadOnlyList<Mutation> mutations) => _mutations = new CommitMutations(mutations);
 
     /// <summary>
     /// Whether it took effect; false when a condition did not hold. Valid once completed without error.
@@ -67,11 +66,14 @@ public sealed class CommitOperation : RegionOperation
     /// <summary>See <see cref="TransactionStep.Once"/>.</summary>
     internal TransactionId? Once { get; init; }
 
-    internal ByteString LastKey => _mutations[^1].Key;
+    /// <summary>Rows of its ranges that are known to have a TTL. Others cost an attempt.</summary>
+    internal IEnumerable<ByteString> ExpiringRows { get; init; } = [];
+
+    internal ByteString LastKey => _mutations.LastKey;
 
     internal override string Kind => "commit";
 
-    internal override int BatchSize => _mutations.Length;
+    internal override int BatchSize => _mutations.GivenCount;
 
     internal override bool IsWrite => true;
 
@@ -79,41 +81,17 @@ public sealed class CommitOperation : RegionOperation
 
     internal override long WaitedBeforeMs => Turn.WaitedMs;
 
-    /// <summary>With conditions alone there is no effect to be in doubt about.</summary>
-    private bool IsReadOnly => _mutations.All(static one => one.Kind == MutationKind.Check);
-
     /// <summary>
     /// At first all regions are asked at once. After a collision one after the other, in the order of keys, so that
     /// nobody waits in a circle.
     /// </summary>
     private bool IsInOrder => CollisionCount > 0;
 
-    internal override KvInvalidRequestException? Check(Limits limits)
-    {
-        long bytes = 0;
-        int keys = 0;
-        for (int i = 0; i < _mutations.Length; i++)
-        {
-            if (RequestChecks.Mutation(_mutations[i], limits) is { } error)
-            {
-                return error;
-            }
-
-            keys += i == 0 || _mutations[i].Key != _mutations[i - 1].Key ? 1 : 0;
-            bytes += _mutations[i].Key.Length + _mutations[i].Value.Length;
-        }
-
-        return keys > KeysMax
-            ? new KvInvalidRequestException("transaction", $"transaction: {keys} keys, the limit is {KeysMax}")
-            : bytes > BytesMax
-                ? new KvInvalidRequestException(
-                    "transaction", $"transaction: {bytes} key and value bytes, the limit is {BytesMax}")
-                : null;
-    }
+    internal override KvInvalidRequestException? Check(Limits limits) => _mutations.Check(limits, ExpiringRows);
 
     internal override void Begin(ClientPump pump)
     {
-        if (_mutations.Length == 0)
+        if (_mutations.Count == 0)
         {
             Committed = true;
             pump.Finish(this, error: null);
@@ -123,20 +101,18 @@ public sealed class CommitOperation : RegionOperation
         pump.DispatchSoon(NewStart(pump));
     }
 
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) =>
-        cache.Find(_mutations[call.First].Key.Span);
+    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(KeyOf(call).Span);
 
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => _mutations[call.First].Key.Memory;
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => KeyOf(call).Memory;
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {
-        int end = call.First + call.MutationCount;
         if (call == _start)
         {
             _start.Settle(BatchPartOutcome.Applied, revision: 0, error: null);
             Prepare(pump, region);
         }
-        else if (call == _ask || region.IsBelowEnd(_mutations[end - 1].Key.Span))
+        else if (call == _ask || _mutations.Fits(call, region))
         {
             return;
         }
@@ -148,9 +124,8 @@ public sealed class CommitOperation : RegionOperation
         }
         else
         {
-            int cut = FirstBehind(region, call.First, end - 1, at => _mutations[at].Key.Memory);
-            RegionCall rest = NewHold(pump, cut, end - cut);
-            call.CutTo(cut - call.First, CostOf(call.First, cut - call.First));
+            (int first, int count) = _mutations.Cut(call, region);
+            RegionCall rest = NewHold(pump, first, count);
             rest.InheritFrom(call);
             if (IsInOrder && !rest.IsIdentified)
             {
@@ -171,8 +146,15 @@ public sealed class CommitOperation : RegionOperation
             {
                 Kind = StepKind.Ask,
                 Transaction = _transaction,
-                Key = AnchorOf(_decide!),
+                Key = KeyOf(_decide!),
             };
+            return;
+        }
+
+        if (_rescan?.Owns(call) == true)
+        {
+            request.Wait.MaxMs = 0;
+            request.Scan = _rescan.RequestOf(call, _transaction!);
             return;
         }
 
@@ -183,26 +165,30 @@ public sealed class CommitOperation : RegionOperation
         {
             step.Kind = StepKind.Decide;
             step.Once = Once;
-            step.Spans.AddRange(_holds.Select(SpanOf));
+            step.Key = call.MutationCount == 0 ? LastKey : ByteString.Empty;
+            step.Spans.AddRange(_mutations.SpansOf(_holds));
         }
         else
         {
             step.Kind = StepKind.Hold;
             step.Transaction = _transaction;
-            step.Key = AnchorOf(_decide!);
+            step.Key = KeyOf(_decide!);
             step.PatienceMs = (uint)_patienceMs;
         }
 
-        for (int i = 0; i < call.MutationCount; i++)
-        {
-            step.Mutations.Add(_mutations[call.First + i]);
-        }
-
+        step.Mutations.Add(_mutations.Of(call));
         request.Step = step;
     }
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
     {
+        if (response.Scan is { } page && _rescan?.Owns(call) == true)
+        {
+            _rescan.OnPage(call, page);
+            AfterPage(pump, _rescan);
+            return true;
+        }
+
         if (response.Write is not { } result)
         {
             return false;
@@ -307,6 +293,13 @@ public sealed class CommitOperation : RegionOperation
             error = new KvUndeterminedException($"{Describe()} was sent and may have been executed: {error.Message}");
         }
 
+        if (CheckedRanges.IsUnknownToStore(error))
+        {
+            error = new KvInvalidRequestException(
+                "transaction",
+                $"transaction: a scan needs protocol {ProtocolVersion.RangeIntents}: upgrade every store to 0.4.0");
+        }
+
         bool hasLeft = _decide is { AttemptCount: > 0 };
         EndInDoubt(pump);
         pump.Finish(
@@ -334,6 +327,10 @@ public sealed class CommitOperation : RegionOperation
         Drop(_ask);
         Drop(_decide);
         _holds.ForEach(Drop);
+        foreach (RegionCall page in _rescan?.Calls ?? [])
+        {
+            Drop(page);
+        }
     }
 
     internal override bool Wants(Call call) =>
@@ -349,35 +346,36 @@ public sealed class CommitOperation : RegionOperation
         call?.Detach();
     }
 
-    /// <summary>Holds that are sent side by side, or beside a reservation, could wait in a cycle.</summary>
-    private bool MayWait(RegionCall call) =>
-        !Turn.Yields && (call == _decide || IsInOrder || (_holds.Count == 1 && Turn.Reservation == 0));
+    /// <summary>Holds that are sent side by side, or beside a reservation, could wait in a cycle; so could a rescan.
+    /// </summary>
+    private bool MayWait(RegionCall call) => !Turn.Yields && _rescan?.Owns(call) != true
+        && (call == _decide || IsInOrder || (_holds.Count == 1 && Turn.Reservation == 0));
 
-    private Exception Definite(Exception error) => error is KvUndeterminedException && IsReadOnly
+    private Exception Definite(Exception error) => error is KvUndeterminedException && _mutations.IsReadOnly
         ? error.InnerException ?? new KvTimeoutException(
             $"the reads of a transaction could not be validated in time; nothing was written: {_lastError}")
         : error;
 
     /// <summary>An attempt begins where the last key lies: that region decides.</summary>
-    private RegionCall NewStart(ClientPump pump) =>
-        _start = new RegionCall(pump, this, costBytes: 0) { First = _mutations.Length - 1, MutationCount = 1 };
+    private RegionCall NewStart(ClientPump pump) => _start = new RegionCall(pump, this, costBytes: 0);
 
     private void Prepare(ClientPump pump, CachedRegion last)
     {
-        int first = _mutations.Length - 1;
-        while (first > 0 && _mutations[first - 1].Key.Span.SequenceCompareTo(last.Start.Span) >= 0)
+        int first = _mutations.Count;
+        while (_mutations.Ranges is null && first > 0
+            && _mutations[first - 1].Key.Span.SequenceCompareTo(last.Start.Span) >= 0)
         {
             first--;
         }
 
-        int count = _mutations.Length - first;
+        int count = _mutations.Count - first;
         _ask = null;
 
         // A transaction that was aborted for being slow asks for more time.
         _patienceMs = Math.Min(
             Math.Clamp(PatienceRoundTrips * pump.FarthestMs, PatienceMs, PatienceMsMax) << Math.Min(_abortCount, 4),
             PatienceMsMax);
-        _decide = new RegionCall(pump, this, CostOf(first, count)) { First = first, MutationCount = count };
+        _decide = NewCall(pump, first, count);
         WriteIdentity identity = _decide.Identify();
         _transaction = new TransactionId
         {
@@ -388,9 +386,12 @@ public sealed class CommitOperation : RegionOperation
         pump.DispatchSoon(first == 0 ? _decide : NewHold(pump, 0, first));
     }
 
+    private RegionCall NewCall(ClientPump pump, int first, int count) =>
+        new(pump, this, _mutations.CostOf(first, count)) { First = first, MutationCount = count };
+
     private RegionCall NewHold(ClientPump pump, int first, int count)
     {
-        var hold = new RegionCall(pump, this, CostOf(first, count)) { First = first, MutationCount = count };
+        RegionCall hold = NewCall(pump, first, count);
         _holds.Add(hold);
         _unheld++;
         return hold;
@@ -407,7 +408,42 @@ public sealed class CommitOperation : RegionOperation
         }
         else if (_unheld == 0)
         {
+            AfterHolds(pump);
+        }
+    }
+
+    private void AfterHolds(ClientPump pump)
+    {
+        if (_mutations.Ranges is not { All.Count: > 0 } ranges)
+        {
             pump.DispatchSoon(_decide!);
+            return;
+        }
+
+        _rescan = new RangeRescan(pump, this, ranges);
+        foreach (Mutation part in _holds.SelectMany(_mutations.Of).Where(static one => !one.EndKey.IsEmpty))
+        {
+            _rescan.Read(new KeyInterval(part.Key, part.EndKey));
+        }
+    }
+
+    private void AfterPage(ClientPump pump, RangeRescan rescan)
+    {
+        if (rescan.Conflict is { } key)
+        {
+            (Outcome, Conflicts) = (WriteOutcome.ConditionFailed, [key.Memory]);
+            EndHolds(pump, committed: false);
+            pump.Finish(this, error: null);
+        }
+        else if (rescan is { IsDone: true, Expiring: [] })
+        {
+            // Also without writes: only its success proves that the intents stood during the rescan.
+            pump.DispatchSoon(_decide!);
+        }
+        else if (rescan.IsDone)
+        {
+            _mutations.Ranges!.Hold(rescan.Expiring);
+            Retry(pump);
         }
     }
 
@@ -420,7 +456,11 @@ public sealed class CommitOperation : RegionOperation
             return;
         }
 
-        _ask = new RegionCall(pump, this, costBytes: 0) { First = _decide.First, MutationCount = 1 };
+        _ask = new RegionCall(pump, this, costBytes: 0)
+        {
+            First = _decide.First,
+            MutationCount = Math.Min(_decide.MutationCount, 1),
+        };
         pump.DispatchSoon(_ask);
     }
 
@@ -444,8 +484,14 @@ public sealed class CommitOperation : RegionOperation
         _holds.Clear();
         _next = null;
         _ask = null;
+        _rescan = null;
         _unheld = 0;
-        if (++_retryCount == 1)
+        _mutations.BeginAttempt();
+        if (_mutations.CheckSize() is { } exceeded)
+        {
+            pump.Finish(this, exceeded);
+        }
+        else if (++_retryCount == 1)
         {
             pump.DispatchSoon(NewStart(pump));
         }
@@ -462,8 +508,8 @@ public sealed class CommitOperation : RegionOperation
     {
         if (_decide is { AttemptCount: > 0 } && _holds.Count > 0)
         {
-            var held = new KeyHeld { Key = _mutations[0].Key, Transaction = _transaction, Anchor = AnchorOf(_decide) };
-            pump.Abandoned.End(held, [.. _holds.Select(SpanOf)]);
+            var held = new KeyHeld { Key = _mutations[0].Key, Transaction = _transaction, Anchor = KeyOf(_decide) };
+            pump.Abandoned.End(held, _mutations.SpansOf(_holds));
         }
         else
         {
@@ -477,32 +523,18 @@ public sealed class CommitOperation : RegionOperation
         if (sent.Length > 0)
         {
             pump.Start(new SettleOperation(
-                pump, _transaction!, AnchorOf(_decide!), committed,
-                [.. sent.Select(hold => (SpanOf(hold), (RegionCall?)hold))])
+                pump, _transaction!, KeyOf(_decide!), committed,
+                [.. sent.Select(hold => (_mutations.SpanOf(hold), (RegionCall?)hold))])
             {
                 Span = Span,
             });
         }
     }
 
-    private ByteString AnchorOf(RegionCall decide) => _mutations[decide.First].Key;
+    /// <summary>The primary key is the first of the Decide, or without any the last of the transaction.</summary>
+    private ByteString KeyOf(RegionCall call) => _rescan?.Owns(call) == true ? _rescan.KeyOf(call)
+        : call.MutationCount == 0 ? LastKey
+        : _mutations[call.First].Key;
 
-    private KeySpan SpanOf(RegionCall call) => new()
-    {
-        StartKey = _mutations[call.First].Key,
-        EndKey = ByteString.CopyFrom([.. _mutations[call.First + call.MutationCount - 1].Key.Span, 0]),
-    };
-
-    private int CostOf(int first, int count)
-    {
-        int bytes = 0;
-        for (int i = first; i < first + count; i++)
-        {
-            bytes += _mutations[i].Key.Length + _mutations[i].Value.Length + MutationOverheadBytes;
-        }
-
-        return bytes;
-    }
-
-    private string Describe() => $"transaction of {_mutations.Length} reads and writes";
+    private string Describe() => $"transaction of {_mutations.GivenCount} reads and writes";
 }

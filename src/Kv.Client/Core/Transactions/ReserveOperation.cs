@@ -8,12 +8,13 @@ namespace Kv.Client.Core;
 /// Reserves and reads the keys of a transaction, or releases them. It takes one region after the other in key order,
 /// so that transactions do not wait in a cycle. A store without key queues only reads.
 /// </summary>
-/// <param name="keys">In rising order.</param>
+/// <param name="reserved">In rising order; none overlaps another.</param>
 /// <param name="id">Names the reservation; not 0.</param>
 /// <param name="action">Whether to reserve or release.</param>
-internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id, ReservationAction action)
+internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulong id, ReservationAction action)
     : RegionOperation
 {
+    private readonly List<ReservedKey> _keys = [.. reserved];
     private RegionCall? _call;
 
     /// <summary>The keys that were read. Large values may be missing.</summary>
@@ -24,7 +25,7 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id
 
     internal override string Kind => action == ReservationAction.Reserve ? "reserve" : "release";
 
-    internal override int BatchSize => keys.Count;
+    internal override int BatchSize => _keys.Count;
 
     internal override bool IsWrite => false;
 
@@ -38,14 +39,24 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id
 
     internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(LookupKey(call).Span);
 
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => keys[call.First].Key.Memory;
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => _keys[call.First].Key.Memory;
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {
-        int last = call.First + call.MutationCount - 1;
-        if (!region.IsBelowEnd(keys[last].Key.Span))
+        int crossing = region.End.IsEmpty ? -1 : _keys.FindIndex(call.First, call.MutationCount, one =>
+            region.IsBelowEnd(one.Key.Span) && one.End?.Span.SequenceCompareTo(region.End.Span) > 0);
+        if (crossing >= 0)
         {
-            int count = FirstBehind(region, call.First, last, at => keys[at].Key.Memory) - call.First;
+            var bound = ByteString.CopyFrom(region.End.Span);
+            _keys.Insert(crossing + 1, _keys[crossing] with { Key = bound });
+            _keys[crossing] = _keys[crossing] with { End = bound };
+            call.CutTo(crossing + 1 - call.First, CostOf(call.First, crossing + 1 - call.First));
+        }
+
+        int last = call.First + call.MutationCount - 1;
+        if (!region.IsBelowEnd(_keys[last].Key.Span))
+        {
+            int count = FirstBehind(region, call.First, last, at => _keys[at].Key.Memory) - call.First;
             call.CutTo(count, CostOf(call.First, count));
         }
     }
@@ -57,10 +68,15 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id
         request.Wait.Action = action;
         for (int i = 0; i < call.MutationCount; i++)
         {
-            request.MultiGet.Keys.Add(keys[call.First + i].Key);
-            if (keys[call.First + i].IsShared)
+            request.MultiGet.Keys.Add(_keys[call.First + i].Key);
+            if (_keys[call.First + i].IsShared)
             {
                 request.Wait.Shared.Add((uint)i);
+            }
+
+            if (_keys[call.First + i].End is { } end && action == ReservationAction.Reserve)
+            {
+                request.Wait.Ranges.Add(new ReservedRange { Index = (uint)i, EndKey = end });
             }
         }
     }
@@ -74,7 +90,7 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id
 
         for (int i = 0; i < Math.Min(read.Results.Count, call.MutationCount); i++)
         {
-            Values[keys[call.First + i].Key] = read.Results[i];
+            Values[_keys[call.First + i].Key] = read.Results[i];
         }
 
         Continue(pump, call.First + call.MutationCount);
@@ -94,25 +110,26 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> keys, ulong id
     }
 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
-        DescribeEnd($"the wait for the {keys.Count} keys of a transaction {what}; nothing was written", cause, _call!);
+        DescribeEnd($"the wait for {_keys.Count} keys of a transaction {what}; nothing was written", cause, _call!);
 
     internal override void DetachCalls() => _call?.Detach();
 
     private void Continue(ClientPump pump, int first)
     {
-        if (first == keys.Count)
+        if (first == _keys.Count)
         {
             pump.Finish(this, error: null);
             return;
         }
 
-        int count = keys.Count - first;
+        int count = _keys.Count - first;
         _call = new RegionCall(pump, this, CostOf(first, count)) { First = first, MutationCount = count };
         pump.DispatchSoon(_call);
     }
 
-    private int CostOf(int first, int count) => keys.Skip(first).Take(count).Sum(static one => one.Key.Length);
+    private int CostOf(int first, int count) =>
+        _keys.Skip(first).Take(count).Sum(static one => one.Key.Length + (one.End?.Length ?? 0));
 }
 
-/// <summary>A key of a transaction; shared if the transaction only reads it.</summary>
-internal readonly record struct ReservedKey(ByteString Key, bool IsShared);
+/// <summary>A key of a transaction, or with an end a range; shared if the transaction only reads it.</summary>
+internal readonly record struct ReservedKey(ByteString Key, bool IsShared, ByteString? End = null);

@@ -18,17 +18,27 @@ public sealed class TransactionDraft
     private readonly HashSet<ByteString> _required = [];
     private readonly HashSet<ByteString> _contradicted = [];
 
+    // Null until it scans.
+    private ScannedRanges? _scanned;
+
     /// <summary>Keys read so far.</summary>
     public int ReadCount => _reads.Count;
 
     /// <summary>Whether it writes, and would have to run again if a value that it has read changed.</summary>
-    internal bool DependsOnReads => _writes.Count > 0 && _reads.Count > _required.Count;
+    internal bool DependsOnReads => _writes.Count > 0 && (_reads.Count > _required.Count || _scanned is not null);
+
+    /// <summary>The reads that no range stands for.</summary>
+    private IEnumerable<KeyValuePair<ByteString, ulong>> Unscanned =>
+        _scanned is null ? _reads : _reads.Where(read => !_scanned.Protected.Contains(read.Key));
 
     /// <summary>A key was read: the revision of its value, 0 = it was absent.</summary>
     public void NoteRead(ReadOnlySpan<byte> key, ulong revision)
     {
         var name = ByteString.CopyFrom(key);
-        if (!_reads.TryAdd(name, revision) && _reads[name] != revision)
+        bool agrees = _reads.TryAdd(name, revision)
+            ? revision == 0 || _scanned?.NotePresent(name) != false
+            : _reads[name] == revision;
+        if (!agrees)
         {
             _contradicted.Add(name);
         }
@@ -53,38 +63,134 @@ public sealed class TransactionDraft
     public ClientOperation? Commit(out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null) =>
         Commit(turn: default, out committed, timeoutMs, completed);
 
-    /// <summary>The keys that another run will probably need, in rising order.</summary>
+    /// <summary>What was required and did not hold when the operation was done; null = nothing.</summary>
+    public string? FindLost(ClientOperation done) => FindLostAfter(done);
+
+    /// <summary>Whether it took effect, by the operation that has ended without an error.</summary>
+    public bool HasCommitted(ClientOperation done) =>
+        done is MultiGetOperation look ? !Changed(look).Any() : ((CommitOperation)done).Committed;
+
+    /// <summary>A scan that shows the writes so far. It counts from <see cref="NoteScan"/> on.</summary>
+    internal TransactionScan BeginScan(ScanShape shape) => new(shape, _writes);
+
+    internal void NoteScan(TransactionScan scan)
+    {
+        if (scan.PageCount == 0)
+        {
+            return;
+        }
+
+        ScannedRanges scanned =
+            _scanned ?? new ScannedRanges(_reads.Where(static read => read.Value > 0).Select(static read => read.Key));
+        scanned.Count(scan);
+        _scanned = scanned;
+        scan.Stored.ForEach(row => NoteRead(row.Key.Span, row.Revision));
+        _contradicted.UnionWith(scanned.Add(scan));
+    }
+
+    /// <summary>Leaves what was read, to be validated: the function has thrown, so nothing is written.</summary>
+    internal void DropWrites()
+    {
+        _writes.Clear();
+        _contradicted.ExceptWith(_required);
+        foreach (ByteString key in _required.Where(key => _scanned?.ExpiringRows.Contains(key) != true))
+        {
+            _reads.Remove(key);
+        }
+
+        _required.Clear();
+    }
+
+    /// <summary>The keys and ranges that another run will probably need, in rising order.</summary>
     internal ReservedKey[] KeysToReserve()
     {
         HashSet<ByteString> written = [.. _writes.Select(static write => write.Key)];
-        return
-        [
-            .. _reads.Keys.Union(written).OrderBy(static key => key.Memory, KeyOrder.Instance)
-                .Select(key => new ReservedKey(key, IsShared: !written.Contains(key))),
-        ];
+        IEnumerable<ReservedKey> keys = _reads.Keys.Union(written)
+            .Where(key => _scanned?.Requested.Contains(key) != true)
+            .Select(key => new ReservedKey(key, IsShared: !written.Contains(key)));
+        IEnumerable<ReservedKey> ranges = (_scanned?.Requested.All ?? [])
+            .Select(range => new ReservedKey(range.Start, IsShared: !written.Any(range.Contains), range.End));
+        return [.. keys.Concat(ranges).OrderBy(static one => one.Key.Memory, KeyOrder.Instance)];
     }
 
+    /// <summary>The first operation of the commit; after each, ask <see cref="Continue"/>.</summary>
     internal ClientOperation? Commit(
         CommitTurn turn, out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null)
     {
-        // A single read was true at its own moment. A required key was not read at all.
+        // A single read or page was true at its own moment. A required key was not read at all.
+        bool isOneRead = _scanned is null ? _reads.Count <= 1 : _scanned.PageCount == 1 && !Unscanned.Any();
         committed = _contradicted.Count == 0;
-        if (!committed || (_writes.Count == 0 && _reads.Count <= 1 && _required.Count == 0))
+        if (!committed || (_writes.Count == 0 && isOneRead && _required.Count == 0))
         {
             return null;
         }
 
-        if (_writes.Count == 0 && _reads.Values.All(static revision => revision > 0))
+        // Revisions only rise: what is the same at a second look was so all the time in between. That is not true of
+        // an absent key or a range, but one range can be read again at one moment of that time.
+        if (_writes.Count > 0 || Unscanned.Any(static read => read.Value == 0) || _scanned?.Protected.All.Count > 1)
         {
-            // Revisions only rise: what is the same at a second look was so all the time in between.
-            return new MultiGetOperation([.. _reads.Keys.Select(static key => key.Memory)])
-            {
-                ExistsOnly = true,
-                TimeoutMs = timeoutMs,
-                Completed = completed,
-            };
+            return NewCommit(turn, timeoutMs, completed);
         }
 
+        return _scanned is null ? NewLook(timeoutMs, completed) : new ScanPageOperation
+        {
+            Start = _scanned.Protected.All[0].Start.Memory,
+            End = _scanned.Protected.All[0].End.Memory,
+            KeysOnly = true,
+            Limit = (uint)_scanned.RowCount + 1,
+            TimeoutMs = timeoutMs,
+            Completed = completed,
+        };
+    }
+
+    /// <summary>
+    /// The operation that follows one that has ended without an error. Null = none: <paramref name="committed"/> says
+    /// what became of the transaction.
+    /// </summary>
+    internal ClientOperation? Continue(ClientOperation done, CommitTurn turn, out bool committed)
+    {
+        if (done is not ScanPageOperation page)
+        {
+            committed = HasCommitted(done);
+            return null;
+        }
+
+        committed = page.Rows.Count == _scanned!.RowCount
+            && page.Rows.All(row => _reads.GetValueOrDefault(row.Key) == row.Revision);
+        if (!page.Finished && page.Rows.Count <= _scanned.RowCount)
+        {
+            return NewCommit(turn, done.TimeoutMs, done.Completed);
+        }
+
+        return committed && Unscanned.Any() ? NewLook(done.TimeoutMs, done.Completed) : null;
+    }
+
+    /// <summary>The same as <see cref="FindLost"/>; null stands for a transaction that needed no operation.</summary>
+    internal string? FindLostAfter(ClientOperation? done)
+    {
+        IEnumerable<ByteString> changed = done switch
+        {
+            CommitOperation commit => commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)),
+            MultiGetOperation look => Changed(look),
+            _ => _contradicted,
+        };
+        return changed.FirstOrDefault(_required.Contains) is { } lost ? KeyText.Of(lost.Span) : null;
+    }
+
+    private IEnumerable<ByteString> Changed(MultiGetOperation look) => Unscanned
+        .Where((read, place) => look.Values[place]?.Revision != read.Value)
+        .Select(static read => read.Key);
+
+    private MultiGetOperation NewLook(int timeoutMs, Action<ClientOperation>? completed) =>
+        new([.. Unscanned.Select(static read => read.Key.Memory)])
+        {
+            ExistsOnly = true,
+            TimeoutMs = timeoutMs,
+            Completed = completed,
+        };
+
+    private CommitOperation NewCommit(CommitTurn turn, int timeoutMs, Action<ClientOperation>? completed)
+    {
         var mutations = new List<Mutation>(_reads.Count + _writes.Count);
         foreach ((ByteString key, ulong revision) in _reads)
         {
@@ -96,35 +202,18 @@ public sealed class TransactionDraft
             });
         }
 
-        mutations.AddRange(_writes);
-        return new CommitOperation(mutations) { Turn = turn, TimeoutMs = timeoutMs, Completed = completed };
-    }
-
-    /// <summary>What was required and did not hold when the operation was done; null = nothing.</summary>
-    public string? FindLost(ClientOperation done) => FindLostAfter(done);
-
-    /// <summary>The same, where null stands for a transaction that needed no operation.</summary>
-    internal string? FindLostAfter(ClientOperation? done)
-    {
-        IEnumerable<ByteString> changed = done switch
+        foreach ((ByteString start, ByteString end) in _scanned?.Protected.All ?? [])
         {
-            CommitOperation commit => commit.Conflicts.Select(static key => ByteString.CopyFrom(key.Span)),
-            MultiGetOperation look => _reads.Where((read, place) => look.Values[place]?.Revision != read.Value)
-                .Select(static read => read.Key),
-            _ => _contradicted,
-        };
-        return changed.FirstOrDefault(_required.Contains) is { } lost ? KeyText.Of(lost.Span) : null;
-    }
-
-    /// <summary>Whether it took effect, by the operation that has ended without an error.</summary>
-    public bool HasCommitted(ClientOperation done)
-    {
-        if (done is not MultiGetOperation look)
-        {
-            return ((CommitOperation)done).Committed;
+            mutations.Add(new Mutation { Kind = MutationKind.CheckRange, Key = start, EndKey = end });
         }
 
-        int place = 0;
-        return _reads.Values.All(revision => look.Values[place++]?.Revision == revision);
+        mutations.AddRange(_writes);
+        return new CommitOperation(mutations)
+        {
+            Turn = turn,
+            ExpiringRows = _scanned is null ? [] : _scanned.ExpiringRows.Union(_required),
+            TimeoutMs = timeoutMs,
+            Completed = completed,
+        };
     }
 }

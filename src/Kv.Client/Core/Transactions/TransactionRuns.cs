@@ -38,31 +38,65 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     {
         ArgumentNullException.ThrowIfNull(work);
         using Activity? activity = ClientTraces.Source.StartActivity("transaction");
-        TransactionDraft? draft = null;
-        for (int run = 1; ; run++)
+        ReservedKey[] keys = [];
+        int run = 0;
+        while (++run == 1 || ElapsedMs < _budgetMs)
         {
             try
             {
-                await ReserveAsync(draft?.KeysToReserve() ?? []).ConfigureAwait(false);
-                var state = new TransactionState(ReadAsync);
-                T result = await work(new KvTransaction(state, prefix: default)).ConfigureAwait(false);
-                draft = state.End();
+                await ReserveAsync(keys).ConfigureAwait(false);
+                var state = new TransactionState(ReadAsync, ReadPageAsync);
+                T result;
+                try
+                {
+                    result = await work(new KvTransaction(state, prefix: default)).ConfigureAwait(false);
+                }
+                catch (Exception e) when (MayComeFromStaleReads(e))
+                {
+                    keys = state.Abandon().KeysToReserve();
+                    if (await AreReadsValidAsync(state.Abandon()).ConfigureAwait(false))
+                    {
+                        throw;
+                    }
+
+                    continue;
+                }
+
+                TransactionDraft draft = state.End();
                 if (await CommitAsync(draft, isFirstRun: run == 1).ConfigureAwait(false))
                 {
                     return result;
                 }
+
+                keys = draft.KeysToReserve();
             }
             finally
             {
                 await ReleaseAsync().ConfigureAwait(false);
             }
+        }
 
-            if (ElapsedMs >= _budgetMs)
-            {
-                throw new KvTimeoutException(
-                    $"the transaction ran {run} times in {_budgetMs} ms, and each run conflicted with other writes; "
-                        + "nothing was written");
-            }
+        throw new KvTimeoutException(
+            $"the transaction ran {run - 1} times in {_budgetMs} ms, and each run conflicted with other writes; "
+                + "nothing was written");
+    }
+
+    /// <summary>A read that has failed for want of a response says nothing about the values of the others.</summary>
+    private bool MayComeFromStaleReads(Exception thrown) => !cancellationToken.IsCancellationRequested
+        && thrown is not (KvTimeoutException or KvUnavailableException or OperationCanceledException);
+
+    /// <summary>Whether all that the function has read before it threw was true at one moment.</summary>
+    private async ValueTask<bool> AreReadsValidAsync(TransactionDraft draft)
+    {
+        draft.DropWrites();
+        try
+        {
+            return await CommitAsync(draft, isFirstRun: false).ConfigureAwait(false);
+        }
+        catch (KvInvalidRequestException)
+        {
+            // No run of it could be validated, and the function's own exception says more.
+            return true;
         }
     }
 
@@ -71,10 +105,10 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         ReservedKey[]? reserved = _reservation?.Keys;
         var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, Yields: isFirstRun && draft.DependsOnReads);
         ClientOperation? commit = draft.Commit(turn, out bool committed);
-        if (commit is not null)
+        for (ClientOperation? next = commit; next is not null; next = draft.Continue(next, turn, out committed))
         {
-            await client.RunAsync(commit, cancellationToken).ConfigureAwait(false);
-            committed = draft.HasCommitted(commit);
+            commit = next;
+            await client.RunAsync(next, cancellationToken).ConfigureAwait(false);
         }
 
         if (committed && commit is CommitOperation && reserved?.Except(draft.KeysToReserve()).Any() == false)
@@ -91,26 +125,45 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 
     private async ValueTask<ValueWithRevision?> ReadAsync(ByteString key)
     {
-        if (_reservation is { } reservation)
+        if (_reservation?.Values?.GetValueOrDefault(key) is { } read)
         {
-            if (reservation.Values?.GetValueOrDefault(key) is { } read)
-            {
-                return read.Found ? new ValueWithRevision(read.Value.ToByteArray(), read.Revision) : null;
-            }
-
-            if (!reservation.Keys.Any(one => one.Key == key))
-            {
-                // The holder of this key may be waiting for the reserved ones.
-                await ReleaseAsync().ConfigureAwait(false);
-            }
+            return read.Found ? new ValueWithRevision(read.Value.ToByteArray(), read.Revision) : null;
         }
 
-        return await client.GetWithRevisionAsync(key.Memory, options: null, cancellationToken).ConfigureAwait(false);
+        var get = new GetOperation(key.Span);
+        while (!await TryReadAsync(get).ConfigureAwait(false))
+        {
+            get = new GetOperation(key.Span);
+        }
+
+        return get.Found ? new ValueWithRevision(get.Value.ToArray(), get.Revision) : null;
+    }
+
+    private async ValueTask ReadPageAsync(TransactionScan scan)
+    {
+        ScanPageOperation page = scan.NextPage();
+        if (await TryReadAsync(page).ConfigureAwait(false))
+        {
+            scan.Add(page);
+        }
+    }
+
+    /// <summary>False = it has met an intent, whose owner may be waiting for the keys that were reserved.</summary>
+    private async ValueTask<bool> TryReadAsync(RegionOperation read)
+    {
+        read.EndsIfHeld = _reservation is not null;
+        await client.RunAsync(read, cancellationToken).ConfigureAwait(false);
+        if (read.WasHeld)
+        {
+            await ReleaseAsync().ConfigureAwait(false);
+        }
+
+        return !read.WasHeld;
     }
 
     private async ValueTask ReserveAsync(ReservedKey[] keys)
     {
-        if (keys.Length is > 0 and <= CommitOperation.KeysMax)
+        if (keys.Length is > 0 and <= CommitOperation.KeysMax + Protocol.Limits.TransactionRangesMax)
         {
             ulong id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
             var reserve = new ReserveOperation(keys, id, ReservationAction.Reserve)

@@ -1,11 +1,11 @@
 using Google.Protobuf;
-using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
 /// <summary>The values that one run of a transaction has read and written. Safe for use from several threads.</summary>
-internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevision?>> read)
+internal sealed class TransactionState(
+    Func<ByteString, ValueTask<ValueWithRevision?>> read, Func<TransactionScan, ValueTask> readPage)
 {
     private readonly Lock _lock = new();
     private readonly TransactionDraft _draft = new();
@@ -26,10 +26,46 @@ internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevis
             ValueWithRevision? held = await read(key).ConfigureAwait(false);
             lock (_lock)
             {
+                ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
                 _draft.NoteRead(key.Span, held?.Revision ?? 0);
                 _read.TryAdd(key, held?.Value);
                 return WithWrites(key, _read[key]);
             }
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _reading);
+        }
+    }
+
+    public async ValueTask<IReadOnlyList<KeyValueEntry>> ScanAsync(ScanShape shape, KeyPrefix prefix)
+    {
+        TransactionScan scan;
+        lock (_lock)
+        {
+            ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+            scan = _draft.BeginScan(shape);
+            Interlocked.Increment(ref _reading);
+        }
+
+        try
+        {
+            while (!scan.IsDone)
+            {
+                await readPage(scan).ConfigureAwait(false);
+            }
+
+            lock (_lock)
+            {
+                ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+                _draft.NoteScan(scan);
+                foreach (KeyValue row in scan.KeysOnly ? [] : scan.Stored)
+                {
+                    _read.TryAdd(row.Key, row.Value.ToByteArray());
+                }
+            }
+
+            return scan.ToRows(prefix);
         }
         finally
         {
@@ -77,17 +113,15 @@ internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevis
         }
     }
 
-    private static byte[]? Change(byte[]? held, Mutation mutation) => mutation.Kind switch
+    /// <summary>Ends a run whose function has thrown. Reads that are under way do not count.</summary>
+    public TransactionDraft Abandon()
     {
-        MutationKind.Delete => null,
-        MutationKind.Append => [.. held ?? [], .. mutation.Value.Span],
-        MutationKind.Add when held is null => DecimalText.Of(mutation.Number),
-        MutationKind.Add when DecimalText.TryParse(held, out long number) => DecimalText.Of(
-            unchecked(number + mutation.Number)),
-        MutationKind.Add => throw new KvValueException(
-            $"key {KeyText.Of(mutation.Key.Span)} holds {KeyText.Of(held)}, which is not a 64-bit decimal integer"),
-        _ => mutation.Value.ToByteArray(),
-    };
+        lock (_lock)
+        {
+            _isOver = true;
+            return _draft;
+        }
+    }
 
     /// <summary>Whether the value is known without a read; otherwise a read begins.</summary>
     private bool TryGet(ByteString key, out byte[]? value)
@@ -111,5 +145,5 @@ internal sealed class TransactionState(Func<ByteString, ValueTask<ValueWithRevis
     }
 
     private byte[]? WithWrites(ByteString key, byte[]? held) =>
-        _written.TryGetValue(key, out List<Mutation>? writes) ? writes.Aggregate(held, Change) : held;
+        _written.TryGetValue(key, out List<Mutation>? writes) ? writes.Aggregate(held, OwnWrites.Change) : held;
 }

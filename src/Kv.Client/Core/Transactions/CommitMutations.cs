@@ -1,0 +1,197 @@
+// Owns what one commit sends, by rising keys, and how it is cut into the calls of single regions. Invariant: the ranges
+// do not overlap, so at most one crosses the end of a region.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+
+namespace Kv.Client.Core;
+
+internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
+{
+    private const int MutationOverheadBytes = 16;
+
+    private readonly Mutation[] _given = [.. Sorted(given)];
+
+    // With ranges: the mutations of an attempt, and behind them the rests of the calls that were cut.
+    private List<Mutation>? _cut;
+
+    /// <summary>Null = it checks no range. Valid after <see cref="Check"/>.</summary>
+    public CheckedRanges? Ranges { get; private set; }
+
+    /// <summary>Of the attempt, before any call is cut.</summary>
+    public int Count { get; private set; } = given.Count;
+
+    public int GivenCount => _given.Length;
+
+    /// <summary>The same for all copies of a transaction, whatever their regions (Once law).</summary>
+    public ByteString LastKey => _given[^1].Key switch
+    {
+        // The start of a range need not be a valid key.
+        { IsEmpty: true } => ByteString.CopyFrom(0),
+        { Length: > Limits.KeyBytesCeiling } start => ByteString.CopyFrom(start.Span[..Limits.KeyBytesCeiling]),
+        var key => key,
+    };
+
+    /// <summary>With conditions alone there is no effect to be in doubt about.</summary>
+    public bool IsReadOnly => _given.All(static one => one.Kind is MutationKind.Check or MutationKind.CheckRange);
+
+    public Mutation this[int place] => _cut is null ? _given[place] : _cut[place];
+
+    /// <param name="limits">The client's.</param>
+    /// <param name="expiring">Rows of its ranges that are known to have a TTL.</param>
+    public KvInvalidRequestException? Check(Limits limits, IEnumerable<ByteString> expiring)
+    {
+        bool hasRange = false;
+        foreach (Mutation mutation in _given)
+        {
+            bool isRange = mutation.Kind == MutationKind.CheckRange;
+            if ((isRange ? CheckedRanges.Check(mutation, limits) : RequestChecks.Mutation(mutation, limits)) is { } bad)
+            {
+                return bad;
+            }
+
+            hasRange |= isRange;
+        }
+
+        if (!hasRange)
+        {
+            return CheckSize();
+        }
+
+        if (ScanLimits.Check(_given.Count(static one => one.Kind == MutationKind.CheckRange), 0, 0) is { } many)
+        {
+            return many;
+        }
+
+        Ranges = new CheckedRanges(_given, expiring);
+        BeginAttempt();
+        return Ranges.CheckSize() ?? CheckSize();
+    }
+
+    /// <summary>The limits of the keys that are held, which are more once a row turns out to have a TTL.</summary>
+    public KvInvalidRequestException? CheckSize()
+    {
+        long bytes = 0;
+        int keys = 0;
+        ByteString? last = null;
+        for (int i = 0; i < Count; i++)
+        {
+            if (this[i].Kind != MutationKind.CheckRange)
+            {
+                keys += this[i].Key != last ? 1 : 0;
+                bytes += this[i].Key.Length + this[i].Value.Length;
+                last = this[i].Key;
+            }
+        }
+
+        string note = Ranges is null ? "" : "; scanned rows with a TTL count as keys";
+        string? exceeded = keys > CommitOperation.KeysMax ? $"{keys} keys, the limit is {CommitOperation.KeysMax}"
+            : bytes > CommitOperation.BytesMax ? $"{bytes} key and value bytes, the limit is {CommitOperation.BytesMax}"
+            : null;
+        return exceeded is null ? null : new KvInvalidRequestException("transaction", $"transaction: {exceeded}{note}");
+    }
+
+    /// <summary>Makes the ranges whole again.</summary>
+    public void BeginAttempt()
+    {
+        if (Ranges is not null)
+        {
+            IEnumerable<Mutation> held =
+                _given.Where(one => one.Kind != MutationKind.CheckRange && !Ranges.Rows.ContainsKey(one.Key));
+            _cut = [.. Sorted(Ranges.All.Select(NewRange).Concat(held))];
+            Count = _cut.Count;
+        }
+    }
+
+    /// <summary>Whether the region, which has the call's first key, has all of them.</summary>
+    public bool Fits(RegionCall call, CachedRegion region) => call.MutationCount == 0
+        || (region.IsBelowEnd(this[call.First + call.MutationCount - 1].Key.Span) && FindCrossing(call, region) < 0);
+
+    /// <summary>Leaves the call what lies in the region, and returns the place and count of the rest.</summary>
+    public (int First, int Count) Cut(RegionCall call, CachedRegion region)
+    {
+        int end = call.First + call.MutationCount;
+        int cut = call.First + 1;
+        while (cut < end && region.IsBelowEnd(this[cut].Key.Span))
+        {
+            cut++;
+        }
+
+        (int First, int Count) rest = (cut, end - cut);
+        if (FindCrossing(call, region) is var crossing and >= 0)
+        {
+            Mutation range = _cut![crossing];
+            var bound = ByteString.CopyFrom(region.End.Span);
+            _cut[crossing] = NewRange(new KeyInterval(range.Key, bound));
+            rest = (_cut.Count, end - cut + 1);
+            _cut.AddRange([NewRange(new KeyInterval(bound, range.EndKey)), .. _cut[cut..end]]);
+        }
+
+        call.CutTo(cut - call.First, CostOf(call.First, cut - call.First));
+        return rest;
+    }
+
+    public IEnumerable<Mutation> Of(RegionCall call)
+    {
+        for (int i = 0; i < call.MutationCount; i++)
+        {
+            yield return this[call.First + i];
+        }
+    }
+
+    /// <summary>Covers the call's keys and ranges.</summary>
+    public KeySpan SpanOf(RegionCall call)
+    {
+        var end = ByteString.CopyFrom([.. this[call.First + call.MutationCount - 1].Key.Span, 0]);
+        Mutation? range = Ranges is null ? null : Of(call).LastOrDefault(static one => !one.EndKey.IsEmpty);
+        return new KeySpan
+        {
+            StartKey = this[call.First].Key,
+            EndKey = range?.EndKey.Span.SequenceCompareTo(end.Span) > 0 ? range.EndKey : end,
+        };
+    }
+
+    /// <summary>The spans of the calls, with one for all parts of a range: it may cover many regions.</summary>
+    public List<KeySpan> SpansOf(IEnumerable<RegionCall> calls)
+    {
+        var spans = new List<KeySpan>();
+        foreach (KeySpan span in calls.Select(SpanOf).OrderBy(static one => one.StartKey.Memory, KeyOrder.Instance))
+        {
+            if (spans is [.., var last] && last.EndKey == span.StartKey)
+            {
+                last.EndKey = span.EndKey;
+            }
+            else
+            {
+                spans.Add(span);
+            }
+        }
+
+        return spans;
+    }
+
+    public int CostOf(int first, int count)
+    {
+        int bytes = 0;
+        for (int i = first; i < first + count; i++)
+        {
+            bytes += this[i].Key.Length + this[i].Value.Length + this[i].EndKey.Length + MutationOverheadBytes;
+        }
+
+        return bytes;
+    }
+
+    private static IEnumerable<Mutation> Sorted(IEnumerable<Mutation> mutations) =>
+        mutations.OrderBy(static one => one.Key.Memory, KeyOrder.Instance);
+
+    private static Mutation NewRange(KeyInterval range) =>
+        new() { Kind = MutationKind.CheckRange, Key = range.Start, EndKey = range.End };
+
+    /// <summary>The place of the call's range that begins in the region and ends beyond it; -1 = none does.</summary>
+    private int FindCrossing(RegionCall call, CachedRegion region) => _cut is null || region.End.IsEmpty
+        ? -1
+        : _cut.FindIndex(call.First, call.MutationCount, one => one.Kind == MutationKind.CheckRange
+            && region.IsBelowEnd(one.Key.Span) && one.EndKey.Span.SequenceCompareTo(region.End.Span) > 0);
+}
