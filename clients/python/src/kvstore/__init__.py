@@ -1,6 +1,6 @@
 """The Python client of KvStore."""
 
-from . import aio
+from . import aio, tuples
 from ._client import Client
 from ._credentials import Tls
 from ._errors import (
@@ -16,7 +16,7 @@ from ._errors import (
 )
 from ._lock import Lock
 from ._transaction import Transaction
-from ._values import Batch, Change, Entry
+from ._values import Batch, Change, Entry, KeyRange
 
 __all__ = [
     "AccessDeniedError",
@@ -27,6 +27,7 @@ __all__ = [
     "Entry",
     "InDoubtError",
     "InvalidRequestError",
+    "KeyRange",
     "KvError",
     "Lock",
     "LockLostError",
@@ -36,4 +37,5 @@ __all__ = [
     "UnavailableError",
     "WrongValueError",
     "aio",
+    "tuples",
 ]

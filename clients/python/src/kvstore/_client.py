@@ -11,7 +11,7 @@ from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import Scan
 from ._transaction import Conflicts, Transaction
-from ._values import Batch, Data, Duration, Entry, to_range, to_seconds
+from ._values import Batch, Data, Duration, Entry, KeyRange, to_range, to_seconds
 from ._waiting import run_blocking
 from ._watch import Watch
 
@@ -87,7 +87,7 @@ class Client:
 
     def scan(
         self,
-        prefix: Data = b"",
+        prefix: Data | KeyRange = b"",
         *,
         start: Data = b"",
         end: Data = b"",
@@ -137,7 +137,7 @@ class Client:
 
     def watch(
         self,
-        prefix: Data = b"",
+        prefix: Data | KeyRange = b"",
         *,
         start: Data = b"",
         end: Data = b"",

@@ -6,12 +6,17 @@ import time
 from collections.abc import Iterable
 
 from ._connection import Connection
-from ._errors import ConflictError, InvalidRequestError, KvError, LockLostError
+from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
 from ._lock import Lock
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
-from ._values import Data, Duration, check_of, put_of, to_bytes
+from ._read_set import ReadSet
+from ._transaction_scan import TransactionScan
+from ._values import Data, Duration, Entry, KeyRange, put_of, to_bytes, to_range
 from ._waiting import back_off, run_blocking
+
+# A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
+_UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the right unknown")
 
 
 class BaseTransaction:
@@ -20,6 +25,7 @@ class BaseTransaction:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
+        self._read_set = ReadSet()
         self._writes: dict[bytes, pb.Mutation] = {}
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._pid = os.getpid()
@@ -42,6 +48,15 @@ class BaseTransaction:
         read = await self._read(to_bytes(key))
         return read.value if read.found else None
 
+    async def _scan(self, bounds: KeyRange, *, reverse: bool, limit: int | None, keys_only: bool) -> list[Entry]:
+        self._check_open()
+        scan = TransactionScan(bounds, reverse=reverse, limit=limit, keys_only=keys_only)
+        if scan.is_empty:
+            return []
+        rows = await scan.read(self._connection, self._writes)
+        self._read_set.note_scan(scan.protected, scan.stored)
+        return rows
+
     async def _require(self, lock: Lock) -> None:
         self._check_open()
         read = await self._read(lock.name)
@@ -52,6 +67,7 @@ class BaseTransaction:
         if key not in self._reads:
             # Concurrent reads of one key must all return the revision that the commit checks.
             self._reads.setdefault(key, await self._connection.read(key))
+            self._read_set.note_get(key, self._reads[key].revision if self._reads[key].found else 0)
         return self._reads[key]
 
     def _check_open(self) -> None:
@@ -91,11 +107,15 @@ class BaseTransaction:
         return inspect.isawaitable(result) or inspect.isasyncgen(result)
 
     async def _send(self) -> bool:
-        if not self._writes and len(self._reads) < 2:
-            return True
-        checks = [check_of(key, read.revision if read.found else None) for key, read in self._reads.items()]
-        request = pb.TransactRequest(mutations=[*checks, *self._writes.values()])
-        response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
+        if self._read_set.is_stale or (not self._writes and self._read_set.is_one_get):
+            return not self._read_set.is_stale
+        request = pb.TransactRequest(mutations=[*self._read_set.to_checks(), *self._writes.values()])
+        try:
+            response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
+        except (InvalidRequestError, AccessDeniedError) as error:
+            if self._read_set.has_ranges and any(text in str(error) for text in _UNKNOWN_RANGE):
+                raise InvalidRequestError("a scan in a transaction needs protocol 8: upgrade every store") from error
+            raise
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
 
@@ -111,6 +131,20 @@ class Transaction(BaseTransaction):
     def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
         return run_blocking(self._get(key))
+
+    def scan(
+        self,
+        prefix: Data | KeyRange = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+    ) -> list[Entry]:
+        """Returns the rows of a range, with this transaction's own writes. It commits only if they are still all."""
+        bounds = to_range(prefix, start, end)
+        return run_blocking(self._scan(bounds, reverse=reverse, limit=limit, keys_only=keys_only))
 
     def require(self, lock: Lock) -> None:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""

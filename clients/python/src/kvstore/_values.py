@@ -3,7 +3,7 @@
 import math
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from ._errors import InvalidRequestError
 from ._proto import kv_pb2 as pb
@@ -11,6 +11,16 @@ from ._proto import kv_pb2 as pb
 Data = str | bytes
 Duration = float | timedelta
 ChangeKind = Literal["put", "delete", "range_deleted", "reset"]
+
+
+class KeyRange(NamedTuple):
+    """The keys from `start` to before `end`; an empty end = no end."""
+
+    start: bytes
+    end: bytes
+
+    def contains(self, key: bytes) -> bool:
+        return self.start <= key and (not self.end or key < self.end)
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,13 +70,15 @@ def to_ttl_ms(ttl: Duration | None) -> int:
     return 0 if ttl is None else math.ceil(to_seconds(ttl) * 1000)
 
 
-def to_range(prefix: Data, start: Data, end: Data) -> tuple[bytes, bytes]:
+def to_range(prefix: Data | KeyRange, start: Data, end: Data) -> KeyRange:
     if not prefix:
-        return to_bytes(start), to_bytes(end)
+        return KeyRange(to_bytes(start), to_bytes(end))
     if start or end:
         raise InvalidRequestError("give either prefix, or start and end")
+    if isinstance(prefix, KeyRange):
+        return prefix
     stem = to_bytes(prefix).rstrip(b"\xff")
-    return to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1])
+    return KeyRange(to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1]))
 
 
 def to_entry(key: bytes, read: pb.GetResponse | pb.GetResult | pb.KeyValue) -> Entry:

@@ -12,7 +12,7 @@ from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import KEYS_PER_CALL, Scan
 from ._transaction import BaseTransaction, Conflicts
-from ._values import Batch, Data, Duration, Entry, check_of, put_of, to_bytes, to_entry, to_range, to_seconds, to_ttl_ms
+from ._values import Batch, Data, Duration, Entry, KeyRange, check_of, put_of, to_bytes, to_entry, to_range, to_seconds, to_ttl_ms
 from ._watch import Watch
 
 __all__ = ["Batches", "Client", "Transaction"]
@@ -21,11 +21,24 @@ T = TypeVar("T")
 
 
 class Transaction(BaseTransaction):
-    """One run of a transaction's function. Await `get` and `require`; `put` and `delete` only buffer a write."""
+    """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` only buffer a write."""
 
     async def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
         return await self._get(key)
+
+    async def scan(
+        self,
+        prefix: Data | KeyRange = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+    ) -> list[Entry]:
+        """Returns the rows of a range, with this transaction's own writes. It commits only if they are still all."""
+        return await self._scan(to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
 
     def require(self, lock: Lock) -> Awaitable[None]:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
@@ -143,7 +156,7 @@ class Client:
 
     async def scan(
         self,
-        prefix: Data = b"",
+        prefix: Data | KeyRange = b"",
         *,
         start: Data = b"",
         end: Data = b"",
@@ -195,7 +208,7 @@ class Client:
 
     def watch(
         self,
-        prefix: Data = b"",
+        prefix: Data | KeyRange = b"",
         *,
         start: Data = b"",
         end: Data = b"",
