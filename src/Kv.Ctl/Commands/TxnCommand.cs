@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Base;
+using Kv.Client;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
@@ -15,8 +16,9 @@ internal static class TxnCommand
     {
         var file = new Argument<string>("file")
         {
-            Description = "The file, with one step per line: absent KEY, value KEY VALUE, put KEY VALUE, delete KEY, "
-                + "add KEY N, append KEY VALUE; - is standard input.",
+            Description = "The file, with one step per line: absent KEY, value KEY VALUE, range START END (no keys "
+                + "besides those of 'value' lines), put KEY VALUE, delete KEY, add KEY N, append KEY VALUE; - is "
+                + "standard input.",
         };
         var command = new Command(
             "txn", "Runs the lines of a file as one transaction, over any regions.") { file };
@@ -27,7 +29,8 @@ internal static class TxnCommand
             await data.TransactAsync(
                 async transaction =>
                 {
-                    foreach (TransactionLine line in lines)
+                    await CheckRangesAsync(transaction, lines);
+                    foreach (TransactionLine line in lines.Where(static line => !line.IsRange))
                     {
                         if (!await line.DoAsync(transaction))
                         {
@@ -43,6 +46,23 @@ internal static class TxnCommand
             return ExitCode.Success;
         });
         return command;
+    }
+
+    /// <summary>Before any line writes: a range has no keys besides those with a 'value' line.</summary>
+    private static async Task CheckRangesAsync(KvTransaction transaction, List<TransactionLine> lines)
+    {
+        var expected = new SortedSet<byte[]>(
+            lines.Where(static line => line.Verb == "value").Select(static line => line.Key), KeyOrder.Instance);
+        foreach (TransactionLine range in lines.Where(static line => line.IsRange))
+        {
+            if (await range.FindUnexpectedAsync(transaction, expected) is { } key)
+            {
+                throw new CtlException(
+                    ExitCode.ConditionFailed,
+                    $"the range from {ByteText.Format(range.Key)} has the key {ByteText.Format(key)}, for which there "
+                        + "is no 'value' line; nothing was changed");
+            }
+        }
     }
 
     private static List<TransactionLine> Read(CommandContext context, string path)

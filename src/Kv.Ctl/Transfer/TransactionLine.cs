@@ -10,10 +10,13 @@ namespace Kv.Ctl.Transfer;
 /// </summary>
 internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, long Number)
 {
-    private const string Verbs = "absent, value, put, delete, add or append";
+    private const string Verbs = "absent, value, range, put, delete, add or append";
 
     /// <summary>Whether it is a condition.</summary>
-    public bool IsCondition => Verb is "absent" or "value";
+    public bool IsCondition => Verb is "absent" or "value" or "range";
+
+    /// <summary>Whether it is the condition on the range from <see cref="Key"/> to below <see cref="Value"/>.</summary>
+    public bool IsRange => Verb == "range";
 
     /// <summary>Null for an empty line or a comment. Throws <see cref="FormatException"/>.</summary>
     public static TransactionLine? Parse(string line)
@@ -28,12 +31,17 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
         int wanted = parts[0] switch
         {
             "absent" or "delete" => 2,
-            "value" or "put" or "add" or "append" => 3,
+            "value" or "range" or "put" or "add" or "append" => 3,
             _ => throw new FormatException($"'{parts[0]}' is not known: a line begins with {Verbs}"),
         };
         if (parts.Length > 1)
         {
             RejectQuotes(parts[1], line);
+        }
+
+        if (parts[0] == "range")
+        {
+            return ParseRange(parts, line);
         }
 
         if (parts.Length != wanted)
@@ -77,6 +85,25 @@ internal sealed record TransactionLine(string Verb, byte[] Key, byte[] Value, lo
         }
 
         return true;
+    }
+
+    /// <summary>A key of the range besides the expected ones; null = there is none.</summary>
+    public async Task<byte[]?> FindUnexpectedAsync(KvTransaction transaction, ICollection<byte[]> expected)
+    {
+        IReadOnlyList<KeyValueEntry> rows =
+            await transaction.ScanAsync(new KvRange(Key, Value), limit: expected.Count + 1, keysOnly: true);
+        return rows.Select(static row => row.Key.ToArray()).FirstOrDefault(key => !expected.Contains(key));
+    }
+
+    private static TransactionLine ParseRange(string[] parts, string line)
+    {
+        if (parts.Length != 3 || parts[2].AsSpan().ContainsAny(' ', '\t'))
+        {
+            throw new FormatException("'range' needs a start key and an end key");
+        }
+
+        RejectQuotes(parts[2], line);
+        return new TransactionLine(parts[0], ByteText.Parse(parts[1]), ByteText.Parse(parts[2]), Number: 0);
     }
 
     /// <summary>Quotes are part of a key or value, so shell-style quoting would write another key.</summary>

@@ -21,8 +21,24 @@ internal static class WriteLoads
         new() { Kind = MutationKind.Check, Key = Text("missing"), Expected = new() { Revision = 1 } };
 
     public static IEnumerable<Load> All => MutationKinds.All.SelectMany(
-        static row =>
-            ShapesOf(row).SelectMany(shape => CallsOf(row, shape)).Select(load => load with { Kind = row.Kind }));
+        static row => LoadsOf(row).Select(load => load with { Kind = row.Kind }));
+
+    private static IEnumerable<Load> LoadsOf(MutationRow row) => row.Kind == MutationKind.CheckRange
+        ? RangeChecksOf(row).SelectMany(shape => TransactionsOf(row, shape))
+        : ShapesOf(row).SelectMany(shape => CallsOf(row, shape));
+
+    /// <summary>Only transactions take them. The store scans each range up to its first unchecked key.</summary>
+    private static IEnumerable<Shape> RangeChecksOf(MutationRow row)
+    {
+        IEnumerable<int> ranges = Enumerable.Range(0, Limits.TransactionRangesMax);
+        yield return new Shape("most ranges of the longest keys", (data, variant, _) =>
+            [.. ranges.Select(i => Of(row, Longest($"long/{variant}/{i}"), data))])
+        {
+            Callers = 16,
+            Variants = 4,
+        };
+        yield return new Shape("all keys", (_, _, _) => [new Mutation { Kind = row.Kind }]) { Callers = 64 };
+    }
 
     private static IEnumerable<Shape> ShapesOf(MutationRow row)
     {
@@ -99,11 +115,14 @@ internal static class WriteLoads
             HasAllReaders = shape.HasAllReaders,
             ReplacesValues = shape.ReplacesValues,
         };
-        if (!row.IsInTransactions || shape.ReplacesValues)
+        foreach (Load load in row.IsInTransactions && !shape.ReplacesValues ? TransactionsOf(row, shape) : [])
         {
-            yield break;
+            yield return load;
         }
+    }
 
+    private static IEnumerable<Load> TransactionsOf(MutationRow row, Shape shape)
+    {
         foreach (string service in (string[])["Kv", "Gateway"])
         {
             yield return shape.On($"kv.v1.{service}/Transact", row, (data, variant) =>
@@ -149,6 +168,11 @@ internal static class WriteLoads
     {
         var fields = new Dictionary<string, object> { ["key"] = mutation.Key.ToStringUtf8() };
         fields["op"] = mutation.Kind == MutationKind.PutExpiring ? "put" : RequestNames.Of(mutation.Kind);
+        if (mutation.Kind == MutationKind.CheckRange)
+        {
+            fields["end"] = mutation.EndKey.ToStringUtf8();
+        }
+
         if (mutation.Expected is not null)
         {
             fields["revision"] = mutation.Expected.Revision;

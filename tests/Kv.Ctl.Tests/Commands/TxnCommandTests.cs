@@ -30,10 +30,24 @@ public sealed class TxnCommandTests : IDisposable
         Assert.False(await Client.ExistsAsync("apple", TestContext.Current.CancellationToken));
     }
 
+    [Fact]
+    public async Task Txn_Range_HasNoKeysBesidesTheExpectedOnes()
+    {
+        _ctl.Data.Transactions.Split("m");
+        await Client.PutAsync("apple", "red", TestContext.Current.CancellationToken);
+
+        CtlResult done = await RunAsync("put pear green", "range 0x 0x", "value apple red");
+        CtlResult refused = await RunAsync("value apple red", "put pear ripe", "range a z");
+
+        Assert.Equal(("changed\t1\n", 0), (done.Output, done.ExitCode));
+        refused.FailedWith(5, "has the key pear", "nothing was changed");
+    }
+
     [Theory]
     [InlineData("set a b", "line 2: 'set' is not known")]
     [InlineData("put a", "'put' needs a key and a value")]
     [InlineData("delete a b", "'delete' needs a key and nothing else")]
+    [InlineData("range a b c", "'range' needs a start key and an end key")]
     [InlineData("add a b", "'b' is not a 64-bit integer")]
     public async Task Txn_ThatMakesNoSense_NamesTheLine(string line, string why) =>
         (await RunAsync("put x 1", line)).FailedWith(2, why);

@@ -17,6 +17,8 @@ internal static class BatchRoutes
     private static readonly string[] OperationFields =
         ["op", "key", "key_encoding", "value", "value_encoding", "revision", "absent", "by", "ttl_ms"];
 
+    private static readonly string[] RangeFields = ["op", "key", "key_encoding", "end", "end_encoding"];
+
     public static async Task ScanAsync(ApiRequest request)
     {
         (ByteString start, ByteString end) = request.Range;
@@ -68,6 +70,12 @@ internal static class BatchRoutes
 
     private static Mutation ToMutation(JsonElement element, int index)
     {
+        if (element.ValueKind == JsonValueKind.Object && element.TryGetProperty("op", out JsonElement op)
+            && op.ValueKind == JsonValueKind.String && op.ValueEquals("check_range"))
+        {
+            return ToRangeCheck(new JsonFields(element, $"operations[{index}]", RangeFields));
+        }
+
         var one = new JsonFields(element, $"operations[{index}]", OperationFields);
         (ByteString? value, long? revision) = (one.Bytes("value"), one.Number("revision", 1));
         (long? by, long? ttl) = (one.Number("by", long.MinValue), one.Number("ttl_ms", 1));
@@ -81,12 +89,20 @@ internal static class BatchRoutes
             ("append", { }, null, false, null, null) => new() { Kind = MutationKind.Append, Value = value },
             ("add", null, null, false, _, _) => new() { Kind = MutationKind.Add, Number = by ?? 1 },
             ("delete", null, null, false, null, null) => new() { Kind = MutationKind.Delete },
-            _ => throw one.Error("op must be check (with one of revision, value and absent), put (with value, and "
-                + "optionally ttl_ms), append (with value), add (optionally with by and ttl_ms) or delete"),
+            _ => throw one.Error("op must be check (with one of revision, value and absent), check_range (with end), "
+                + "put (with value, and optionally ttl_ms), append (with value), add (optionally with by and ttl_ms) "
+                + "or delete"),
         };
         (mutation.Key, mutation.TtlMs) = (one.Bytes("key") ?? throw one.Error("key is missing"), (ulong)(ttl ?? 0));
         return mutation;
 
         static Mutation Check(Expectation expected) => new() { Kind = MutationKind.Check, Expected = expected };
     }
+
+    private static Mutation ToRangeCheck(JsonFields range) => new()
+    {
+        Kind = MutationKind.CheckRange,
+        Key = range.Bytes("key") ?? throw range.Error("key is missing; an empty one is the first key"),
+        EndKey = range.Bytes("end") ?? throw range.Error("end is missing; an empty one means to the last key"),
+    };
 }
