@@ -105,8 +105,10 @@ public sealed class RegionChurn(
             return;
         }
 
-        byte[] key = KeySpace.ToInternal(random.Chance(0.7)
-            ? _keys[random.Next(_keys.Count)]
+        bool splitsRange = options.Load.ScanningShare > 0 && random.Chance(0.6);
+        byte[] key = KeySpace.ToInternal(
+            splitsRange ? RangeBook.KeyOf(random.Next(100, 200))
+            : random.Chance(0.7) ? _keys[random.Next(_keys.Count)]
             : [(byte)random.Next(256), (byte)random.Next(256)]);
         Ask(placement => placement.SplitRegion(
             default, [key], 0, dryRun: false, result => Note("split by key", result.Refusal)));

@@ -39,6 +39,7 @@ public sealed partial class SimCluster
     private readonly GrowthBook _growth;
     private readonly LockBook _locks;
     private readonly Ledger _ledger;
+    private readonly RangeBook _ranges;
     private readonly Buggifier _buggifier;
     private readonly List<SimStore> _stores = [];
     private readonly List<SimClient> _clients = [];
@@ -62,6 +63,7 @@ public sealed partial class SimCluster
         _growth = new GrowthBook(AddProblem);
         _locks = new LockBook(options.ClockDrift, AddProblem);
         _ledger = new Ledger(AddProblem);
+        _ranges = new RangeBook(_clock, AddProblem);
     }
 
     /// <summary>Runs the whole script and reports. Same options, same report, same hash.</summary>
@@ -127,6 +129,7 @@ public sealed partial class SimCluster
         _growth.Check();
         _locks.Check();
         _ledger.Check();
+        _ranges.Check();
         CheckHolds();
         _judged = HistoryJudge.Run(_book.Operations, _options.Canary, AddProblem);
         CheckStores();
@@ -202,7 +205,7 @@ public sealed partial class SimCluster
         {
             _clients.Add(new SimClient(
                 i, seeds, _options.Load, _keys, _clock, _events, _random.Fork(), _network, _book,
-                _growth, _locks, _ledger));
+                _growth, _locks, _ledger, _ranges));
         }
     }
 
@@ -213,7 +216,11 @@ public sealed partial class SimCluster
         var store = new SimStore(
             founder, founders, cluster, seed, _options, _clock, _events, _random.Fork(), _network, _raft)
         {
-            Applied = _book.OnApplied,
+            Applied = (where, command) =>
+            {
+                _book.OnApplied(where, command);
+                _ranges.OnApplied(command);
+            },
             Effects = _options.Watchers > 0 ? _effects : null,
             Access = Access,
             DiskFailed = OnDiskFailed,

@@ -173,7 +173,7 @@ public sealed record SimOptions
             },
         };
 
-        world = DrawWatchers(DrawLast(world, random));
+        world = DrawScans(DrawWatchers(DrawLast(world, random)));
         world = world with { ChangesPolicy = world.Seed % 3 == 0 };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
         world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
@@ -186,6 +186,14 @@ public sealed record SimOptions
         return random.Chance(0.6) ? world
             : world with { Store = world.Store with { ManyAwakePeers = random.Next(0, 6) } };
     }
+
+    /// <summary>The same world with transactions that scan. They need the newest protocol, and their rows.</summary>
+    public SimOptions WithScans() => this with
+    {
+        UpdatedWithinMs = 0,
+        RolledBackWithinMs = 0,
+        Load = Load with { ScanningShare = 0.15 + (Seed % 11 * 0.05), RangeShare = 0 },
+    };
 
     /// <summary>What came later, so that all else stays what it was for each seed.</summary>
     private static SimOptions DrawLast(SimOptions world, DeterministicRandom random)
@@ -226,6 +234,11 @@ public sealed record SimOptions
             Load = world.Load with { TransactionShare = 0.05 + (random.NextDouble() * 0.5), RangeShare = 0 },
         };
     }
+
+    private static SimOptions DrawScans(SimOptions world) =>
+        world is { Load.TransactionShare: > 0, RolledBackWithinMs: 0 } && world.Seed % 7 < 3
+            ? world.WithScans()
+            : world;
 
     private static SimOptions DrawWatchers(SimOptions world)
     {

@@ -86,7 +86,7 @@ internal static class ProtocolCheck
         var reader = new EntryReader(entry);
         while (reader.TryRead(out CommandReader command))
         {
-            if (command.Options != OutcomeOptions.None)
+            if (command.Options != OutcomeOptions.None || command.Version >= EntryCodec.RangeVersion)
             {
                 return ProtocolVersion.KeyedOutcomes;
             }

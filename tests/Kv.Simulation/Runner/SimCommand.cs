@@ -14,6 +14,7 @@ public static class SimCommand
           --ticks T       safety phase in ticks of 100 ms (default 400)
           --regions R     user regions (default: drawn)
           --stores S      stores (default: drawn, 3 to 5)
+          --scans         every world has transactions that scan (default: some have)
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
           --no-shrink     prints a failing seed as it is
@@ -68,6 +69,7 @@ public static class SimCommand
                 "--stores" => settings with { Stores = (int)Number(name, Value()) },
                 "--minutes" => settings with { Minutes = (int)Number(name, Value()) },
                 "--report" => settings with { ReportFile = Value() },
+                "--scans" => settings with { Scans = true },
                 "--twice" => settings with { Twice = true },
                 "--hashes" => settings with { PrintHashes = true },
                 "--no-shrink" => settings with { Shrink = false },
@@ -109,6 +111,8 @@ public sealed record RunSettings
 
     public string? ReportFile { get; init; }
 
+    public bool Scans { get; init; }
+
     public bool Twice { get; init; }
 
     public bool PrintHashes { get; init; }
@@ -123,10 +127,13 @@ public sealed record RunSettings
 
     public bool ShowUsage { get; init; }
 
-    public SimOptions OptionsOf(ulong seed) =>
-        SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10)) with
+    public SimOptions OptionsOf(ulong seed)
+    {
+        var world = SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10));
+        return (Scans ? world.WithScans() : world) with
         {
             Canary = Canary,
             StoreLog = PrintStoreLogs ? Console.Out : null,
         };
+    }
 }

@@ -64,6 +64,9 @@ public sealed record LoadOptions
     /// <summary>Share of operations that are transactions, or work on their keys.</summary>
     public double TransactionShare { get; init; }
 
+    /// <summary>Share of operations that are transactions with scans, or work on their keys.</summary>
+    public double ScanningShare { get; init; }
+
     /// <summary>All transactions are transfers between two accounts, beside plain reads of them.</summary>
     public bool HasHotAccounts { get; init; }
 

@@ -320,9 +320,11 @@ public sealed partial class SimClient
         }
     }
 
-    private void EndTransaction(LedgerEntry entry, ClientOperation? done, bool committed)
+    private void EndTransaction(LedgerEntry entry, ClientOperation? done, bool committed) =>
+        EndTransaction(entry.Operation, done, committed);
+
+    private void EndTransaction(SimOperation operation, ClientOperation? done, bool committed)
     {
-        SimOperation operation = entry.Operation;
         End(operation, done);
         if (operation.Outcome == SimOutcome.Ok && !committed)
         {

@@ -93,6 +93,9 @@ public sealed partial class SimClient
             entry.Read[key] = rows.TryGetValue(key, out ViewRow? row) ? Text(row.Value) : "";
         }
 
+        string band = RangeBook.TextOf(rows.Values.Where(static row => SimScanner.Lasting.Contains(row.Key.Memory))
+            .Select(static row => (row.Key.Memory, row.Value.Memory)));
+        _ranges.Begin(operation).Steps.Add(new RangeStep(Write: null, SimScanner.Lasting, Rows: band));
         for (int key = 0; key < _keys.Count; key++)
         {
             AddSeen(operation, key, OperationKind.Get, rows.TryGetValue(_keys[key], out ViewRow? row)

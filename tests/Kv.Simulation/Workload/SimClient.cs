@@ -22,6 +22,8 @@ public sealed partial class SimClient : IClientTransport
     private readonly GrowthBook _growth;
     private readonly LockBook _locks;
     private readonly Ledger _ledger;
+    private readonly RangeBook _ranges;
+    private readonly SimScanner _scanner;
     private readonly ClientPump _pump;
     private readonly KeySet _keys;
     private readonly LoadOptions _load;
@@ -33,7 +35,7 @@ public sealed partial class SimClient : IClientTransport
     public SimClient(
         int number, IReadOnlyList<string> seeds, LoadOptions load, KeySet keys, SimClock clock, EventQueue events,
         DeterministicRandom random, SimNetwork network, HistoryBook book, GrowthBook growth,
-        LockBook locks, Ledger ledger)
+        LockBook locks, Ledger ledger, RangeBook ranges)
     {
         _number = number;
         _events = events;
@@ -49,6 +51,10 @@ public sealed partial class SimClient : IClientTransport
         Session = new SessionId(random.NextUInt64(), random.NextUInt64());
         _pump = new ClientPump(new KvClientOptions { Seeds = seeds, Clock = clock }, random.Fork(), Session);
         _pump.SetTransport(this);
+        _ranges = ranges;
+        _scanner = new SimScanner(
+            _pump, events, random, ranges, (name, isWrite) => ledger.Begin(BeginOperation(name, isWrite)).Operation,
+            EndTransaction);
         _ = new SimPump(
             _pump, events, random, $"c{number}", PumpDelayNs, usesDisk: false, new SimMachine(), clock: null,
             e => throw new InvalidOperationException("client", e));
@@ -90,6 +96,7 @@ public sealed partial class SimClient : IClientTransport
     {
         foreach (Request request in message.Requests)
         {
+            _ranges.OnRequest(Session, request);
             if (request.Write is { } write)
             {
                 NoteSequence(write);
@@ -194,6 +201,10 @@ public sealed partial class SimClient : IClientTransport
         if (_load.ViewShare > 0 && _random.Chance(_load.ViewShare))
         {
             View();
+        }
+        else if (_load.ScanningShare > 0 && _random.Chance(_load.ScanningShare) && _ledger.HasRoom)
+        {
+            _scanner.Act();
         }
         else if (_load.TransactionShare > 0 && _random.Chance(_load.TransactionShare) && _ledger.HasRoom)
         {
