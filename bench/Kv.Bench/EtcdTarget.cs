@@ -79,6 +79,35 @@ internal sealed class EtcdTarget : ITarget
         await Channel.CallUnaryAsync(_txn, request, null, cancellationToken);
     }
 
+    /// <summary>The comparison would miss a delete, but every booking also puts a key.</summary>
+    public async Task<int> BookAsync(byte[] start, byte[] end, byte[] seat, int seatsMax)
+    {
+        var room = new RangeRequest { Key = ByteString.CopyFrom(start), RangeEnd = ByteString.CopyFrom(end) };
+        while (true)
+        {
+            RangeResponse seats = await Channel.CallUnaryAsync(_range, room);
+            var request = new TxnRequest();
+            request.Compare.Add(new Compare
+            {
+                Result = Compare.Types.Relation.Less,
+                Target = Compare.Types.Field.Mod,
+                Key = room.Key,
+                RangeEnd = room.RangeEnd,
+                ModRevision = seats.Header.Revision + 1,
+            });
+            if (seats.Kvs.Count >= seatsMax)
+            {
+                request.Success.Add(new RequestOp { RequestDeleteRange = new() { Key = seats.Kvs[0].Key } });
+            }
+
+            request.Success.Add(new RequestOp { RequestPut = new() { Key = ByteString.CopyFrom(seat) } });
+            if ((await Channel.CallUnaryAsync(_txn, request)).Succeeded)
+            {
+                return seats.Kvs.Count;
+            }
+        }
+    }
+
     public async Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken)
     {
         RangeResponse response = await Channel.CallUnaryAsync(

@@ -30,6 +30,18 @@ internal sealed class KvTarget(KvClient client) : ITarget
             },
             cancellationToken);
 
+    public Task<int> BookAsync(byte[] start, byte[] end, byte[] seat, int seatsMax) => client.TransactAsync(async tx =>
+    {
+        IReadOnlyList<KeyValueEntry> seats = await tx.ScanAsync(new KvRange(start, end));
+        if (seats.Count >= seatsMax)
+        {
+            tx.Delete(seats[0].Key);
+        }
+
+        tx.Put(seat, "");
+        return seats.Count;
+    });
+
     public async Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken) =>
         await client.GetAsync(key, null, cancellationToken);
 

@@ -21,6 +21,15 @@ switch (recipe)
     case "accounts":
         await Accounts.RunAsync(kv, Console.Out);
         return 0;
+    case "index":
+        await UserDirectory.RunAsync(kv, Console.Out);
+        return 0;
+    case "queue":
+        await WorkQueue.RunAsync(kv, Console.Out);
+        return 0;
+    case "worker":
+        await WorkQueue.WorkAsync(kv, Console.Out);
+        return 0;
     case "cache":
         await PriceCache.RunAsync(kv, Console.Out);
         return 0;
@@ -32,6 +41,7 @@ switch (recipe)
 
         return 0;
     default:
-        Console.Error.WriteLine("usage: Kv.Recipes repository|counter|accounts|cache|web [HOST:PORT,...]");
+        Console.Error.WriteLine(
+            "usage: Kv.Recipes repository|counter|accounts|index|queue|worker|cache|web [HOST:PORT,...]");
         return 2;
 }

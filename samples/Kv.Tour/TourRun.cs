@@ -105,6 +105,9 @@ internal sealed class TourRun
         _checks.Title("Conditions, sequences, multi-get, range delete");
         await new GuardedSteps(client, _reference, _checks).RunAsync(cancellationToken);
 
+        _checks.Title("A scan in a transaction");
+        await new BookingSteps(client, _checks).RunAsync(cancellationToken);
+
         _checks.Title("A range delete by mistake is undone");
         await new UndoSteps(Kvctl, _cluster.Seeds, data, _checks)
             .RunAsync(Path.Combine(_cluster.Folder, "backup"), cancellationToken);

@@ -23,6 +23,7 @@ internal sealed class UndoSteps(string kvctl, IReadOnlyList<string> seeds, DataS
         checks.Say($"kvctl {string.Join(' ', arguments)}");
         var start = new ProcessStartInfo(kvctl, [.. arguments, "--seeds", string.Join(',', seeds)])
         {
+            UseShellExecute = false,
             RedirectStandardOutput = true,
         };
         using Process process = Process.Start(start) ?? throw new TourException($"{kvctl} does not start");

@@ -19,6 +19,13 @@ internal interface ITarget : IAsyncDisposable
     Task PutBothAsync(
         byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Scans a room and puts a seat in one transaction; in a full room it also deletes the first seat. Returns how many
+    /// seats the scan has found.
+    /// </summary>
+    Task<int> BookAsync(byte[] start, byte[] end, byte[] seat, int seatsMax) =>
+        throw new NotSupportedException($"{Name} has no scans in transactions");
+
     /// <summary>The value; null = absent. Linearizable.</summary>
     Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken);
 

@@ -10,6 +10,7 @@ namespace Kv.Bench.Loads;
 internal sealed class Workload(ITarget target, Records records)
 {
     private const int ScanRows = 100;
+    private const int SeatsMax = 3;
     private const int ManyWatchers = 10_000;
     private const int LoadBatchBytes = 48 << 10;
 
@@ -73,6 +74,8 @@ internal sealed class Workload(ITarget target, Records records)
         LoadKind.Scan => ScanAsync(random.Next(records.LoadedCount - ScanRows), ScanRows),
         LoadKind.Pair => PutBothAsync(random, distance: 1),
         LoadKind.Apart => PutBothAsync(random, distance: records.LoadedCount / 2),
+        LoadKind.Room => BookAsync(random, rooms: 1),
+        LoadKind.Rooms => BookAsync(random, rooms: 1_000),
         LoadKind.Grow => InsertAsync(random),
         LoadKind.A when random.Chance(0.5) => PutAsync(Popular(random), random.NextUInt64()),
         LoadKind.B when random.Chance(0.05) => PutAsync(Popular(random), random.NextUInt64()),
@@ -119,6 +122,17 @@ internal sealed class Workload(ITarget target, Records records)
         return target.PutBothAsync(
             records.KeyOf(number), records.ValueOf(number, random.NextUInt64()), records.KeyOf(other),
             records.ValueOf(other, random.NextUInt64()), CancellationToken.None);
+    }
+
+    private async Task BookAsync(DeterministicRandom random, int rooms)
+    {
+        byte[] room = [.. records.KeyOf((int)((long)random.Next(rooms) * records.LoadedCount / rooms)), (byte)'/'];
+        byte[] seat = [.. room, 0, .. BitConverter.GetBytes(random.NextUInt64())];
+        int seats = await target.BookAsync(room, [.. room, 1], seat, SeatsMax);
+        if (seats > SeatsMax)
+        {
+            throw new InvalidOperationException($"a room of {SeatsMax} seats was booked {seats} times");
+        }
     }
 
     private async Task GetAsync(int number)

@@ -16,6 +16,10 @@ internal enum LoadKind
     /// <summary>A transaction that sets two keys, half of the key space apart.</summary>
     Apart,
 
+    /// <summary>Transactions that scan a room and book a seat: all in one room, and in one of 1,000.</summary>
+    Room,
+    Rooms,
+
     /// <summary>Puts of new keys.</summary>
     Grow,
 

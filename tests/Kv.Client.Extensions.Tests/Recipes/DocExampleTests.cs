@@ -9,7 +9,7 @@ namespace Kv.Client.Extensions.Tests.Recipes;
 
 /// <summary>
 /// Compiles every C# example of the docs, and runs it against a cluster. Those of recipes.md are parts of the samples,
-/// see <see cref="RecipeTests"/>.
+/// see <see cref="RecipeTests"/>. Those of embedded mode are whole programs, which the long tier builds.
 /// </summary>
 public sealed partial class DocExampleTests
 {
@@ -48,8 +48,10 @@ public sealed partial class DocExampleTests
             .. Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
                 .Concat(Directory.GetDirectories(Path.Combine(root, "src")).Append(root)
                     .SelectMany(directory => Directory.GetFiles(directory, "README.md")))
-                .Where(path => Path.GetFileName(path) != "recipes.md").Order(StringComparer.Ordinal)
+                .Where(path => Path.GetFileName(path) is not ("recipes.md" or "embedded.md"))
+                .Order(StringComparer.Ordinal)
                 .SelectMany(path => Example().Matches(File.ReadAllText(path)))
+                .Where(match => !match.Value.Contains("AddKvStore()", StringComparison.Ordinal))
                 .Select(match => Seeds().Replace(match.Groups[1].Value, cluster.Seeds).Replace("using Kv.Client;", "")),
         ];
         Type compiled = Compile(

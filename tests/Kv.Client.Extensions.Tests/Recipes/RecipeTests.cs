@@ -17,6 +17,8 @@ public sealed partial class RecipeTests
     [InlineData("repository", "Apple: 0.50\nPear: 0.60\n")]
     [InlineData("counter", "visits: 10\norders apart: 1\n")]
     [InlineData("accounts", "ann: 70, bob: 30, more: False\n")]
+    [InlineData("index", "Oslo: 1 2, Rome: 0, same address: False\n")]
+    [InlineData("queue", "refund\nparcel\ninvoice\n")]
     [InlineData("cache", "price 0.50 after 1 look-up\n")]
     public async Task Recipe_PrintsWhatItDid(string name, string expected)
     {
@@ -27,6 +29,8 @@ public sealed partial class RecipeTests
         {
             "repository" => ProductRepository.RunAsync(fake.Client, output),
             "accounts" => Accounts.RunAsync(fake.Client, output),
+            "index" => UserDirectory.RunAsync(fake.Client, output),
+            "queue" => WorkQueue.RunAsync(fake.Client, output),
             "counter" => Counters.RunAsync(fake.Client, output),
             _ => PriceCache.RunAsync(fake.Client, output),
         });
