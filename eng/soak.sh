@@ -15,7 +15,7 @@ allocations |                      |         | *.ClientAndStore_Together*       
 backup      | KV_TEST_BACKUPS      | 20      | *.BackupTests.*                         | backups under 64 writers
 backup-size | KV_TEST_BACKUP_MB    | 10240   | *_NeedLittleMemory                      | MiB restored and backed up
 bank        | KV_TEST_BANK         | 600     | *.Transfers_AfterTheFaults*             | seconds of transfers under faults
-contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*                     | seconds of 32 callers on 2, 10 and 100 keys
+contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*                     | seconds of 32 callers on 2, 10 and 100 keys, and of scans against inserts
 damage      | KV_TEST_DAMAGE       | 10000   | *.RandomDamageTests.*                   | corrupted places in one store
 disks       |                      |         | *.FreeSpaceChanges_*                    | volumes that fill up
 embedded    | KV_TEST_KILLS        | 50      | *.ManyKills_LoseNothing*                | kills of embedded stores and their applications
@@ -39,6 +39,7 @@ power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                
 recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
+scans       | KV_TEST_SCANS        | 300     | *.ScanFaultTests.*                      | seconds of bookings, indexes and queues under faults
 undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view

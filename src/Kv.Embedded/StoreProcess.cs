@@ -81,7 +81,7 @@ internal sealed class StoreProcess : IDisposable
         }
     }
 
-    /// <summary>Returns <c>ready</c>, or why the store is not, as its /readyz does. Callers share one question.</summary>
+    /// <summary>Returns <c>ready</c>, or why the store is not, like /readyz. Callers share one question.</summary>
     public Task<string> AskAsync()
     {
         lock (_lock)

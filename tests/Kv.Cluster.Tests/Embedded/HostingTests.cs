@@ -29,8 +29,9 @@ public sealed class HostingTests : IDisposable
     public async Task Development_NeedsNoSettings_AndItsStoreOutlastsTheHostedServices()
     {
         int store;
-        await using (var first = new Application(
-            _folder.Path, "Development", services: static all => all.AddHostedService<WritesFirstAndLast>()))
+        var first = new Application(
+            _folder.Path, "Development", services: static all => all.AddHostedService<WritesFirstAndLast>());
+        await using (first)
         {
             await first.StartAsync();
             await first.WaitReadyAsync();
@@ -38,6 +39,7 @@ public sealed class HostingTests : IDisposable
             Assert.Matches("Information Kv.Embedded.Store.server: kvserver .*: serving", first.Log);
         }
 
+        Assert.Contains("stopped: asked to stop", first.Log);
         Assert.False(Directory.Exists($"/proc/{store}"));
         await using var second = new Application(_folder.Path, "Development");
         Assert.Equal(

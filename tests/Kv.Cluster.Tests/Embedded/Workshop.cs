@@ -9,7 +9,7 @@ internal sealed class Workshop : IAsyncDisposable
     private static readonly string Feed = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-feed");
 
     // The tests that open a workshop are in one collection, so they run one at a time.
-    private static bool s_isPacked;
+    private static bool _isPacked;
 
     private readonly TemporaryFolder _folder = new();
     private readonly TypedShell _shell;
@@ -41,10 +41,10 @@ internal sealed class Workshop : IAsyncDisposable
               <fallbackPackageFolders><add key="machine" value="{cache}" /></fallbackPackageFolders>
             </configuration>
             """);
-        if (!s_isPacked)
+        if (!_isPacked)
         {
             await workshop.RunAsync($"'{Programs.RepositoryRoot}/eng/packages.sh' --built '{Feed}'");
-            s_isPacked = true;
+            _isPacked = true;
         }
 
         return workshop;

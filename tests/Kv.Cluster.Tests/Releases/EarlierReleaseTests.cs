@@ -1,6 +1,8 @@
 using System.Text;
+using Google.Protobuf;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Client.Core;
 using Kv.Ctl.Playground;
 using Kv.Protocol.V1;
 
@@ -85,6 +87,37 @@ public sealed class EarlierReleaseTests
         }
     }
 
+    [Theory]
+    [InlineData("0.2.0")]
+    [InlineData("0.3.0")]
+    public async Task OldKvctl_WaitsForARangeIntent_AndResolvesAnAbandonedOne(string version)
+    {
+        string kvctl = Release.Program(version, "kvctl");
+        await using TestCluster cluster = await TestCluster.StartAsync(regions: 1);
+        await using KvClient client = await cluster.ConnectAsync();
+        ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1_000;
+        var id = new TransactionId { Session = ByteString.CopyFrom(new byte[16]), Sequence = 1, Stamp = now };
+        var range = new Mutation { Kind = MutationKind.CheckRange, Key = Text("b"), EndKey = Text("f") };
+        Assert.Equal(WriteOutcome.Applied, await StepAsync(StepKind.Hold, sequence: 2, range));
+
+        (await KvctlProcess.RunAsync(kvctl, cluster.Seeds, [], ["put", "c", "1", "--timeout", "2m"])).Succeeded();
+
+        Assert.Equal(WriteOutcome.TransactionAborted, await StepAsync(StepKind.Decide, id.Sequence));
+        Assert.Equal("1", await client.GetTextAsync("c", Token));
+
+        static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+        async Task<WriteOutcome> StepAsync(StepKind kind, ulong sequence, params Mutation[] mutations)
+        {
+            var step = new TransactionStep { Kind = kind, Key = Text("z"), PatienceMs = 2_000 };
+            step.Mutations.Add(mutations);
+            step.Identity = new WriteIdentity { Session = id.Session, Sequence = sequence, Stamp = now };
+            var relay = new RelayOperation(new Request { Step = step }, id);
+            await client.RunAsync(relay, Token);
+            return relay.Response!.Write.Outcome;
+        }
+    }
+
     private static async Task<string[]> RowsAsync(KvClient client)
     {
         var rows = new List<string>();
@@ -112,9 +145,16 @@ public sealed class EarlierReleaseTests
         }
 
         Assert.Equal(["count", "pear", "zest"], keys);
+        if (hasViews)
+        {
+            Exception tooOld = await Assert.ThrowsAsync<KvInvalidRequestException>(() =>
+                client.TransactAsync(async tx => tx.PutJson("rows", (await tx.ScanAsync(KvRange.All)).Count), Token));
+            Assert.Contains("a scan needs protocol 8: upgrade every store", tooOld.Message, StringComparison.Ordinal);
+        }
+
         await using var admin = new KvAdmin(seeds, TimeSpan.FromSeconds(20));
         await admin.SplitRegionAsync(
-            new SplitRegionRequest { SplitKeys = { Google.Protobuf.ByteString.CopyFromUtf8("p") } }, Token);
+            new SplitRegionRequest { SplitKeys = { ByteString.CopyFromUtf8("p") } }, Token);
         Assert.Equal(4, (await admin.RegionsAsync(Token)).Count);
         string status = (await KvctlProcess.RunAsync(seeds, "cluster", "status")).Succeeded().Output;
         Assert.Contains("up", status, StringComparison.Ordinal);

@@ -39,6 +39,35 @@ public sealed class ContentionTests(ITestOutputHelper output)
         Assert.Empty(missed);
     }
 
+    /// <summary>A scanner counts the rows and writes the count; an inserter puts or deletes a row.</summary>
+    [Theory]
+    [InlineData(1, 64)]
+    [InlineData(64, 1)]
+    public async Task ScannersAndInserters_AllGetTheirTurn(int scanners, int inserters)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using KvClient client = await cluster.ConnectAsync(TimeSpan.FromSeconds(10));
+        var time = TimeSpan.FromSeconds(TestVariables.Number("KV_TEST_CONTENTION", 10));
+        var range = new KvRange((byte[])[0x30], (byte[])[0x50]);
+
+        double[][] took = await Task.WhenAll(
+            TimeAsync(scanners, time, (caller, _) => client.TransactAsync(
+                async tx => tx.PutJson((byte[])[0xF0, (byte)caller], (await tx.ScanAsync(range)).Count), Token)),
+            TimeAsync(inserters, time, async (caller, round) =>
+            {
+                byte[] key = [(byte)(0x30 + ((caller + (round / 2)) % 32)), (byte)caller];
+                await (round % 2 == 0 ? client.PutAsync(key, key, Token) : client.DeleteAsync(key, Token));
+            }));
+
+        foreach ((string name, double[] ms) in ((string[])[$"{scanners} scanners", $"{inserters} inserters"]).Zip(took))
+        {
+            double rate = ms.Length / time.TotalSeconds;
+            output.WriteLine($"{name}: {rate:0}/s, median {ms[ms.Length / 2]:0.0} ms, slowest {ms[^1]:0} ms");
+        }
+
+        Assert.All(took, static ms => Assert.InRange(ms[^1], 0, 2_000));
+    }
+
     [Fact]
     public async Task Election_WithoutAQuorumForAMinute_GoesOnWithOneLeader()
     {
@@ -98,6 +127,22 @@ public sealed class ContentionTests(ITestOutputHelper output)
             }
         }));
         return ([.. commits.Order()], [.. gets.Order()]);
+    }
+
+    /// <summary>The sorted milliseconds of all calls. Each gets its caller's number and its own.</summary>
+    private static async Task<double[]> TimeAsync(int callers, TimeSpan time, Func<int, int, Task> call)
+    {
+        var watch = Stopwatch.StartNew();
+        ConcurrentBag<double> took = [];
+        await Task.WhenAll(Enumerable.Range(0, callers).Select(async caller =>
+        {
+            for (int round = 0; watch.Elapsed is var start && start < time; round++)
+            {
+                await call(caller, round);
+                took.Add((watch.Elapsed - start).TotalMilliseconds);
+            }
+        }));
+        return [.. took.Order()];
     }
 
     private static async Task MoveAsync(KvTransaction tx, byte[] from, byte[] to, bool reads)

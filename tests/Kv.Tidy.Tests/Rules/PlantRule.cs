@@ -74,7 +74,7 @@ public static partial class PlantRule
         return git.ExitCode == 0 ? null : $"{patch}: {error.Trim()}";
     }
 
-    [GeneratedRegex(@"^[A-Z][A-Z0-9_]* \| (sim|raft|[A-Z]\w*\.\w+Tests|Kv\.\w+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
+    [GeneratedRegex(@"^[A-Z][A-Z0-9_]* \| (sim|raft|[A-Z]\w*\.\w+Tests|Kv\.[\w.]+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
     private static partial Regex Row();
 
     [GeneratedRegex(@"^\s*#\s*(if|elif)\b.*\bPLANT_")]
