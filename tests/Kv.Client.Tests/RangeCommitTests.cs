@@ -89,6 +89,19 @@ public sealed class RangeCommitTests
     }
 
     [Fact]
+    public void LateResponse_ToACutCallOfAnEarlierAttempt_IsIgnored()
+    {
+        CommitOperation commit = _rig.Submit(new CommitOperation([Range("b", "t"), Put("p")]));
+        (Request left, Request right) = (_rig.Expect(storeId: 1), _rig.Expect(storeId: 2));
+        _rig.ReplyError(1, left, new RegionError { KeyHeld = new KeyHeld { Key = Text("b") } });
+
+        _rig.ReplyError(2, right, new RegionError { EpochNotMatch = new EpochNotMatch() });
+
+        Assert.False(commit.IsCompleted);
+        Assert.Equal("CheckRange b..m", TextOf(NextAfterSettling()));
+    }
+
+    [Fact]
     public void OpenBounds_AreClosed_SoThatNoStoreTakesThemForItsRegion()
     {
         _rig.Submit(new CommitOperation([Range("", "")]));

@@ -2,6 +2,7 @@
 // and the identity of a write. Invariant: once an attempt may have been executed it stays so, and the identity never
 // changes again.
 using System.Diagnostics;
+using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol.V1;
 
@@ -36,6 +37,11 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     /// <summary>First mutation of a write's slice, key of a multi-get's, or number of a deleted range.</summary>
     public int First { get; init; }
+
+    /// <summary>
+    /// What a commit routes it by. A late response routes a call of an earlier attempt, whose slice is gone.
+    /// </summary>
+    public ByteString Key { get; init; } = ByteString.Empty;
 
     /// <summary>Mutations or keys in the slice.</summary>
     public int MutationCount { get; set; }

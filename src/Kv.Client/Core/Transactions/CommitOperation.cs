@@ -101,9 +101,9 @@ public sealed class CommitOperation : RegionOperation
         pump.DispatchSoon(NewStart(pump));
     }
 
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(KeyOf(call).Span);
+    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(call.Key.Span);
 
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => KeyOf(call).Memory;
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {
@@ -112,7 +112,7 @@ public sealed class CommitOperation : RegionOperation
             _start.Settle(BatchPartOutcome.Applied, revision: 0, error: null);
             Prepare(pump, region);
         }
-        else if (call == _ask || _mutations.Fits(call, region))
+        else if (_mutations.Fits(call, region))
         {
             return;
         }
@@ -146,7 +146,7 @@ public sealed class CommitOperation : RegionOperation
             {
                 Kind = StepKind.Ask,
                 Transaction = _transaction,
-                Key = KeyOf(_decide!),
+                Key = _decide!.Key,
             };
             return;
         }
@@ -172,7 +172,7 @@ public sealed class CommitOperation : RegionOperation
         {
             step.Kind = StepKind.Hold;
             step.Transaction = _transaction;
-            step.Key = KeyOf(_decide!);
+            step.Key = _decide!.Key;
             step.PatienceMs = (uint)_patienceMs;
         }
 
@@ -346,8 +346,7 @@ public sealed class CommitOperation : RegionOperation
         call?.Detach();
     }
 
-    /// <summary>Holds that are sent side by side, or beside a reservation, could wait in a cycle; so could a rescan.
-    /// </summary>
+    /// <summary>A rescan could wait in a cycle, as could holds sent side by side or beside a reservation.</summary>
     private bool MayWait(RegionCall call) => !Turn.Yields && _rescan?.Owns(call) != true
         && (call == _decide || IsInOrder || (_holds.Count == 1 && Turn.Reservation == 0));
 
@@ -357,7 +356,7 @@ public sealed class CommitOperation : RegionOperation
         : error;
 
     /// <summary>An attempt begins where the last key lies: that region decides.</summary>
-    private RegionCall NewStart(ClientPump pump) => _start = new RegionCall(pump, this, costBytes: 0);
+    private RegionCall NewStart(ClientPump pump) => _start = new RegionCall(pump, this, costBytes: 0) { Key = LastKey };
 
     private void Prepare(ClientPump pump, CachedRegion last)
     {
@@ -386,8 +385,14 @@ public sealed class CommitOperation : RegionOperation
         pump.DispatchSoon(first == 0 ? _decide : NewHold(pump, 0, first));
     }
 
+    /// <summary>The primary key is the first of the Decide, or without any the last of the transaction.</summary>
     private RegionCall NewCall(ClientPump pump, int first, int count) =>
-        new(pump, this, _mutations.CostOf(first, count)) { First = first, MutationCount = count };
+        new(pump, this, _mutations.CostOf(first, count))
+        {
+            Key = count == 0 ? LastKey : _mutations[first].Key,
+            First = first,
+            MutationCount = count,
+        };
 
     private RegionCall NewHold(ClientPump pump, int first, int count)
     {
@@ -456,11 +461,7 @@ public sealed class CommitOperation : RegionOperation
             return;
         }
 
-        _ask = new RegionCall(pump, this, costBytes: 0)
-        {
-            First = _decide.First,
-            MutationCount = Math.Min(_decide.MutationCount, 1),
-        };
+        _ask = new RegionCall(pump, this, costBytes: 0) { Key = _decide.Key };
         pump.DispatchSoon(_ask);
     }
 
@@ -508,7 +509,7 @@ public sealed class CommitOperation : RegionOperation
     {
         if (_decide is { AttemptCount: > 0 } && _holds.Count > 0)
         {
-            var held = new KeyHeld { Key = _mutations[0].Key, Transaction = _transaction, Anchor = KeyOf(_decide) };
+            var held = new KeyHeld { Key = _mutations[0].Key, Transaction = _transaction, Anchor = _decide.Key };
             pump.Abandoned.End(held, _mutations.SpansOf(_holds));
         }
         else
@@ -523,18 +524,13 @@ public sealed class CommitOperation : RegionOperation
         if (sent.Length > 0)
         {
             pump.Start(new SettleOperation(
-                pump, _transaction!, KeyOf(_decide!), committed,
+                pump, _transaction!, _decide!.Key, committed,
                 [.. sent.Select(hold => (_mutations.SpanOf(hold), (RegionCall?)hold))])
             {
                 Span = Span,
             });
         }
     }
-
-    /// <summary>The primary key is the first of the Decide, or without any the last of the transaction.</summary>
-    private ByteString KeyOf(RegionCall call) => _rescan?.Owns(call) == true ? _rescan.KeyOf(call)
-        : call.MutationCount == 0 ? LastKey
-        : _mutations[call.First].Key;
 
     private string Describe() => $"transaction of {_mutations.GivenCount} reads and writes";
 }

@@ -25,15 +25,17 @@ internal sealed class RangeRescan(ClientPump pump, RegionOperation commit, Check
     /// <summary>Reads a range, or a part of one, beside the others.</summary>
     public void Read(KeyInterval range)
     {
-        var call = new RegionCall(pump, commit, range.Start.Length + range.End.Length) { First = _pages.Count };
+        var call = new RegionCall(pump, commit, range.Start.Length + range.End.Length)
+        {
+            Key = range.Start,
+            First = _pages.Count,
+        };
         _pages.Add((call, range));
         _unanswered++;
         pump.DispatchSoon(call);
     }
 
     public bool Owns(RegionCall call) => call.First < _pages.Count && _pages[call.First].Call == call;
-
-    public ByteString KeyOf(RegionCall call) => _pages[call.First].Range.Start;
 
     /// <summary>One row more than expected shows a difference, so the page is no larger than that.</summary>
     public ScanRequest RequestOf(RegionCall call, TransactionId transaction)
