@@ -73,7 +73,9 @@ internal sealed class GrpcAdmission
         }
 
         await (error is null ? next(http) : RejectAsync(http, route, error));
-        if (call.HasLargeResponse && !route.Method.IsServerStreaming)
+
+        // A failed call has its status in the headers, which have to end the stream: a flush would send them early.
+        if (call.HasLargeResponse && !route.Method.IsServerStreaming && http.Response.Headers.GrpcStatus.Count == 0)
         {
             await FlushAsync(call);
         }
