@@ -10,8 +10,8 @@ public static class KvTuple
 {
     /// <summary>Encodes values as a key.</summary>
     /// <param name="values">
-    /// Each is null, a byte array or <see cref="ReadOnlyMemory{T}"/> of bytes, a string, an integer of up to 64 bits, a
-    /// double, a boolean or a <see cref="Guid"/>. A null array stands for one null.
+    /// Each is null, bytes as for a <see cref="KvBytes"/>, a string, an integer of up to 64 bits, a double, a boolean
+    /// or a <see cref="Guid"/>. A null array stands for one null.
     /// </param>
     /// <returns>The key.</returns>
     /// <exception cref="ArgumentException">A value has another type.</exception>

@@ -102,6 +102,16 @@ public sealed class RangeCommitTests
     }
 
     [Fact]
+    public void Ranges_AreCountedAfterTheyAreJoined()
+    {
+        _rig.Submit(new CommitOperation([.. Enumerable.Repeat(Range("b", "f"), 101)]));
+        Mutation[] apart = [.. Enumerable.Range(100, 101).Select(static i => Range($"{i}a", $"{i}b"))];
+
+        Assert.Equal("CheckRange b..f", TextOf(_rig.Expect(storeId: 1)));
+        Assert.Contains("100 ranges", _rig.Submit(new CommitOperation(apart)).Error?.Message);
+    }
+
+    [Fact]
     public void OpenBounds_AreClosed_SoThatNoStoreTakesThemForItsRegion()
     {
         _rig.Submit(new CommitOperation([Range("", "")]));

@@ -16,6 +16,8 @@ public sealed class TupleTests
     {
         Assert.Equal(KvTuple.Pack(7L, 7L, 7L, -7L), KvTuple.Pack((byte)7, 7u, 7UL, (short)-7));
         Assert.Equal([0], KvTuple.Pack(null));
+        Assert.Equal([1, 7, 0, 1, 7, 0], KvTuple.Pack(new Memory<byte>([7]), (KvBytes)new byte[] { 7 }));
+        Assert.Equal("21fff8000000000000", Convert.ToHexStringLower(KvTuple.Pack(double.NaN)));
         Assert.Contains("value 1 of the tuple is a Single", Assert.Throws<ArgumentException>(
             () => KvTuple.Pack("a", 1.5f)).Message);
     }

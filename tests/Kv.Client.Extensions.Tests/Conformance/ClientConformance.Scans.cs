@@ -195,7 +195,7 @@ public abstract partial class ClientConformance
         await ScanAndPutAsync([new("t000", "t999")]);
         Exception error = await Assert.ThrowsAsync<KvInvalidRequestException>(() => ScanAndPutAsync([new("t", "u")]));
 
-        Assert.Contains("1001 keys, the limit is 1000; scanned rows with a TTL count", error.Message);
+        Assert.Contains("1001 keys, the limit is 1000; rows of ranges count if they have a TTL", error.Message);
     }
 
     private static string KeysOf(IEnumerable<KeyValueEntry> rows) => string.Join(' ', rows.Select(row => row.KeyText));

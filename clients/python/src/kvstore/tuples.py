@@ -4,6 +4,7 @@ Keys sort by their first value, then by the second, and so on. Values of differe
 bytes, str, int, float, bool, UUID.
 """
 
+import math
 import struct
 from uuid import UUID
 
@@ -11,7 +12,7 @@ from ._values import KeyRange
 
 __all__ = ["Value", "pack", "range_of", "unpack"]
 
-Value = None | bytes | str | int | float | bool | UUID
+Value = None | bytes | bytearray | str | int | float | bool | UUID
 
 _NONE, _BYTES, _TEXT, _ZERO, _DOUBLE, _FALSE, _TRUE, _UUID = 0x00, 0x01, 0x02, 0x14, 0x21, 0x26, 0x27, 0x30
 _SIGN_BIT = 1 << 63
@@ -48,15 +49,15 @@ def _encode(value: Value) -> bytes:
             return bytes([_NONE])
         case bool():
             return bytes([_TRUE if value else _FALSE])
-        case bytes():
-            return _escape(_BYTES, value)
+        case bytes() | bytearray():
+            return _escape(_BYTES, bytes(value))
         case str():
             return _escape(_TEXT, value.encode())
         case int():
             return _encode_integer(value)
         case float():
             # Negative numbers sort in the reverse order of their bits, and before the others.
-            bits = int.from_bytes(struct.pack(">d", value), "big")
+            bits = int.from_bytes(struct.pack(">d", math.nan if math.isnan(value) else value), "big")
             return bytes([_DOUBLE]) + (bits ^ (_SIGN_BIT if bits < _SIGN_BIT else _ALL_BITS)).to_bytes(8, "big")
         case UUID():
             return bytes([_UUID]) + value.bytes

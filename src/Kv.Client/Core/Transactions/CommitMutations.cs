@@ -12,6 +12,9 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 {
     private const int MutationOverheadBytes = 16;
 
+    /// <summary>Joining more ranges than this would take too long.</summary>
+    private const int UnjoinedRangesMax = 10 * Limits.TransactionRangesMax;
+
     private readonly Mutation[] _given = [.. Sorted(given)];
 
     // With ranges: the mutations of an attempt, and behind them the rests of the calls that were cut.
@@ -60,9 +63,9 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
             return CheckSize();
         }
 
-        if (ScanLimits.Check(_given.Count(static one => one.Kind == MutationKind.CheckRange), 0, 0) is { } many)
+        if (_given.Count(static one => one.Kind == MutationKind.CheckRange) is var count and > UnjoinedRangesMax)
         {
-            return many;
+            return ScanLimits.Check(count, rowCount: 0, bytes: 0);
         }
 
         Ranges = new CheckedRanges(_given, expiring);
@@ -86,7 +89,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
             }
         }
 
-        string note = Ranges is null ? "" : "; scanned rows with a TTL count as keys";
+        string note = Ranges is null ? "" : "; rows of ranges count if they have a TTL or a check by value";
         string? exceeded = keys > CommitOperation.KeysMax ? $"{keys} keys, the limit is {CommitOperation.KeysMax}"
             : bytes > CommitOperation.BytesMax ? $"{bytes} key and value bytes, the limit is {CommitOperation.BytesMax}"
             : null;

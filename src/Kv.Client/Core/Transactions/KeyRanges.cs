@@ -12,6 +12,9 @@ internal sealed class KeyRanges
     private static readonly ByteString AfterLastKey =
         ByteString.CopyFrom([.. Enumerable.Repeat((byte)0xFF, Limits.KeyBytesCeiling + 1)]);
 
+    private static readonly Comparer<KeyInterval> ByStart =
+        Comparer<KeyInterval>.Create(static (one, other) => one.Start.Span.SequenceCompareTo(other.Start.Span));
+
     private readonly List<KeyInterval> _ranges = [];
 
     public IReadOnlyList<KeyInterval> All => _ranges;
@@ -26,7 +29,11 @@ internal sealed class KeyRanges
         return new KeyInterval(first, end.IsEmpty ? AfterLastKey : ByteString.CopyFrom(end));
     }
 
-    public bool Contains(ByteString key) => _ranges.Exists(range => range.Contains(key));
+    public bool Contains(ByteString key)
+    {
+        int place = _ranges.BinarySearch(new KeyInterval(key, key), ByStart);
+        return place >= 0 || (~place > 0 && _ranges[~place - 1].Contains(key));
+    }
 
     /// <summary>How many ranges there would be with this one.</summary>
     public int CountWith(KeyInterval added) => _ranges.Count(range => !Meet(range, added)) + 1;

@@ -5,6 +5,9 @@ namespace Kv.Client.Core;
 
 internal static class TupleWriter
 {
+    /// <summary>.NET's own NaN is negative, unlike that of Python and JavaScript.</summary>
+    private const ulong NotANumber = 0x7FF8_0000_0000_0000;
+
     public static byte[] Write(object?[] values)
     {
         var key = new List<byte>();
@@ -24,16 +27,16 @@ internal static class TupleWriter
 
     private static bool TryWrite(List<byte> key, object? value)
     {
+        if (BytesOf(value) is { } bytes)
+        {
+            WriteEscaped(key, TupleCode.Bytes, bytes.Span);
+            return true;
+        }
+
         switch (value)
         {
             case null:
                 key.Add(TupleCode.Null);
-                return true;
-            case byte[] bytes:
-                WriteEscaped(key, TupleCode.Bytes, bytes);
-                return true;
-            case ReadOnlyMemory<byte> memory:
-                WriteEscaped(key, TupleCode.Bytes, memory.Span);
                 return true;
             case string text:
                 WriteEscaped(key, TupleCode.Text, TextBytes.Of(text, "values"));
@@ -46,7 +49,7 @@ internal static class TupleWriter
                 return true;
             case double number:
                 // Negative numbers sort in the reverse order of their bits, and before the others.
-                ulong bits = BitConverter.DoubleToUInt64Bits(number);
+                ulong bits = double.IsNaN(number) ? NotANumber : BitConverter.DoubleToUInt64Bits(number);
                 WriteNumber(key, TupleCode.Double, bits < TupleCode.SignBit ? bits | TupleCode.SignBit : ~bits, 8);
                 return true;
             case bool flag:
@@ -60,6 +63,16 @@ internal static class TupleWriter
                 return false;
         }
     }
+
+    private static KvBytes? BytesOf(object? value) => value switch
+    {
+        KvBytes bytes => bytes,
+        byte[] array => new KvBytes(array),
+        ReadOnlyMemory<byte> memory => new KvBytes(memory),
+        Memory<byte> memory => new KvBytes(memory),
+        ArraySegment<byte> segment => new KvBytes(segment),
+        _ => default(KvBytes?),
+    };
 
     private static void WriteEscaped(List<byte> key, byte code, ReadOnlySpan<byte> bytes)
     {

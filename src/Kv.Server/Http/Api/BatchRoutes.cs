@@ -99,10 +99,14 @@ internal static class BatchRoutes
         static Mutation Check(Expectation expected) => new() { Kind = MutationKind.Check, Expected = expected };
     }
 
-    private static Mutation ToRangeCheck(JsonFields range) => new()
+    private static Mutation ToRangeCheck(JsonFields range)
     {
-        Kind = MutationKind.CheckRange,
-        Key = range.Bytes("key") ?? throw range.Error("key is missing; an empty one is the first key"),
-        EndKey = range.Bytes("end") ?? throw range.Error("end is missing; an empty one means to the last key"),
-    };
+        ByteString start = range.Bytes("key") ?? throw range.Error("key is missing; an empty one is the first key");
+        ByteString end = range.Bytes("end") ?? throw range.Error("end is missing; an empty one means to the last key");
+
+        // An encoded end is valid text too, and would silently check another range.
+        return range.Text("key_encoding") is null or "text" || range.Text("end_encoding") is not null || end.IsEmpty
+            ? new Mutation { Kind = MutationKind.CheckRange, Key = start, EndKey = end }
+            : throw range.Error("key is encoded, so end needs an end_encoding too");
+    }
 }
