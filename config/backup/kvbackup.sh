@@ -9,7 +9,7 @@
 # the last 4 hours stay, one for each hour of the last day, and one full backup for each of the last KEEP days. If
 # RESTIC_REPOSITORY is set, restic uploads each point with its base.
 #
-# The cluster records the time of each backup that was verified and uploaded, for its status and its alert.
+# The cluster records the time of each backup that was verified, after its upload if any, for status and alert.
 # METRIC is a file for node_exporter's textfile collector, such as /var/lib/prometheus/node-exporter/kv_backup.prom. It
 # gets the time at which that backup finished. KVBACKUP_OPTIONS has options for 'kvctl backup'.
 set -euo pipefail
@@ -42,6 +42,8 @@ uploads=false
 if $takes_points && [ -n "${RESTIC_REPOSITORY:-}" ]; then
   command -v restic >/dev/null || fail 1 "RESTIC_REPOSITORY is set, and there is no restic in $PATH"
   uploads=true
+elif [ -n "${RESTIC_REPOSITORY:-}" ]; then
+  echo "kvbackup.sh: warning: this backup is not uploaded; RESTIC_REPOSITORY needs --points" >&2
 fi
 
 hour=3600
@@ -140,13 +142,22 @@ thin_out_points() {
   done
 }
 
-# Each snapshot of restic holds a point and its base, so that it can be restored alone.
+# Each snapshot of restic holds a point and its base, so that it can be restored alone. Its tags name the cluster, whose
+# snapshots are thinned out apart from those of a predecessor.
 upload() {
   local -a prune=()
+  local keys cluster
   [ "$#" -eq 2 ] || prune=(--prune)
+  read -r keys cluster < <(kvctl backup list "$backups" -o plain |
+    awk -F '\t' -v name="$1" '$1 == name { print $4, $7 }')
+  if [ "$keys" = 0 ]; then
+    # A new cluster that waits for its restore must not become the latest snapshot.
+    echo "kvbackup.sh: the cluster has no keys, so nothing is uploaded"
+    return
+  fi
   # A run that was killed leaves a lock, which restic removes only when its owner is gone.
   restic unlock --quiet
-  (cd "$backups" && restic backup --quiet --tag kvstore -- "$@")
+  (cd "$backups" && restic backup --quiet --tag kvstore --tag "$cluster" -- "$@")
   restic forget --quiet --tag kvstore --group-by tags --keep-within 4h --keep-hourly 24 --keep-daily "$keep" "${prune[@]}"
 }
 
@@ -200,6 +211,7 @@ else
 fi
 
 if [ -n "$metric" ]; then
+  [ -d "$(dirname "$metric")" ] || fail 1 "the backup is good, but the directory of the metric $metric does not exist"
   printf 'kv_backup_finished_seconds %s\n' "$(date +%s)" >"$metric.next"
   mv "$metric.next" "$metric"
 fi

@@ -12,12 +12,14 @@ internal sealed class ClusterHealth
     private readonly ClusterSurvey _survey;
     private readonly HashSet<ulong> _usable;
 
-    public ClusterHealth(ClusterSurvey survey)
+    /// <param name="survey">What the stores have said.</param>
+    /// <param name="others">What the caller has found besides.</param>
+    public ClusterHealth(ClusterSurvey survey, params Finding[] others)
     {
         _survey = survey;
         var stores = new StoreFindings(survey);
         _usable = [.. stores.Running.Where(id => !stores.IsIsolated(id))];
-        IEnumerable<Finding> all = [.. stores.All(), .. OfCorruption(), .. OfRegions()];
+        IEnumerable<Finding> all = [.. stores.All(), .. OfCorruption(), .. OfRegions(), .. others];
         Findings = [.. all.OrderBy(static finding => finding.Severity)];
     }
 

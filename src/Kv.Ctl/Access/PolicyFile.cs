@@ -37,6 +37,12 @@ internal static partial class PolicyFile
             text = TextFile.ReadAll(path, BytesMax);
             var root = JsonElement.Parse(text, Lenient);
             isManifest = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("kvstore_backup", out _);
+            if (isManifest)
+            {
+                // It compares the checksum: a corrupt byte must not grant a right.
+                Backup.ManifestJson.Read(text);
+            }
+
             if (isManifest && !root.TryGetProperty("access", out root))
             {
                 throw new FormatException("the backup holds no users");
@@ -56,7 +62,8 @@ internal static partial class PolicyFile
             string line = isManifest || e.LineNumber is null ? "" : $"line {e.LineNumber + 1}: ";
             throw CtlException.Usage($"{path} is no policy file: {line}{CauseOf(e)}");
         }
-        catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException)
+        catch (Exception e) when (e is FormatException or InvalidDataException or InvalidOperationException
+            or NotSupportedException)
         {
             throw CtlException.Usage($"{path} is no policy file: {Line()}{e.Message}");
         }

@@ -36,8 +36,10 @@ internal static class BackupCatalog
     /// <param name="files">The file system.</param>
     /// <param name="parent">The directory with the backups.</param>
     /// <param name="time">The latest moment that is wanted.</param>
+    /// <param name="clusterId">If this cluster has points, only they count; 0 = no cluster is preferred.</param>
     /// <param name="warn">Receives each directory that may be a better choice, but cannot be read.</param>
-    public static string Choose(IFileSystem files, string parent, DateTimeOffset time, Action<string> warn)
+    public static string Choose(
+        IFileSystem files, string parent, DateTimeOffset time, ulong clusterId, Action<string> warn)
     {
         IReadOnlyList<CatalogEntry> entries = Read(files, parent);
         foreach (CatalogEntry entry in entries.Where(static entry => entry.Manifest is null))
@@ -55,6 +57,7 @@ internal static class BackupCatalog
                 $"{parent} holds no restore point; --at needs the directory whose subdirectories are the backups");
         }
 
+        points = Array.FindAll(points, point => point.Manifest!.ClusterId == clusterId) is [_, ..] own ? own : points;
         if (points.DistinctBy(static point => point.Manifest!.ClusterId).Count() > 1)
         {
             throw CtlException.Failure(

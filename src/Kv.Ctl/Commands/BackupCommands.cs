@@ -99,16 +99,25 @@ internal static class BackupCommands
         }
     }
 
+    /// <summary>Any user can find that out, unlike the cluster's status.</summary>
+    public static async Task<ulong> ClusterIdAsync(IKvData data, CancellationToken cancellationToken)
+    {
+        var lookup = new Client.Core.RoutesOperation { StoresOnly = true };
+        await KvClient.Inside(data.Client)!.RunAsync(lookup, cancellationToken);
+        return lookup.Routes!.ClusterId;
+    }
+
     /// <summary>Saves the keys of a range as a backup of their own, and verifies it.</summary>
     public static async Task<BackupManifest> SaveRangeAsync(
         CommandContext context, IKvData data, string folder, KvRange range, CancellationToken cancellationToken)
     {
         bool isClosed = await IsClosedAsync(context, cancellationToken);
+        ulong clusterId = await ClusterIdAsync(data, cancellationToken);
         BackupManifest manifest = await CopyAsync(
             context,
             data,
             new BackupOptions { Folder = folder, Concurrency = ConcurrencyPreset },
-            ClusterDescription.Empty() with { Range = range, IsClosed = isClosed },
+            ClusterDescription.Empty() with { ClusterId = clusterId, Range = range, IsClosed = isClosed },
             new TransferCounters(),
             cancellationToken);
         CheckupResult saved = await RequireWholeAsync(

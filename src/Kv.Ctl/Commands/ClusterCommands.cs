@@ -152,7 +152,7 @@ internal static class ClusterCommands
         survey.Answers.Count == 0 ? null : new ClusterHealth(survey).Verdict;
 
     /// <summary>Null = nobody can tell now, and the status must not wait for it.</summary>
-    private static async Task<bool?> IsHalfRestoredAsync(CommandContext context, CancellationToken cancellationToken)
+    public static async Task<bool?> IsHalfRestoredAsync(CommandContext context, CancellationToken cancellationToken)
     {
         try
         {

@@ -54,6 +54,13 @@ internal static class DeleteRangeCommand
                 throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
             }
 
+            string? folder = context.Parsed.GetValue(save);
+            if (folder is not null)
+            {
+                // It rejects a directory that is in use, which a dry run has to report too.
+                Backup.BackupFolder.FindUnfinished(folder);
+            }
+
             await using IKvData data = await context.OpenDataAsync(cancellationToken);
             if (context.Parsed.GetValue(dryRun))
             {
@@ -61,7 +68,6 @@ internal static class DeleteRangeCommand
                 return ExitCode.Success;
             }
 
-            string? folder = context.Parsed.GetValue(save);
             Report saved = folder is null || wanted.IsEmpty
                 ? new Report()
                 : await SaveAsync(context, data, wanted, folder, cancellationToken);
@@ -77,13 +83,14 @@ internal static class DeleteRangeCommand
     {
         Backup.BackupManifest saved = await BackupCommands.SaveRangeAsync(
             context, data, folder, new KvRange(range.Start, range.End), cancellationToken);
+        string[] undo = ["kvctl", "restore", Path.GetFullPath(folder), "--missing", .. context.Connection.GivenOptions];
         return new Report()
             .Fact("saved keys", "saved_keys", Cell.Of((ulong)saved.RowCount))
-            .Fact("undo with", "undo", Cell.Of($"kvctl restore {ShellWord(Path.GetFullPath(folder))} --missing"));
+            .Fact("undo with", "undo", Cell.Of(string.Join(' ', undo.Select(ShellWord))));
     }
 
     private static string ShellWord(string path) =>
-        path.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-')
+        path.All(static letter => char.IsAsciiLetterOrDigit(letter) || "/._-:,".Contains(letter))
             ? path
             : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 

@@ -94,6 +94,14 @@ internal sealed class GlobalOptions
             IsTimeoutGiven: parsed.GetResult(_timeout) is { Implicit: false },
             isTls ? tls : null)
         {
+            GivenOptions =
+            [
+                .. from option in (Option[])[_seeds, _ca, _certificate, _key, _tokenFile]
+                   let given = parsed.GetResult(option)
+                   where given is { Implicit: false, Tokens.Count: > 0 }
+                   from word in (string[])[option.Name, given.Tokens[^1].Value]
+                   select word,
+            ],
             Token = parsed.GetValue(_tokenFile) is not { } path ? null
                 : () => (_token ??= ClientToken.Open(new KvClientOptions { TokenFile = path })!)(),
         };

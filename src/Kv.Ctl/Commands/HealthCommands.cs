@@ -11,17 +11,27 @@ internal static class HealthCommands
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
+    private static readonly Finding HalfRestored = new(
+        Severity.Warning, "half-restored", "a restore has not finished, so keys are missing",
+        "wait for 'kvctl restore', or repeat that command to resume it");
+
     public static Command BuildCheck(CommandRunner runner)
     {
         var command = new Command(
             "check", "Checks stores, links and quorums, and what one more failure would cost. Exit code 7: a fault.");
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            var health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
-            if (health.MayBeTransient)
+            ClusterSurvey survey = await SurveyAsync(context, cancellationToken);
+            if (new ClusterHealth(survey).MayBeTransient)
             {
                 await Task.Delay(PollInterval, cancellationToken);
-                health = new ClusterHealth(await SurveyAsync(context, cancellationToken));
+                survey = await SurveyAsync(context, cancellationToken);
+            }
+
+            var health = new ClusterHealth(survey);
+            if (health.IsHealthy && await ClusterCommands.IsHalfRestoredAsync(context, cancellationToken) == true)
+            {
+                health = new ClusterHealth(survey, HalfRestored);
             }
 
             context.Print(HealthReports.Check(health));

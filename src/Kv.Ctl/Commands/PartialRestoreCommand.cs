@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Partial;
 using Kv.Ctl.Data;
@@ -24,6 +25,12 @@ internal sealed class PartialRestoreCommand(
         // A truncated file would read as "delete the rest".
         await BackupCommands.RequireWholeAsync(context, backup, range.Source, cancellationToken);
         await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
+        ulong clusterId = await BackupCommands.ClusterIdAsync(data, cancellationToken);
+        if (backup.Manifest.ClusterId is var source and not 0 && source != clusterId)
+        {
+            context.Warn($"the backup is of cluster {new ClusterId(source)}, and this is {new ClusterId(clusterId)}");
+        }
+
         await using ProgressingView target = await ProgressingView.OpenAsync(
             data.Client, range.Target, isPerRegion: true, _counters, _clock, cancellationToken);
         var restore = new PartialRestore(range, target.View, options, _counters, _clock.GetUtcNow());

@@ -28,7 +28,7 @@ internal static class RestoreCommand
         CommandContext context, RestoreOptions options, CancellationToken cancellationToken)
     {
         ParseResult parsed = context.Parsed;
-        FinishedBackup backup = Open(context, parsed.GetRequiredValue(options.Folder), parsed.GetValue(options.At));
+        FinishedBackup backup = await OpenAsync(context, options, cancellationToken);
         if (backup.Manifest.Range is null && !options.IsPartial(parsed.CommandResult))
         {
             return await RestoreAllAsync(context, options, backup, cancellationToken);
@@ -44,16 +44,26 @@ internal static class RestoreCommand
             .RunAsync(parsed.GetValue(options.DryRun), parsed.GetValue(options.Yes), cancellationToken);
     }
 
-    private static FinishedBackup Open(CommandContext context, string folder, DateTimeOffset? at)
+    private static async Task<FinishedBackup> OpenAsync(
+        CommandContext context, RestoreOptions options, CancellationToken cancellationToken)
     {
         var files = new ReadOnlyFileSystem();
-        if (at is not { } time)
+        string folder = context.Parsed.GetRequiredValue(options.Folder);
+        if (context.Parsed.GetValue(options.At) is not { } time)
         {
             return FinishedBackup.Open(files, folder);
         }
 
-        var backup = FinishedBackup.Open(files, BackupCatalog.Choose(files, folder, time, context.Warn));
-        context.Environment.Error.WriteLine(
+        // The cluster of a full restore is new: its own points are not the ones that are wanted.
+        ulong own = 0;
+        if (options.IsPartial(context.Parsed.CommandResult))
+        {
+            await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
+            own = await BackupCommands.ClusterIdAsync(data, cancellationToken);
+        }
+
+        var backup = FinishedBackup.Open(files, BackupCatalog.Choose(files, folder, time, own, context.Warn));
+        await context.Environment.Error.WriteLineAsync(
             CtlFailures.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
         return backup;
     }
@@ -75,6 +85,11 @@ internal static class RestoreCommand
         var runner = new RestoreRunner(
             data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error);
         RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
+        if (backup.Manifest.RowCount == 0)
+        {
+            context.Warn($"{backup.Folder} holds no keys; 'kvctl backup list' shows the other backups");
+        }
+
         if (advance is null && unfinished is not { SequenceAdvance: > 0 } && checkup.SequenceCount > 0)
         {
             context.Warn(

@@ -13,6 +13,9 @@ internal sealed record ConnectionSettings(
     /// <summary>Gives the current token; null = there is none.</summary>
     public Func<string>? Token { get; init; }
 
+    /// <summary>The words of the command line that have named the cluster and the credentials.</summary>
+    public IReadOnlyList<string> GivenOptions { get; init; } = [];
+
     public KvClientOptions ToOptions()
     {
         // A bad token file has to fail here, and not inside a connection.

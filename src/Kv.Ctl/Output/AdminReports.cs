@@ -51,7 +51,7 @@ internal static partial class AdminReports
             .Fact("half restored", "half_restored", isHalfRestored is { } half ? Cell.Of(half) : Cell.None)
             .FactNotPlain(
                 "last verified backup", "last_backup_unix_ms",
-                answer.LastBackupUnixMs == 0 ? Cell.None : Cell.Time(answer.LastBackupUnixMs))
+                answer.LastBackupUnixMs == 0 ? Cell.None : BackupReports.PointOf(answer.LastBackupUnixMs))
             .Fact("answered by", "answered_by", Address(answer.AnsweredBy))
             .List(StoreRows(answer.Stores));
 

@@ -19,14 +19,19 @@ internal static class BackupReports
             .List(list);
     }
 
+    /// <summary>For people it is rounded up, so that it selects this point when it is given to --at.</summary>
+    public static Cell PointOf(ulong unixMs) => Cell.Time(unixMs) with { Table = Cell.Time(unixMs + 1_000).Table };
+
     public static Report List(IReadOnlyList<CatalogEntry> entries)
     {
+        bool isOneCluster =
+            entries.Select(static one => one.Manifest?.ClusterId).Where(id => id > 0).Distinct().Count() < 2;
         var list = new ReportList(
             "backups",
             [
                 new("directory", "folder", IsWhole: true), new("time", "unix_ms", IsWhole: true), new("kind", "kind"),
                 new("keys", "keys", IsNumber: true), new("on disk", "file_bytes", IsNumber: true),
-                new("base", "base"), new("cluster", "cluster_id", IsDetail: true), new("fault", "fault"),
+                new("base", "base"), new("cluster", "cluster_id", IsDetail: isOneCluster), new("fault", "fault"),
             ]);
         foreach ((string folder, BackupManifest? manifest, string? fault) in entries)
         {

@@ -117,6 +117,8 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
         (await Kvctl.RunAsync(cluster.Seeds, "backup", folder + "2")).FailedWith(1, "only a part", $"{other.Backup}");
         KvctlResult status = (await Kvctl.RunAsync(cluster.Seeds, "cluster", "status", "-o", "json")).Succeeded();
         Assert.Contains("\"half_restored\": true", status.Output, StringComparison.Ordinal);
+        await Wait.UntilAsync(async () => (await Kvctl.RunAsync(cluster.Seeds, "cluster", "check")).Output is var check
+            && check.Contains("a restore has not finished", StringComparison.Ordinal) ? null : check);
     }
 
     /// <summary>Doubles the key's TTL until the key is still alive when the backup begins. Returns that TTL.</summary>

@@ -169,9 +169,11 @@ public sealed class PartialRestoreTests
         JsonElement deleted = await lab.JsonAsync(delete);
 
         Assert.Equal("t/1=1 t/4=4", await lab.ScanAsync("t/"));
+        Assert.EndsWith($"--missing --seeds {lab.Cluster.Seeds[0]}", deleted.GetProperty("undo").GetString());
         await ScheduledBackupTests.BashAsync(lab.Cluster, lab[""], deleted.GetProperty("undo").GetString()!);
         Assert.Equal("t/1=1 t/2=2 t/3=3 t/4=4", await lab.ScanAsync("t/"));
         (await lab.RunAsync(delete)).FailedWith(1, "finished backup already");
+        (await lab.RunAsync([.. delete, "--dry-run"])).FailedWith(1, "finished backup already");
         await lab.PutAsync("t/25=new");
         await lab.JsonAsync("restore", lab["it's saved"], "--prefix", "t/", "--replace", "--yes");
         Assert.Equal("t/1=1 t/2=2 t/3=3 t/4=4", await lab.ScanAsync("t/"));

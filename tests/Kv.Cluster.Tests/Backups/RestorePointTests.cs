@@ -171,6 +171,8 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         await using BackupLab other = await BackupLab.StartAsync();
         await other.JsonAsync("backup", lab["b/u"]);
         (await lab.RunAsync("restore", lab["b"], "--at", "latest")).FailedWith(1, "several clusters");
+        Assert.Contains(lab["b/v"], (await lab.RunAsync("restore", lab["b"], "--at", "latest", "--missing")).Error);
+        Assert.Contains("the backup is of cluster", (await other.RunAsync("restore", lab["b/z"], "--missing")).Error);
 
         static string Now() => DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(2))
             .ToString("O", CultureInfo.InvariantCulture);

@@ -124,6 +124,7 @@ public sealed class ScheduledBackupTests
             chmod +x bin/restic
             export PATH=$PWD/bin:$PATH RESTIC_REPOSITORY=somewhere
             recorded() { kvctl cluster status -o json | grep -c '"last_backup_unix_ms": [0-9]' || true; }
+            kvctl put a 1 >/dev/null
             if kvbackup.sh --points b >/dev/null; then exit 1; fi
             recorded
             sleep 1
@@ -133,9 +134,14 @@ public sealed class ScheduledBackupTests
             kvbackup.sh --points b >/dev/null
             recorded
             tail -n 1 uploads | sed 's/.* -- //; s/[0-9]//g'
+            tail -n 1 uploads | grep -cE -- '--tag kvstore --tag [0-9a-f]{16} '
+            kvctl delete a >/dev/null
+            sleep 1
+            rm b/.next-point
+            kvbackup.sh --points b | grep -o 'nothing is uploaded'
             """);
 
-        Assert.Equal("0\n1\nkv-TZ-diff kv-TZ\n", said);
+        Assert.Equal("0\n1\nkv-TZ-diff kv-TZ\n1\nnothing is uploaded\n", said);
     }
 
     [Fact]

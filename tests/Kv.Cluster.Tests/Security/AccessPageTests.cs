@@ -63,6 +63,9 @@ public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
         await using TestCluster open = await TestCluster.StartAsync(stores: 1, regions: 1);
         (await Kvctl.RunAsync(open.Seeds, "restore", _folder["backup"])).FailedWith(1, "--allow-open");
         (await Kvctl.RunAsync(open.Seeds, "restore", _folder["backup"], "--allow-open")).Succeeded();
+        string manifest = File.ReadAllText(_folder["backup/manifest.json"]);
+        File.WriteAllText(_folder["changed"], manifest.Replace("ann", "bob"));
+        (await Kvctl.RunAsync(open.Seeds, "access", "apply", _folder["changed"])).FailedWith(2, "its checksum");
         (await Kvctl.RunAsync(open.Seeds, "access", "apply", _folder["backup/manifest.json"])).Succeeded();
         Assert.Contains("shop/", (await Kvctl.RunAsync(open.Seeds, "role", "list")).Output);
     }
