@@ -18,7 +18,7 @@ public sealed partial class SimCluster
         int clients = _clients.Count - (_options.ChangesPolicy ? 1 : 0);
         for (int i = 0; i < _options.FairLockCallers && clients > 0; i++)
         {
-            _fairLock ??= new SimFairLock(_clock, _events, _random.Fork(), AddProblem);
+            _fairLock ??= new SimFairLock(_clock, _options.ClockDrift, _events, _random.Fork(), AddProblem);
             _fairLock.AddCaller(_clients[i % clients].Pump);
         }
     }

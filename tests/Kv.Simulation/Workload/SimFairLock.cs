@@ -7,15 +7,16 @@ using Kv.Client.Core;
 
 namespace Kv.Simulation.Workload;
 
-internal sealed class SimFairLock(SimClock clock, EventQueue events, DeterministicRandom random, Action<string> problem)
+internal sealed class SimFairLock(
+    SimClock clock, double clockDrift, EventQueue events, DeterministicRandom random, Action<string> problem)
 {
     /// <summary>Its bytes lie between the keys that others use.</summary>
     public const string Name = "\u07fffair";
 
     private const int TtlMs = 4_000;
 
-    /// <summary>A store's clock may run fast.</summary>
-    private const int TrustedMs = TtlMs * 9 / 10;
+    /// <summary>A store's clock may run fast, by half in some worlds without leader leases.</summary>
+    private readonly double _trustedMs = TtlMs * Math.Min(0.9, 0.99 / (1 + clockDrift));
 
     private readonly SimTimers _timers = new(clock, events);
     private readonly List<Task> _callers = [];
@@ -96,14 +97,14 @@ internal sealed class SimFairLock(SimClock clock, EventQueue events, Determinist
             return;
         }
 
-        if (_last is not null && (_last.TimeLeft.TotalMilliseconds > TtlMs - TrustedMs || _last.Token >= held.Token))
+        if (_last is not null && (_last.TimeLeft.TotalMilliseconds > TtlMs - _trustedMs || _last.Token >= held.Token))
         {
             problem($"the fair lock went to {held.Token} while or before {_last.Token} held it");
         }
 
         foreach ((ByteString ticket, (Instant queuedAt, Instant renewedAt)) in _tickets)
         {
-            if (queuedAt < calledAt && events.Now.MsSince(renewedAt) < TrustedMs)
+            if (queuedAt < calledAt && events.Now.MsSince(renewedAt) < _trustedMs)
             {
                 problem($"holder {held.Token} of the fair lock has overtaken {ticket.ToStringUtf8()}");
             }
