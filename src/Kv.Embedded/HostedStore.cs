@@ -43,7 +43,10 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
         _caFile = plan.CaFile;
         if (plan.Store is null)
         {
-            log.LogInformation("{Self} is not among the members, so this instance is only a client", section["Self"]);
+            // An instance beyond the members has a plain name. With a port, it was probably meant to be one of them.
+            log.Log(
+                section["Self"]!.Contains(':') ? LogLevel.Warning : LogLevel.Information,
+                "{Self} is not among the members, so this instance is only a client", section["Self"]);
             return;
         }
 
@@ -54,6 +57,9 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
 
     /// <summary>Null = this instance runs no store process.</summary>
     public StoreSupervisor? Supervisor { get; }
+
+    /// <summary>Why the members are not one cluster; null = nothing says so. See <see cref="MemberWatch"/>.</summary>
+    public string? ClusterConflict { get; set; }
 
     public void Configure(KvClientOptions options)
     {
@@ -77,10 +83,10 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
             return HealthCheckResult.Healthy("this instance runs no store process");
         }
 
-        string? whyNot;
+        string? whyNot = ClusterConflict;
         try
         {
-            whyNot = await Supervisor.WhyNotReadyAsync(cancellationToken).WaitAsync(HealthPatience, cancellationToken)
+            whyNot ??= await Supervisor.WhyNotReadyAsync(cancellationToken).WaitAsync(HealthPatience, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (TimeoutException)

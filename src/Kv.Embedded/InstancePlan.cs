@@ -114,6 +114,13 @@ internal sealed record InstancePlan
                 $"{Section}:Members has {members.Length} entries; it needs an odd number of different ones");
         }
 
+        if (members.FirstOrDefault(member => members.Any(member.SharesAPortWith)) is { } crowded)
+        {
+            throw new InvalidOperationException(
+                $"{Section}:Members: {crowded.Client} is too close to another member; each takes "
+                    + $"{MemberAddress.PortCount} consecutive ports");
+        }
+
         MemberAddress self = Parse(text, "Self");
         bool hasPort = text.Contains(':') && !text.EndsWith(']');
         MemberAddress[] named =
@@ -165,6 +172,14 @@ internal sealed record InstancePlan
         string[] ports = ["client", "peer", "http"];
         for (int offset = 0; offset < ports.Length; offset++)
         {
+            if (settings.Find($"listen.{ports[offset]}") is { } given && MemberAddress.Parse(given)?.Port is { } port
+                && port != self.Port + offset)
+            {
+                throw new InvalidOperationException(
+                    $"{Section}:Listen:{ports[offset]} is {given}, but {Section}:Members puts that port at "
+                        + $"{self.At(self.Host, offset)}; change the port there");
+            }
+
             settings.Add($"listen.{ports[offset]}", self.At(self.ListenHost, offset));
             settings.Add($"advertise.{ports[offset]}", self.At(self.Host, offset));
         }

@@ -39,6 +39,7 @@ public static class KvStoreHostBuilderExtensions
         services.AddKvClient();
         services.AddOptions<KvClientOptions>()
             .PostConfigure<HostedStore>(static (options, store) => store.Configure(options));
+        services.AddHostedService<MemberWatch>();
         services.AddHealthChecks().Add(new HealthCheckRegistration(
             "kv-store", static all => all.GetRequiredService<HostedStore>(), failureStatus: null, tags: ["ready"]));
         return builder;

@@ -63,6 +63,9 @@ internal sealed record MemberAddress(string Host, int Port)
     public bool IsNamed(string host) =>
         Host == host || (IsName && Host.StartsWith(host + ".", StringComparison.Ordinal));
 
+    public bool SharesAPortWith(MemberAddress other) =>
+        this != other && Host == other.Host && Math.Abs(Port - other.Port) < PortCount;
+
     private static bool IsFree(int port)
     {
         try

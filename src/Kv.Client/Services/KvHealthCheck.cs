@@ -23,8 +23,7 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         patience.CancelAfter(Patience);
         try
         {
-            await client.ExistsAsync(Key, options: null, patience.Token).ConfigureAwait(false);
-            return OfBackgroundWork("a read succeeded");
+            return OfBackgroundWork(await ProbeAsync(patience.Token).ConfigureAwait(false));
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -33,7 +32,7 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         }
         catch (KvAccessDeniedException denial) when (!denial.IsUnauthenticated)
         {
-            return OfBackgroundWork("a store accepted the credentials, whose user may not read the key 'health'");
+            return OfBackgroundWork("a store accepted the credentials, whose user has no rights");
         }
         catch (KvException e)
         {
@@ -42,6 +41,21 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
 
         HealthCheckResult Failed(string why, Exception? error) =>
             new(context.Registration.FailureStatus, why, error);
+    }
+
+    /// <summary>Returns what has succeeded. A denial needs no quorum, but the placement leader does.</summary>
+    private async Task<string> ProbeAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.ExistsAsync(Key, options: null, cancellationToken).ConfigureAwait(false);
+            return "a read succeeded";
+        }
+        catch (KvAccessDeniedException denial) when (!denial.IsUnauthenticated)
+        {
+            await client.StoresAsync(cancellationToken).ConfigureAwait(false);
+            return "placement responded; the user may not read the key 'health'";
+        }
     }
 
     private HealthCheckResult OfBackgroundWork(string whyHealthy)

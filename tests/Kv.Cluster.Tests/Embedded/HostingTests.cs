@@ -55,6 +55,8 @@ public sealed class HostingTests : IDisposable
     [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a,b:x,c", "'b:x' is neither a host nor host:port")]
     [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a:1,a:11,a:21", "fits several members")]
     [InlineData("KvStore:Data=kv KvStore:Self=a.invalid KvStore:Members=a.invalid", "without TLS: set tls.certificate")]
+    [InlineData("KvStore:Data=kv KvStore:Self=a:1 KvStore:Members=a:1,a:3,a:21", "a:1 is too close to another member")]
+    [InlineData("MEMBER KvStore:Listen:Client=127.0.0.1:9", "KvStore:Listen:client is 127.0.0.1:9, but")]
     [InlineData("MEMBER KvStore:FinalizeVersion=yes", "KvStore:FinalizeVersion is 'yes'")]
     [InlineData("MEMBER KvStore:Memory:Bytes=1", ": KvStore:Memory:Bytes is not a setting")]
     [InlineData("MEMBER kvstore:memory:bytesmax=1", "memory:bytesmax cannot be 1")]
@@ -143,6 +145,28 @@ public sealed class HostingTests : IDisposable
         Assert.Contains("KV_MEMORY_BYTESMAX=512MiB", variables);
         Assert.Contains("KV_LABELS=zone=a,kvstore.upgrade-hold=embedded", variables);
         Assert.DoesNotContain("KV_TEST_OF_THE_APPLICATION=1", variables);
+    }
+
+    [Fact]
+    public async Task Members_ThatOnceRanAlone_AreNotReady()
+    {
+        int other = Enumerable.Range(0, 100).Select(static _ => MemberAddress.FindFree().Port)
+            .First(port => Math.Abs(port - _port) > 20);
+        int[] ports = [_port, other, _port + 10];
+        foreach (int port in ports[..2])
+        {
+            await using var alone = new Application(_folder.Path, "Production", Application.Member(port, port));
+            await alone.StartAsync();
+            await alone.WaitReadyAsync();
+        }
+
+        await using var first = new Application(_folder.Path, "Production", Application.Member(ports[0], ports));
+        await using var second = new Application(_folder.Path, "Production", Application.Member(ports[1], ports));
+        await Task.WhenAll(first.StartAsync(), second.StartAsync());
+
+        await Wait.UntilAsync(() => first.Log.Contains($":{ports[1]} belongs to another cluster"));
+        await Wait.UntilAsync(async () => (await first.StoreHealthAsync()).Description is var why
+            && why!.Contains("belongs to another cluster") ? null : why);
     }
 
     [Fact]
