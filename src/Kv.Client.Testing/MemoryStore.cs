@@ -197,7 +197,7 @@ internal sealed class MemoryStore
             return new Response { Error = error };
         }
 
-        if (WhyHeld(request, region) is { } held)
+        if (_holds.Any && WhyHeld(request, region) is { } held)
         {
             return new Response { Error = held };
         }

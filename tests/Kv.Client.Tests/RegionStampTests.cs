@@ -26,6 +26,17 @@ public sealed class RegionStampTests
     }
 
     [Fact]
+    public void Transaction_AfterAnotherRegionJumpedAhead_HasAStampNearItsRegionsTime()
+    {
+        Write("a", storeId: 1, Lagging);
+        Write("z", storeId: 2, Ahead);
+
+        _rig.Submit(new Core.CommitOperation([new Mutation { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }]));
+
+        Assert.InRange(_rig.Expect(storeId: 1).Step.Identity.Stamp, Lagging, Lagging + Hour);
+    }
+
+    [Fact]
     public void Write_AfterARejectedStamp_IsNotRejectedAgain()
     {
         Write("z", storeId: 2, Ahead);

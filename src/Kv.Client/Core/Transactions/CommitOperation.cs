@@ -375,6 +375,9 @@ public sealed class CommitOperation : RegionOperation
             Math.Clamp(PatienceRoundTrips * pump.FarthestMs, PatienceMs, PatienceMsMax) << Math.Min(_abortCount, 4),
             PatienceMsMax);
         _decide = NewCall(pump, first, count);
+
+        // Its region caps the stamp. Stamps far ahead would lift that region's floor above all that it accepts.
+        _decide.Region = last;
         WriteIdentity identity = _decide.Identify();
         _transaction = new TransactionId
         {
