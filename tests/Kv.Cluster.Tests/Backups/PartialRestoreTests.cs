@@ -166,7 +166,7 @@ public sealed class PartialRestoreTests
         await lab.PutAsync("t/1=1", "t/2=2", "t/3=3", "t/4=4");
         string[] delete = ["delete-range", "--start", "t/2", "--end", "t/4", "--yes", "--save", lab["it's saved"]];
 
-        JsonElement deleted = await lab.JsonAsync(delete);
+        JsonElement deleted = await lab.JsonAsync([.. delete, "--seeds", lab.Cluster.Seeds[0]]);
 
         Assert.Equal("t/1=1 t/4=4", await lab.ScanAsync("t/"));
         Assert.EndsWith($"--missing --seeds {lab.Cluster.Seeds[0]}", deleted.GetProperty("undo").GetString());
