@@ -148,6 +148,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Long]
     public async Task Members_ThatOnceRanAlone_AreNotReady()
     {
         int other = Enumerable.Range(0, 100).Select(static _ => MemberAddress.FindFree().Port)
@@ -195,6 +196,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Long]
     public async Task Start_WaitsForTheStoreThatStillHasItsDirectory()
     {
         KvEmbeddedStore old = await OpenAsync();

@@ -97,7 +97,7 @@ start_load() {
 }
 
 states_are_equal() {
-  get 0 state >state && cmp -s state <(get 1 state) && cmp -s state <(get 2 state)
+  get 0 state >state.json && cmp -s state.json <(get 1 state) && cmp -s state.json <(get 2 state)
 }
 
 # Prints how many deposits were acknowledged, and fails if one is lost.
@@ -111,7 +111,7 @@ check_load() {
     for n in 0 1 2; do responds "$n" "accounts/$account"; done
   done
   eventually states_are_equal
-  grep -oP 'w[\d-]+(?=":1[,}])' state | sort | comm -13 - acknowledged | diff /dev/null -
+  grep -oP 'w[\d-]+(?=":1[,}])' state.json | sort | comm -13 - acknowledged | diff /dev/null -
   wc -l <acknowledged
 }
 

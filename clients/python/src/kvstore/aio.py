@@ -12,7 +12,20 @@ from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import KEYS_PER_CALL, Scan
 from ._transaction import BaseTransaction, Conflicts
-from ._values import Batch, Data, Duration, Entry, KeyRange, check_of, put_of, to_bytes, to_entry, to_range, to_seconds, to_ttl_ms
+from ._values import (
+    Batch,
+    Data,
+    Duration,
+    Entry,
+    KeyRange,
+    check_of,
+    put_of,
+    to_bytes,
+    to_entry,
+    to_range,
+    to_seconds,
+    to_ttl_ms,
+)
 from ._watch import Watch
 
 __all__ = ["Batches", "Client", "Transaction"]
@@ -21,7 +34,7 @@ T = TypeVar("T")
 
 
 class Transaction(BaseTransaction):
-    """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` only buffer a write."""
+    """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` buffer a write."""
 
     async def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
