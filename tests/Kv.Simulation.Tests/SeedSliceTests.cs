@@ -8,19 +8,20 @@ namespace Kv.Simulation.Tests;
 [Collection(typeof(AllCores))]
 public sealed class SeedSliceTests(ITestOutputHelper output)
 {
-    private const int SliceSeeds = 150;
+    private const int SliceSeeds = 110;
+    private const int LongSliceSeeds = 190;
     private const int TwiceSeeds = 20;
 
     [Long]
     [Fact(Timeout = 1_500_000)]
     public void Seeds_SecondSlice_AllGreenAndAllFaultsStrike() =>
-        Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1);
+        Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1, LongSliceSeeds);
 
     [Theory(Timeout = 1_500_000)]
-    [InlineData(1)]
-    public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike(ulong first)
+    [InlineData(1, SliceSeeds)]
+    public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike(ulong first, int count)
     {
-        var settings = new RunSettings { Seed = first, Count = SliceSeeds, Shrink = false };
+        var settings = new RunSettings { Seed = first, Count = count, Shrink = false };
         using var text = new StringWriter();
         var runner = new SeedRunner(settings, text);
 
@@ -28,7 +29,7 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
 
         output.WriteLine(text.ToString());
         Assert.True(exitCode == 0, text.ToString());
-        Assert.Equal(SliceSeeds, runner.Sum.Runs);
+        Assert.Equal(count, runner.Sum.Runs);
         Assert.Empty(runner.Sum.FaultsThatNeverStruck());
         Assert.True(runner.Sum.MedianCompleted >= 1_000, $"median of {runner.Sum.MedianCompleted} operations");
     }

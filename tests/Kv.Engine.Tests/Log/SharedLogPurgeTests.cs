@@ -199,7 +199,9 @@ public class SharedLogPurgeTests
         }
 
         ulong last = 0;
-        for (int round = 0; round < 1500; round++)
+
+        // On a busy machine the readers may not have run yet when the rounds are over.
+        for (int round = 0; round < 1500 || (Volatile.Read(ref reads) == 0 && readers.All(one => one.IsAlive)); round++)
         {
             log.Append(1, LogTools.Entries(last + 1, last + 3, 1, length: 64));
             last += 3;
