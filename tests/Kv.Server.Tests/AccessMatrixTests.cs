@@ -143,7 +143,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 from anchor in (string[])["a", "d"]
                 select (With(("kind", kind), ("key", B(anchor)), ("mutations", write.All)),
                     write.Allowed && (kind is not (StepKind.Hold or StepKind.Ask) || Reads(anchor))),
-            "ViewStep" => [(With(), Has(user, AccessRight.View))],
+            "ViewStep" or "RecordBackup" => [(With(), Has(user, AccessRight.View))],
             "Routes" => [(With(), Has(user, AccessRight.Any))],
             "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" => [(With(), user == "ann")],
             var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')
