@@ -143,7 +143,8 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 from anchor in (string[])["a", "d"]
                 select (With(("kind", kind), ("key", B(anchor)), ("mutations", write.All)),
                     write.Allowed && (kind is not (StepKind.Hold or StepKind.Ask) || Reads(anchor))),
-            "ViewStep" or "RecordBackup" => [(With(), Has(user, AccessRight.View))],
+            "ViewStep" => [(With(), Has(user, AccessRight.View))],
+            "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
             "Routes" => [(With(), Has(user, AccessRight.Any))],
             "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" => [(With(), user == "ann")],
             var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')

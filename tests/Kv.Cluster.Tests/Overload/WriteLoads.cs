@@ -154,7 +154,7 @@ internal static class WriteLoads
         Key = key,
         Value = row.Takes(MutationFields.Value) ? Text("1") : ByteString.Empty,
         Expected = row.Takes(MutationFields.Expected)
-            ? new Expectation { Revision = row.RewritesValue ? data.RevisionOf(key) : 1 }
+            ? new Expectation { Revision = row.RewritesValue ? data.RevisionOf(key) : long.MaxValue }
             : null,
         EndKey = row.Takes(MutationFields.EndKey) ? ByteString.CopyFrom([.. key.Span, 0]) : ByteString.Empty,
         Number = row.Takes(MutationFields.Number) ? 1 : 0,
