@@ -113,7 +113,7 @@ internal sealed class TransactionState(
         }
     }
 
-    /// <summary>Ends a run whose function has thrown. Reads that are under way do not count.</summary>
+    /// <summary>Ends a run whose function has thrown. Reads in progress do not count.</summary>
     public TransactionDraft Abandon()
     {
         lock (_lock)
