@@ -40,6 +40,13 @@ internal static class CtlCommandLine
         if (parsed.Action is HelpAction)
         {
             HelpDefaults.Hide(parsed.RootCommandResult.Command);
+
+            // The library would print "backup <folder> list <folder>".
+            foreach (Argument outer in parsed.CommandResult.Command.Parents.OfType<Command>()
+                .SelectMany(static parent => parent.Arguments))
+            {
+                outer.Hidden = true;
+            }
         }
 
         try

@@ -69,6 +69,17 @@ public sealed class CommandLineTests
         Assert.DoesNotContain("[default:", help.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("list")]
+    [InlineData("verify")]
+    public async Task Help_OfASubcommand_ShowsOnlyItsOwnArguments(string name)
+    {
+        string help = (await _ctl.RunAsync("backup", name, "--help")).Output;
+
+        Assert.Contains($" backup {name} <folder> [options]", help, StringComparison.Ordinal);
+        Assert.DoesNotContain("must be empty", help, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Seeds_AreTheOptionElseTheVariableElseTheDefault()
     {
