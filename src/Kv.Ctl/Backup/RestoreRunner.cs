@@ -14,8 +14,8 @@ internal sealed class RestoreRunner(
     IKvData data, KvAdmin admin, FinishedBackup backup, int concurrency, TransferCounters counters,
     TextWriter messages)
 {
-    /// <summary>Enough to keep one region busy across its syncs.</summary>
-    private const int BlocksInFlightMax = 64;
+    /// <summary>Enough to keep one region busy across its syncs. More would outlive two garbage collections.</summary>
+    private const int BlocksInFlightMax = 24;
 
     /// <summary>So many stores hold each region, by default.</summary>
     private const int StoresPerRegion = 3;
@@ -43,11 +43,7 @@ internal sealed class RestoreRunner(
             _client, mark.AdvancedBy(sequenceAdvance), revision, cancellationToken);
         await _target.PrepareAsync(claim.Revision, cancellationToken);
         counters.SetEnd(2 * backup.Manifest.Bytes);
-        await WriteAllAsync(claim, cancellationToken);
-        await Parallel.ForEachAsync(
-            Enumerable.Range(0, backup.Manifest.Regions.Count),
-            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
-            async (region, token) => await CompareAsync(region, claim, token));
+        await RestoreRegionsAsync(claim, cancellationToken);
         await claim.EndAsync(cancellationToken);
     }
 
@@ -102,19 +98,30 @@ internal sealed class RestoreRunner(
 
     /// <summary>
     /// Writes in key order, and only as many regions at a time as the stores can take side by side. A store that gets
-    /// the rows of several regions mixed has to compact them again and again.
+    /// the rows of several regions mixed has to compact them again and again. A region is compared while the next one
+    /// is written, because its rows are then still in memory on both sides.
     /// </summary>
-    private async Task WriteAllAsync(RestoreClaim claim, CancellationToken cancellationToken)
+    private async Task RestoreRegionsAsync(RestoreClaim claim, CancellationToken cancellationToken)
     {
         int storeCount = (await admin.ClusterStatusAsync(cancellationToken)).Stores.Count;
+        using var writers = new SemaphoreSlim(Math.Max(1, storeCount / StoresPerRegion));
         await Parallel.ForEachAsync(
             Enumerable.Range(0, backup.Manifest.Regions.Count),
-            new ParallelOptions
+            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
+            async (region, token) =>
             {
-                MaxDegreeOfParallelism = Math.Clamp(storeCount / StoresPerRegion, 1, concurrency),
-                CancellationToken = cancellationToken,
-            },
-            async (region, token) => await WriteAsync(region, claim, token));
+                await writers.WaitAsync(token);
+                try
+                {
+                    await WriteAsync(region, claim, token);
+                }
+                finally
+                {
+                    writers.Release();
+                }
+
+                await CompareAsync(region, claim, token);
+            });
     }
 
     private async Task WriteAsync(int number, RestoreClaim claim, CancellationToken cancellationToken)

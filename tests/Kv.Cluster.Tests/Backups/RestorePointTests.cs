@@ -90,6 +90,26 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
+    public async Task RegionThatDiffersFromTheBackup_FailsTheRestore_AndIsWrittenAgainByTheNext()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.Client.PutAsync("apple", "red", Token);
+        await lab.JsonAsync("backup", lab["full"]);
+        await using BackupLab other = await BackupLab.StartAsync();
+        RestoreMark left = RestoreMark.New(BackupLab.Open(lab["full"]).Manifest, revision: 1 << 20);
+        Array.Fill(left.Written, byte.MaxValue);
+        await other.Client.PutAsync(RestoreMark.Key, left.ToBytes(), Token);
+        await other.Client.PutAsync("apple", "green", Token);
+
+        (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key apple has another value");
+        (await other.RunAsync("restore", lab["full"])).Succeeded();
+
+        Assert.Equal("red", await other.Client.GetTextAsync("apple", Token));
+        Assert.Null(await RestoreMark.FindAsync(other.Client, Token));
+    }
+
+    [Fact]
+    [Long]
     public async Task WrongBase_IsRejectedWithItsCause_BeforeAnythingIsWritten()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
