@@ -4,7 +4,7 @@ using Kv.Client;
 namespace Kv.Bench;
 
 /// <summary>This system, through its client library.</summary>
-internal sealed class KvTarget(KvClient client) : ITarget
+internal sealed partial class KvTarget(KvClient client) : ITarget
 {
     public string Name => "kvstore";
 
@@ -29,18 +29,6 @@ internal sealed class KvTarget(KvClient client) : ITarget
                 transaction.Put(otherKey, otherValue);
             },
             cancellationToken);
-
-    public Task<int> BookAsync(byte[] start, byte[] end, byte[] seat, int seatsMax) => client.TransactAsync(async tx =>
-    {
-        IReadOnlyList<KeyValueEntry> seats = await tx.ScanAsync(new KvRange(start, end));
-        if (seats.Count >= seatsMax)
-        {
-            tx.Delete(seats[0].Key);
-        }
-
-        tx.Put(seat, "");
-        return seats.Count;
-    });
 
     public async Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken) =>
         await client.GetAsync(key, null, cancellationToken);

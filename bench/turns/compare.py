@@ -32,7 +32,7 @@ def read_options() -> argparse.Namespace:
     if len(options.sides) > SIDES_MAX:
         parser.error(f"at most {SIDES_MAX} sides can take turns")
     for load in options.loads.split(","):
-        if not re.fullmatch(r"(put|get|scan|grow|pair|apart|lock|import|[a-f]):[1-9][0-9]*", load):
+        if not re.fullmatch(r"(put|get|scan|grow|pair|apart|lock|rooms?|import|[a-f]):[1-9][0-9]*", load):
             parser.error(f"'{load}' is no load such as put:64")
     return options
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Google.Protobuf;
 using Kv.Client;
@@ -116,6 +117,23 @@ public sealed class EarlierReleaseTests
             await client.RunAsync(relay, Token);
             return relay.Response!.Write.Outcome;
         }
+    }
+
+    /// <summary>The comparison with 0.3.0 in the docs runs today's loads on that release's client.</summary>
+    [Fact]
+    public async Task LoadGenerator_BuildsWithTheClientOf030()
+    {
+        using var output = new TemporaryFolder();
+        string libraries = Path.GetDirectoryName(Release.Program("0.3.0", "kvctl"))!;
+        string[] build =
+        [
+            "build", Path.Combine(Programs.RepositoryRoot, "bench", "Kv.Bench"), $"-p:KvLibraries={libraries}",
+            "--artifacts-path", output.Path, "-p:RunAnalyzers=false", "--disable-build-servers",
+        ];
+
+        (int exitCode, string log) = await OwnProcess.RunAsync(new ProcessStartInfo("dotnet", build));
+
+        Assert.True(exitCode == 0, log);
     }
 
     private static async Task<string[]> RowsAsync(KvClient client)
