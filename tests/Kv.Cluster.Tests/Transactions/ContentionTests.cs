@@ -10,6 +10,9 @@ public sealed class ContentionTests(ITestOutputHelper output)
 {
     private const int Callers = 32;
 
+    /// <summary>On many keys the median commit waits for nobody, so it is no measure for one that does.</summary>
+    private const double MedianMsMin = 25;
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -33,7 +36,8 @@ public sealed class ContentionTests(ITestOutputHelper output)
                 + $"commits/s, median {median:0.0} ms, slowest {slowest / median:0.0} times that, get at p99 "
                 + $"{get / median:0.0} times";
             output.WriteLine(line);
-            missed.AddRange(slowest > 10 * median || get > 2 * median ? [line] : []);
+            double measure = Math.Max(median, MedianMsMin);
+            missed.AddRange(slowest > 10 * measure || get > 2 * measure ? [line] : []);
         }
 
         Assert.Empty(missed);
