@@ -37,6 +37,35 @@ public sealed class SplitTests
     }
 
     [Fact]
+    public void Split_InsideARangeIntent_KeepsWritersOutOfBothParts_AndOfNothingElse()
+    {
+        using StoreGroup group = Filled(out ulong leader);
+        WriteIdentity identity = Identified(1, "", "").Write.Identity;
+        var hold = new TransactionStep
+        {
+            Kind = StepKind.Hold,
+            Identity = identity,
+            Transaction = new TransactionId { Session = identity.Session, Sequence = 2, Stamp = identity.Stamp },
+            Key = Text("z"),
+            PatienceMs = 60_000,
+            Mutations = { new Mutation { Kind = MutationKind.CheckRange, Key = Text("f"), EndKey = Text("t") } },
+        };
+        Submit(group, leader, new Request { Step = hold });
+
+        Split(group, leader, "m");
+        group.Settle();
+
+        group.RoutesAsFounded = false;
+        string[] inside = ["f", "ll", "m", "ss"];
+        StoreGroup.Answer[] phantoms = [.. inside.Select(key => group.Put(leader, key, "phantom"))];
+        Assert.All(["e", "t"], key => Write(group, leader, key, "outside"));
+
+        Assert.True(group.PassUntil(() => !phantoms.Any(static answer => answer.IsOpen), 10_000));
+        Assert.Equal(inside, phantoms.Select(static answer => answer.Error?.KeyHeld?.Key.ToStringUtf8()));
+        AssertAlike(group);
+    }
+
+    [Fact]
     public void Split_WithoutKeys_CutsIntoEvenParts()
     {
         using StoreGroup group = Filled(out ulong leader);
