@@ -103,6 +103,8 @@ class ScanTests(unittest.TestCase):
 
         with self.assertRaisesRegex(kvstore.InvalidRequestError, "1002 keys, the limit is 1000"):
             self.kv.transact(lambda tx: tx.scan("scans/ttl/"))
+        with self.assertRaises(ZeroDivisionError):
+            self.kv.transact(lambda tx: len(tx.scan("scans/ttl/")) / 0)
 
     def test_asyncio(self):
         async def run(tx):

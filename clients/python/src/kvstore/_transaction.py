@@ -97,7 +97,10 @@ class BaseTransaction:
         """False = a conflict: the function may have failed on reads from different moments."""
         self._end()
         self._writes.clear()
-        return isinstance(error, KvError) or await self._send()
+        try:
+            return isinstance(error, KvError) or await self._send()
+        except InvalidRequestError:
+            return True  # No run could be validated, and the function's own exception says more.
 
     def _is_deferred_work(self, result: object) -> bool:
         if inspect.isgenerator(result):
