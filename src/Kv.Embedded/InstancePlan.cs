@@ -104,14 +104,20 @@ internal sealed record InstancePlan
     }
 
     private static MemberAddress Parse(string text, string key) => MemberAddress.Parse(text)
-        ?? throw new InvalidOperationException($"{Section}:{key}: '{text}' is neither a host nor host:port");
+        ?? throw new InvalidOperationException(
+            $"{Section}:{key}: '{text}' is neither a host nor host:port with a port from 1 to {MemberAddress.PortMax}");
 
     private static MemberAddress? FindSelf(string text, MemberAddress[] members)
     {
-        if (members.Length % 2 == 0 || members.Distinct().Count() < members.Length)
+        if (members.FirstOrDefault(member => members.Count(member.Equals) > 1) is { } repeated)
+        {
+            throw new InvalidOperationException($"{Section}:Members names {repeated.Client} more than once");
+        }
+
+        if (members.Length % 2 == 0)
         {
             throw new InvalidOperationException(
-                $"{Section}:Members has {members.Length} entries; it needs an odd number of different ones");
+                $"{Section}:Members has {members.Length} entries; it needs an odd number");
         }
 
         if (members.FirstOrDefault(member => members.Any(member.SharesAPortWith)) is { } crowded)

@@ -11,6 +11,8 @@ internal sealed record MemberAddress(string Host, int Port)
 {
     public const int PortCount = 3;
 
+    public const int PortMax = IPEndPoint.MaxPort - PortCount + 1;
+
     private const int DefaultPort = 7400;
 
     /// <summary>Below the ports that Linux gives to outgoing connections, which could take one in a restart.</summary>
@@ -39,7 +41,7 @@ internal sealed record MemberAddress(string Host, int Port)
         }
 
         bool isHost = Uri.CheckHostName(host) != UriHostNameType.Unknown && host.Contains(':') == host.StartsWith('[');
-        return isHost && port is > 0 and <= IPEndPoint.MaxPort - PortCount + 1 ? new MemberAddress(host, port) : null;
+        return isHost && port is > 0 and <= PortMax ? new MemberAddress(host, port) : null;
     }
 
     /// <exception cref="InvalidOperationException">No ports are free.</exception>

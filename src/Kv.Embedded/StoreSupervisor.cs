@@ -16,6 +16,7 @@ internal sealed class StoreSupervisor : IAsyncDisposable
 
     private readonly Func<StoreProcess> _start;
     private readonly bool _isOnlyStore;
+    private readonly string _data;
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
@@ -30,6 +31,7 @@ internal sealed class StoreSupervisor : IAsyncDisposable
         platform.RequireProgram();
         _start = () => StoreProcess.Start(platform.Program, plan.BaseFolder, plan.Store!, loggers);
         _isOnlyStore = plan.Seeds.Count == 1;
+        _data = Path.GetFullPath(plan.Store!.Find("data")!, plan.BaseFolder);
         _clock = clock;
         _log = loggers.CreateLogger(StoreLog.Category);
         _running = RunAsync();
@@ -97,6 +99,7 @@ internal sealed class StoreSupervisor : IAsyncDisposable
     {
         try
         {
+            RequireOwnData();
             using StoreProcess process = _start();
             _process = process;
             Task ended = process.Exited.WaitAsync(_stop.Token);
@@ -124,6 +127,30 @@ internal sealed class StoreSupervisor : IAsyncDisposable
         finally
         {
             _process = null;
+        }
+    }
+
+    /// <summary>The only store would bootstrap an empty cluster, which the application's client rejects.</summary>
+    private void RequireOwnData()
+    {
+        if (_isOnlyStore && Started.IsCompleted && IsAbsentOrEmpty(_data))
+        {
+            throw new InvalidOperationException(
+                $"the directory {_data} has lost its files, and no other member has the data; bring the directory "
+                    + "back, or restart the application to begin with an empty cluster");
+        }
+    }
+
+    private static bool IsAbsentOrEmpty(string folder)
+    {
+        try
+        {
+            return !Path.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The store names the cause.
+            return false;
         }
     }
 }

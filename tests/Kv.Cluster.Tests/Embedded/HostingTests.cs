@@ -52,6 +52,8 @@ public sealed class HostingTests : IDisposable
     [InlineData("", "needs KvStore:Data and KvStore:Self and KvStore:Members")]
     [InlineData("KvStore:Data=kv KvStore:Members=a,b,c", "needs KvStore:Self:")]
     [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a,b", "KvStore:Members has 2 entries")]
+    [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a,b,B", "names b:7400 more than once")]
+    [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a:65534", "a port from 1 to 65533")]
     [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a,b:x,c", "'b:x' is neither a host nor host:port")]
     [InlineData("KvStore:Data=kv KvStore:Self=a KvStore:Members=a:1,a:11,a:21", "fits several members")]
     [InlineData("KvStore:Data=kv KvStore:Self=a.invalid KvStore:Members=a.invalid", "without TLS: set tls.certificate")]
@@ -189,9 +191,11 @@ public sealed class HostingTests : IDisposable
         Assert.Contains("ended by signal 9; it restarts in 0.1 s", application.Log);
         Assert.Matches("code 3.*it restarts in 0.2 s", application.Log);
 
-        // In one step, or a start in between would find no directory, and bootstrap a new cluster.
-        File.CreateSymbolicLink(_folder["link"], _folder["away"]);
-        await Faults.ShortProgram.RunAsync("mv", "-T", _folder["link"], _folder[$"kv{_port}"]);
+        // Without its directory, the only store must not bootstrap a new cluster.
+        File.Delete(_folder[$"kv{_port}"]);
+        await Wait.UntilAsync(() => application.Log.Contains("has lost its files", StringComparison.Ordinal));
+        Assert.Contains("restart the application", (await application.StoreHealthAsync()).Description);
+        Directory.Move(_folder["away"], _folder[$"kv{_port}"]);
         Assert.Equal("1", await application.Client.GetTextAsync("a", Token));
     }
 
