@@ -17,6 +17,7 @@ internal static class CtlFailures
                 + "before writing again"), cause),
         KvDeleteRangeException => CtlException.Failure(
             With(cause.Message, "the remaining keys were not deleted: run the command again"), cause),
+        KvViewLostException => CtlException.Failure(With(cause.Message, "to do so, run the command again"), cause),
         KvTimeoutException => CtlException.Failure(
             With(cause.Message, "try again, raise --timeout, or see 'kvctl cluster status'"), cause),
         KvUnavailableException { IsPlacementMissing: true } => CtlException.Failure(

@@ -164,18 +164,12 @@ internal sealed class RestoreRunner(
     private async Task CompareAsync(int number, RestoreClaim claim, CancellationToken cancellationToken)
     {
         BackupRegion region = backup.Manifest.Regions[number];
-        await using KvView view = await _client.OpenViewAsync(
-            new KvRange(region.Start, region.End), new KvViewOptions { PerRegion = true }, cancellationToken);
         string? difference = await RestoreComparison.FindDifferenceAsync(
-            RowsOfAsync(region, claim),
-            view.ReadRowsAsync(cancellationToken: cancellationToken),
-            TimeProvider.System.GetUtcNow());
+            _client, region.Range, RowsOfAsync(region, claim), cancellationToken);
         if (difference is not null)
         {
             await claim.SetWrittenAsync(number, isWritten: false, cancellationToken);
-            throw CtlException.Failure(
-                $"the restored data differs from the backup: {difference}; has another client written to the cluster? "
-                    + "Run the same command again to rewrite that part");
+            throw CtlException.Failure($"the restored data differs from the backup: {difference}");
         }
 
         counters.Advance(region.WholeBytes);

@@ -90,7 +90,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
-    public async Task RegionThatDiffersFromTheBackup_FailsTheRestore_AndIsWrittenAgainByTheNext()
+    public async Task WritesOfAnotherClient_FailTheRestore_WithAdviceThatLetsItFinish()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
         await lab.Client.PutAsync("apple", "red", Token);
@@ -101,10 +101,16 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         await other.Client.PutAsync(RestoreMark.Key, left.ToBytes(), Token);
         await other.Client.PutAsync("apple", "green", Token);
 
-        (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key apple has another value");
+        (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key apple has another value", "same command");
+        await other.PutAsync("b=1", "c=1");
+        await other.Client.NextSequenceAsync("d", 1, Token);
+        (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key b is in the cluster", "DIR --replace");
+        await other.JsonAsync("restore", lab["full"], "--replace", "--yes");
+        (await other.RunAsync("restore", lab["full"])).FailedWith(1, "key d is in the cluster", "sequence reset");
+        (await other.RunAsync("sequence", "reset", "d")).Succeeded();
         (await other.RunAsync("restore", lab["full"])).Succeeded();
 
-        Assert.Equal("red", await other.Client.GetTextAsync("apple", Token));
+        Assert.Equal("apple=red", await other.ScanAsync(""));
         Assert.Null(await RestoreMark.FindAsync(other.Client, Token));
     }
 
@@ -302,6 +308,22 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
+    public async Task ComparisonOfARestore_WhoseStoreRestarts_BeginsAgain()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("a=1");
+        await lab.JsonAsync("backup", lab["full"]);
+        var client = new RestartingClient(lab);
+
+        string? difference = await RestoreComparison.FindDifferenceAsync(
+            client, KvRange.All, BackupLab.Open(lab["full"]).ReadRangeAsync(KvRange.All), Token);
+
+        Assert.Null(difference);
+        Assert.Equal(2, client.ViewCount);
+    }
+
+    [Fact]
+    [Long]
     public async Task ViewOfABackup_WhoseReaderHangs_IsReleased()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
@@ -395,5 +417,25 @@ public sealed class RestorePointTests(ITestOutputHelper output)
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
             base.CreateTimer(callback, state, dueTime / 60_000, period);
+    }
+
+    /// <summary>Restarts the only store after the first view has opened.</summary>
+    private sealed class RestartingClient(BackupLab lab) : DelegatingKvClient(lab.Client)
+    {
+        public int ViewCount { get; private set; }
+
+        public override async Task<KvView> OpenViewAsync(
+            KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default)
+        {
+            KvView view = await base.OpenViewAsync(range, options, cancellationToken);
+            if (++ViewCount == 1)
+            {
+                await lab.Cluster.KillAsync(0);
+                lab.Cluster.Start(0);
+                await lab.Cluster.WaitReadyAsync();
+            }
+
+            return view;
+        }
     }
 }
