@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Engine.Files;
 
 namespace Kv.Ctl.Backup;
@@ -67,7 +68,8 @@ internal static class BackupCatalog
 
         return points.LastOrDefault(point => point.Manifest!.PointTime <= time)?.Folder
             ?? throw CtlException.Failure(
-                $"{parent} holds no restore point up to {time.ToUniversalTime():u}; the oldest is of "
+                $"{parent} holds no restore point up to {time.ToUniversalTime():u} of cluster "
+                    + $"{new ClusterId(points[0].Manifest!.ClusterId)}; the oldest is of "
                     + points[0].Manifest!.PointText);
     }
 

@@ -58,6 +58,11 @@ internal sealed class BackupRunner(
             writer.Keep(With(manifest, _finished));
             throw;
         }
+        catch when (manifest.Range is not null)
+        {
+            writer.Discard();
+            throw;
+        }
 
         manifest = With(manifest, _finished) with { Time = options.IsPerRegion ? manifest.Time : _openedAt };
         writer.Finish(manifest);

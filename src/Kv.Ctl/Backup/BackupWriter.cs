@@ -73,6 +73,17 @@ internal sealed class BackupWriter : IDisposable
         DeleteIfThere(PosixFileSystem.LockFileName);
     }
 
+    /// <summary>Removes the files of a backup that no later run could finish.</summary>
+    public void Discard()
+    {
+        foreach (string name in _files.ListFiles(_folder).Where(BackupFormat.IsName))
+        {
+            DeleteIfThere(name);
+        }
+
+        DeleteIfThere(PosixFileSystem.LockFileName);
+    }
+
     public void Dispose() => _lock.Dispose();
 
     private void Save(BackupManifest manifest, string name)

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Kv.Client;
+using Kv.Ctl.Backup.Partial;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
+using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
 
@@ -83,10 +85,32 @@ internal static class DeleteRangeCommand
     {
         Backup.BackupManifest saved = await BackupCommands.SaveRangeAsync(
             context, data, folder, new KvRange(range.Start, range.End), cancellationToken);
+        await WarnWithoutWriteAsync(context, data, folder, cancellationToken);
         string[] undo = ["kvctl", "restore", Path.GetFullPath(folder), "--missing", .. context.Connection.GivenOptions];
         return new Report()
             .Fact("saved keys", "saved_keys", Cell.Of((ulong)saved.RowCount))
             .Fact("undo with", "undo", Cell.Of(string.Join(' ', undo.Select(ShellWord))));
+    }
+
+    /// <summary>The undo needs the right to write, which does not come with the right to delete a range.</summary>
+    private static async Task WarnWithoutWriteAsync(
+        CommandContext context, IKvData data, string folder, CancellationToken cancellationToken)
+    {
+        List<ReadOnlyMemory<byte>> first = await Backup.FinishedBackup.Open(new ReadOnlyFileSystem(), folder)
+            .ReadRangeAsync(KvRange.All).Take(1).Select(static row => row.Key).ToListAsync(cancellationToken);
+        if (first.Count == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            await new ConditionalWriter(data.Client, TimeProvider.System).RequireRightsAsync(first, cancellationToken);
+        }
+        catch (KvAccessDeniedException denied)
+        {
+            context.Warn($"{denied.Message}; only a user with that right can undo this delete");
+        }
     }
 
     private static string ShellWord(string path) =>

@@ -60,7 +60,9 @@ internal sealed class PartialRestoreCommand(
     private static async Task<bool> WriteAsync(
         PartialRestore restore, ConditionalWriter writer, bool writes, CancellationToken cancellationToken)
     {
-        await restore.ForEachBatchAsync(writer.RequireRightsAsync, cancellationToken);
+        await restore.ForEachBatchAsync(
+            (steps, token) => writer.RequireRightsAsync(steps.Select(static step => step.Key), token),
+            cancellationToken);
         if (writes)
         {
             await restore.ForEachBatchAsync(writer.WriteAsync, cancellationToken);

@@ -21,7 +21,8 @@ internal sealed class RestoreOptions
 
     public Option<DateTimeOffset?> At { get; } = new("--at")
     {
-        Description = "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'.",
+        Description = "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'. "
+            + "A backup with --per-region is no restore point.",
         HelpName = "time",
         CustomParser = static result => CommandArguments.Parse(result, ParseTime),
     };

@@ -57,10 +57,11 @@ internal static class TxnCommand
         {
             if (await range.FindUnexpectedAsync(transaction, expected) is { } key)
             {
+                string start = range.Key.Length == 0 ? "the first key" : ByteText.Format(range.Key);
                 throw new CtlException(
                     ExitCode.ConditionFailed,
-                    $"the range from {ByteText.Format(range.Key)} has the key {ByteText.Format(key)}, for which there "
-                        + "is no 'value' line; nothing was changed");
+                    $"the range from {start} has the key {ByteText.Format(key)}, for which there is no 'value' line; "
+                        + "nothing was changed");
             }
         }
     }

@@ -160,6 +160,29 @@ public sealed class PartialRestoreTests
 
     [Fact]
     [Long]
+    public async Task DeleteRangeWithSave_LeavesNoFilesWithoutTheRightToSave_AndWarnsWithoutTheRightToUndo()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("t/1=1");
+        await lab.JsonAsync("role", "grant", "tenant", "delete-range", "--prefix", "t/");
+        await lab.JsonAsync("role", "grant", "tenant", "read", "--prefix", "t/");
+        foreach (string user in (string[])["admin", "tenant"])
+        {
+            JsonElement added = await lab.JsonAsync("user", "add", user, "--role", user);
+            await File.WriteAllTextAsync(lab[user], added.GetProperty("token").GetString(), Token);
+        }
+
+        await lab.JsonAsync("access", "mode", "on", "--token-file", lab["admin"]);
+        string[] delete = ["delete-range", "--prefix", "t/", "-y", "--save", lab["s"], "--token-file", lab["tenant"]];
+
+        (await lab.RunAsync(delete)).FailedWith(1, "right view");
+        Assert.Empty(Directory.GetFileSystemEntries(lab["s"]));
+        await lab.JsonAsync("role", "grant", "tenant", "view", "--token-file", lab["admin"]);
+        Assert.Matches("right write.*can undo this delete", (await lab.RunAsync(delete)).Succeeded().Error);
+    }
+
+    [Fact]
+    [Long]
     public async Task DeleteRangeWithSave_IsUndoneByThePrintedCommand_WhichTouchesOnlyThatRange()
     {
         await using BackupLab lab = await BackupLab.StartAsync();

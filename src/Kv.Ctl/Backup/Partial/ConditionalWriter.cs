@@ -27,12 +27,12 @@ internal sealed class ConditionalWriter(IKvClient client, TimeProvider clock)
 
     /// <summary>Has the stores check the right to write the keys, by writes whose conditions always fail.</summary>
     /// <exception cref="KvAccessDeniedException">The user lacks the right for one of them.</exception>
-    public async Task RequireRightsAsync(IReadOnlyList<RestoreStep> steps, CancellationToken cancellationToken)
+    public async Task RequireRightsAsync(IEnumerable<ReadOnlyMemory<byte>> keys, CancellationToken cancellationToken)
     {
         var batch = new WriteBatch();
-        foreach (RestoreStep step in steps)
+        foreach (ReadOnlyMemory<byte> key in keys)
         {
-            batch.CompareAndDelete(step.Key, Never);
+            batch.CompareAndDelete(key, Never);
         }
 
         try
