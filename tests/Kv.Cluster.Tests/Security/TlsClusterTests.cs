@@ -103,6 +103,27 @@ public sealed class TlsClusterTests : IAsyncLifetime
         await client.RefusedAsync(2, "tls", "not meant for this use");
     }
 
+    /// <summary>The periodic reload logs a failure only once, so the second line proves the signal's effect.</summary>
+    [Fact]
+    public async Task HangUp_ReadsTheCertificatesAgain_AndKeepsTheOldOnesIfTheyAreUnusable()
+    {
+        const int SignalHangUp = 1;
+        LocalStoreProcess store = Cluster.Stores[0];
+        string shown = await ShownAsync();
+        await File.WriteAllTextAsync(_folder["certs/127.0.0.1.crt"], "half written", Token);
+
+        for (int signals = 1; signals <= 3; signals++)
+        {
+            Assert.True(UnixSignal.Send(store.ProcessId, SignalHangUp));
+            await Wait.UntilAsync(() => LinesWith("SIGHUP") == signals && LinesWith("were not reloaded") >= signals);
+        }
+
+        Assert.Equal(shown, await ShownAsync());
+
+        int LinesWith(string text) =>
+            File.ReadLines(store.LogPath).Count(line => line.Contains(text, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Settings_ThatCannotWork_AreRefusedAtTheStart()
     {
