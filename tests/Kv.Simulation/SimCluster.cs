@@ -27,6 +27,12 @@ public sealed partial class SimCluster
     /// <summary>Longest that an operation may stay open: its time budget, and room for its last turn.</summary>
     private const long OperationMs = 10_500;
 
+    /// <summary>
+    /// A transaction that scans is a chain of operations, each with its own time budget. Its two runs take up to 30
+    /// round trips, and a round trip with its consensus takes four network delays.
+    /// </summary>
+    private const long ScanningDelaysMax = 30 * 4;
+
     private readonly SimOptions _options;
     private readonly SimClock _clock = new();
     private readonly EventQueue _events;
@@ -120,7 +126,7 @@ public sealed partial class SimCluster
         }
 
         _fairLock?.Stop();
-        RunFor(OperationMs);
+        AwaitOpenOperations();
         CheckLiveness(electedBy);
         CheckFairLock();
         ReadAll();
@@ -317,6 +323,15 @@ public sealed partial class SimCluster
         _clock.MoveTo(end);
     }
 
+    private void AwaitOpenOperations()
+    {
+        RunFor(OperationMs);
+        if (_ranges.OpenCount > 0 && _ranges.OpenCount == _clients.Sum(static client => client.Open))
+        {
+            RunFor(ScanningDelaysMax * _options.NetworkDelayMs);
+        }
+    }
+
     private void ReadAll()
     {
         SimClient reader = _clients[0];
@@ -335,7 +350,12 @@ public sealed partial class SimCluster
         {
             if (client.Open > 0)
             {
-                AddProblem($"{client.Open} operations of a client never ended after a majority was healed");
+                IEnumerable<string> open = _book.Operations
+                    .Where(static one => one.Outcome == SimOutcome.Open)
+                    .Select(static one => $"{one.Id} ({one.Name}), begun at {one.CalledAt.MsSince(Instant.Zero)} ms");
+                AddProblem(
+                    $"{client.Open} operations of a client never ended after a majority was healed: "
+                    + string.Join("; ", open));
             }
         }
 

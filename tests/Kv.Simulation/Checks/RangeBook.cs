@@ -38,6 +38,9 @@ public sealed class RangeBook(TimeProvider clock, Action<string> problem)
     private readonly Dictionary<(SessionId, ulong), RangeScript> _attempts = [];
     private readonly Dictionary<ByteString, Instant> _expiredBy = [];
 
+    /// <summary>Scripts whose operation has not ended.</summary>
+    public int OpenCount => _scripts.Count(static script => script.Operation.Outcome == SimOutcome.Open);
+
     /// <summary>One of 256 keys around a bound that most worlds are founded with. No other load has keys there.
     /// </summary>
     public static byte[] KeyOf(int slot) => slot < 128 ? [0x7F, 0xFF, (byte)slot] : [0x80, 0x00, (byte)slot];
