@@ -55,8 +55,10 @@ public sealed class TransactionTests
         Assert.Equal(patienceMs, hold.Step.PatienceMs);
     }
 
-    [Fact]
-    public void Commit_AfterACollision_TakesTheRegionsInOrder()
+    [Theory]
+    [InlineData(0, 1_000)]
+    [InlineData(100, 2_000)]
+    public void Commit_AfterACollision_TakesTheRegionsInOrder_WithPatienceForEach(int roundTripMs, uint patienceMs)
     {
         var rig = new Rig
         {
@@ -65,6 +67,10 @@ public sealed class TransactionTests
             Messages.Route(11, "f", "m", leader: 3),
             Messages.Route(20, "m", "", leader: 2)]
         };
+        rig.Get("z");
+        Request get = rig.Expect(storeId: 2);
+        rig.AdvanceMs(roundTripMs);
+        rig.ReplyGet(2, get, "1");
         CommitOperation commit = rig.Submit(new CommitOperation([Put("a"), Put("g"), Put("z")]));
         Request first = rig.Expect(storeId: 1);
         Request second = rig.Expect(storeId: 3);
@@ -87,8 +93,8 @@ public sealed class TransactionTests
         Assert.Equal("a", again.Step.Mutations[0].Key.ToStringUtf8());
         Assert.Equal(1, commit.CollisionCount);
 
-        // It waits for its turn, and should the client die, others still wait only a second.
-        Assert.Equal((500u, 1_000u), (again.Wait.MaxMs, again.Step.PatienceMs));
+        // It waits for its turn, and should the client die, others nearby still wait only a second.
+        Assert.Equal((500u, patienceMs), (again.Wait.MaxMs, again.Step.PatienceMs));
     }
 
     [Fact]

@@ -26,6 +26,9 @@ public sealed class CommitOperation : RegionOperation
     // Twice as many as a transaction takes that waits for nobody.
     private const int PatienceRoundTrips = 12;
 
+    // The same for each region whose keys are held only after those of the one before.
+    private const int PatienceRoundTripsPerRegion = 4;
+
     private readonly CommitMutations _mutations;
     private readonly List<RegionCall> _holds = [];
     private RegionCall? _start;
@@ -37,6 +40,7 @@ public sealed class CommitOperation : RegionOperation
     private int _unheld;
     private int _patienceMs;
     private int _abortCount;
+    private int _regionCount;
     private bool _hasYielded;
     private int _retryCount;
     private string? _lastError;
@@ -370,10 +374,7 @@ public sealed class CommitOperation : RegionOperation
         int count = _mutations.Count - first;
         _ask = null;
 
-        // A transaction that was aborted for being slow asks for more time.
-        _patienceMs = Math.Min(
-            Math.Clamp(PatienceRoundTrips * pump.FarthestMs, PatienceMs, PatienceMsMax) << Math.Min(_abortCount, 4),
-            PatienceMsMax);
+        _patienceMs = ChoosePatienceMs(pump.FarthestMs);
         _decide = NewCall(pump, first, count);
 
         // Its region caps the stamp. Stamps far ahead would lift that region's floor above all that it accepts.
@@ -386,6 +387,14 @@ public sealed class CommitOperation : RegionOperation
             Stamp = identity.Stamp,
         };
         pump.DispatchSoon(first == 0 ? _decide : NewHold(pump, 0, first));
+    }
+
+    /// <summary>A transaction that was aborted for being slow asks for more time.</summary>
+    private int ChoosePatienceMs(int roundTripMs)
+    {
+        long roundTrips = PatienceRoundTrips + (IsInOrder ? PatienceRoundTripsPerRegion * _regionCount : 0);
+        long expectedMs = Math.Max(roundTrips * roundTripMs, PatienceMs);
+        return (int)Math.Min(expectedMs << Math.Min(_abortCount, 4), PatienceMsMax);
     }
 
     /// <summary>The primary key is the first of the Decide, or without any the last of the transaction.</summary>
@@ -485,6 +494,7 @@ public sealed class CommitOperation : RegionOperation
         }
 
         DetachCalls();
+        _regionCount = Math.Max(_regionCount, _holds.Count);
         _holds.Clear();
         _next = null;
         _ask = null;
