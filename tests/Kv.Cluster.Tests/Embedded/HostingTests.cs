@@ -183,19 +183,21 @@ public sealed class HostingTests : IDisposable
         Assert.Equal(first, application.StoreProcess);
         Assert.DoesNotContain("has exited", application.Log);
 
-        Directory.Move(_folder[$"kv{_port}"], _folder["away"]);
-        await File.WriteAllTextAsync(_folder[$"kv{_port}"], "", Token);
-        Assert.True(UnixSignal.Send(first, Kill));
-        await Wait.UntilAsync(() => application.Log.Contains("has exited with code 3", StringComparison.Ordinal));
-        Assert.Equal(HealthStatus.Unhealthy, (await application.StoreHealthAsync()).Status);
-        Assert.Contains("ended by signal 9; it restarts in 0.1 s", application.Log);
-        Assert.Matches("code 3.*it restarts in 0.2 s", application.Log);
-
         // Without its directory, the only store must not bootstrap a new cluster.
-        File.Delete(_folder[$"kv{_port}"]);
+        Directory.Move(_folder[$"kv{_port}"], _folder["away"]);
+        Assert.True(UnixSignal.Send(first, Kill));
         await Wait.UntilAsync(() => application.Log.Contains("has lost its files", StringComparison.Ordinal));
         Assert.Contains("restart the application", (await application.StoreHealthAsync()).Description);
-        Directory.Move(_folder["away"], _folder[$"kv{_port}"]);
+        Assert.Contains("ended by signal 9; it restarts in 0.1 s", application.Log);
+        Assert.Matches("has lost its files.*it restarts in 0.2 s", application.Log);
+
+        await File.WriteAllTextAsync(_folder[$"kv{_port}"], "", Token);
+        await Wait.UntilAsync(() => application.Log.Contains("has exited with code 3", StringComparison.Ordinal));
+        Assert.Equal(HealthStatus.Unhealthy, (await application.StoreHealthAsync()).Status);
+
+        // In one step, or a store that is already starting would find no directory, and bootstrap a new cluster.
+        File.CreateSymbolicLink(_folder["link"], _folder["away"]);
+        await Faults.ShortProgram.RunAsync("mv", "-T", _folder["link"], _folder[$"kv{_port}"]);
         Assert.Equal("1", await application.Client.GetTextAsync("a", Token));
     }
 
