@@ -11,6 +11,7 @@ internal sealed record BenchOptions
         + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
+        + "[--large KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS] | --report FOLDER";
 
     public int Regions { get; private init; } = 8;
@@ -58,6 +59,9 @@ internal sealed record BenchOptions
 
     /// <summary>Puts, gets and scans of the engine alone over so many keys; 0 = none.</summary>
     public int EngineKeys { get; private init; }
+
+    /// <summary>The benchmark beyond memory runs instead, with so many keys; 0 = it does not.</summary>
+    public int LargeKeys { get; private init; }
 
     /// <summary>Whether one region is looked at instead of the usual load.</summary>
     public bool IsOfOneRegion => Pauses + SnapshotGib + BackupGib + RestartGib > 0;
@@ -108,6 +112,7 @@ internal sealed record BenchOptions
                 "--restart" => options with { RestartGib = Number(value, 1, 1_000), Regions = 1 },
                 "--gets" => options with { EngineGets = Number(value, 1_000, 100_000_000) },
                 "--engine" => options with { EngineKeys = Number(value, 1_000, 100_000_000) },
+                "--large" => options with { LargeKeys = Number(value, 100_000, 2_000_000_000) },
                 "--data" => options with { Folder = value },
                 "--drive" => options with { DrivenSeeds = value },
                 "--json" => options with { JsonPath = value },

@@ -5,6 +5,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Bench;
+using Kv.Bench.Large;
 using Kv.Bench.Loads;
 using Kv.Bench.Results;
 using Kv.Client;
@@ -40,6 +41,11 @@ if (options.DrivenSeeds is not null)
 {
     await DrivenLoad.RunAsync(options);
     return 0;
+}
+
+if (options.LargeKeys > 0)
+{
+    return await LargeRun.RunAsync(options);
 }
 
 if (options.EngineGets + options.EngineKeys > 0)
