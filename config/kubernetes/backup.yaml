@@ -32,7 +32,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: kvbackup
-              image: kvstore-backup:0.4.0
+              image: kvstore-backup:0.5.0
               command: [kvbackup.sh, --points, /var/lib/kvstore/backups, "7"]
               envFrom:
                 - secretRef: { name: kvstore-restic }

@@ -12,7 +12,7 @@ public sealed class ReleasedProgramTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("kvprogram-").FullName;
 
-    public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0"];
+    public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
 
     private string Built => Path.Combine(_directory, "built");
 
@@ -28,7 +28,7 @@ public sealed class ReleasedProgramTests : IDisposable
 
         string output = await DotNetAsync([Path.Combine(Built, "compat.dll"), .. cluster.Addresses]);
 
-        Assert.EndsWith("\nok\n", output, StringComparison.Ordinal);
+        Assert.EndsWith("\nok\n", "\n" + output, StringComparison.Ordinal);
         Assert.DoesNotContain("left out", output, StringComparison.Ordinal);
     }
 
@@ -46,7 +46,12 @@ public sealed class ReleasedProgramTests : IDisposable
 
     private static async Task<string> DotNetAsync(string[] arguments)
     {
-        (int exitCode, string output) = await OwnProcess.RunAsync(new ProcessStartInfo("dotnet", arguments));
+        var start = new ProcessStartInfo("dotnet", arguments);
+
+        // For the embedded store.
+        start.Environment["KVSERVER_PATH"] = Path.GetFullPath(
+            Path.Combine(AppContext.BaseDirectory, "../../../../../src/Kv.Server/bin/Release/net10.0/kvserver"));
+        (int exitCode, string output) = await OwnProcess.RunAsync(start);
         Assert.True(exitCode == 0, output);
         return output;
     }

@@ -86,6 +86,28 @@ public sealed partial class DataFormatTests : IDisposable
     public Task DataOfRelease030_OpensWithEveryKeyAndSequence() =>
         AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.3.0.tar.gz", 105, "--sequences");
 
+    /// <summary>With blob files, tuple keys and a recorded backup. All three stores were killed.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfRelease040_OpensWithEveryKeyAndSequence() =>
+        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.4.0.tar.gz", 105, "--sequences");
+
+    /// <summary>A full and a differential backup, and a range that was saved before its delete.</summary>
+    [Long]
+    [Fact]
+    public async Task BackupsOfRelease040_RestoreWithEveryKeyAndSequence()
+    {
+        await ExtractAsync("data-0.4.0.tar.gz");
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backups"], "--at", "latest")).Succeeded();
+        await CheckRestoredRowsAsync(cluster.Seeds);
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"], "--missing")).Succeeded();
+        string saved = (await Kvctl.RunAsync(cluster.Seeds, "scan", "--prefix", "order/009")).Succeeded().Output;
+        Assert.Equal(100, saved.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+    }
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Theory]
     [InlineData("data-0.2.0.tar.gz")]
@@ -96,10 +118,7 @@ public sealed partial class DataFormatTests : IDisposable
 
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
 
-        string[] expected = await File.ReadAllLinesAsync(_folder["expected.jsonl"], Token);
-        string[] restored = (await Kvctl.RunAsync(cluster.Seeds, "export", "-", "--sequences")).Succeeded().Output
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));
+        await CheckRestoredRowsAsync(cluster.Seeds);
     }
 
     [Long]
@@ -125,8 +144,13 @@ public sealed partial class DataFormatTests : IDisposable
         (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--prefix", "order/1", "--yes")).Succeeded();
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"])).Succeeded();
 
+        await CheckRestoredRowsAsync(cluster.Seeds);
+    }
+
+    private async Task CheckRestoredRowsAsync(IReadOnlyList<string> seeds)
+    {
         string[] expected = await File.ReadAllLinesAsync(_folder["expected.jsonl"], Token);
-        string[] restored = (await Kvctl.RunAsync(cluster.Seeds, "export", "-", "--sequences")).Succeeded().Output
+        string[] restored = (await Kvctl.RunAsync(seeds, "export", "-", "--sequences")).Succeeded().Output
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));
     }

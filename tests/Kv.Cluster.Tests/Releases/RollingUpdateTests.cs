@@ -27,6 +27,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.1.0", 4_000)]
     [InlineData("0.2.0", 500)]
     [InlineData("0.3.0", 500)]
+    [InlineData("0.4.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
         Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
@@ -35,10 +36,12 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Long]
     public Task HeldUpgrade_IsRolledBackWithEveryRow_AndFinalizedLater() => RunAsync("0.2.0", RollBackAsync);
 
-    [Fact]
+    [Theory]
+    [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     [Long]
-    public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch() =>
-        RunAsync("0.3.0", (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
+    public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch(string version) =>
+        RunAsync(version, (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
 
     private async Task RollBackWithAccessControlAsync(LocalCluster old, LocalCluster updated)
     {
