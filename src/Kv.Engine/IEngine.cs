@@ -93,11 +93,26 @@ public interface IEngine : IEngineReader, IDisposable
 
     ulong FlushedPosition => 0;
 
+    /// <summary>Whether the write-ahead log is skipped now, so that a sync would cost a flush.</summary>
+    bool SkipsWal => false;
+
     /// <summary>
-    /// Writes a batch of puts durably, also while the write-ahead log is skipped. A crash may then keep it and lose
-    /// earlier batches, so it must not depend on them.
+    /// Writes a batch durably, also while the write-ahead log is skipped. A crash may then keep it and lose earlier
+    /// batches, so it must depend only on those that are durable.
     /// </summary>
     void WriteAhead(IEngineBatch batch) => Write(batch, sync: true);
+
+    /// <summary>
+    /// Makes every batch written so far durable. Unlike <see cref="SyncWal"/> it leaves a skipped write-ahead log
+    /// skipped, so only the caller waits for the flush.
+    /// </summary>
+    void MakeDurable() => SyncWal();
+
+    /// <summary>How far flushes and compactions are behind the writes. Cheap, any thread.</summary>
+    EngineBacklog Backlog => EngineBacklog.None;
+
+    /// <summary>Whether there is so much data that many reads wait for the disk. Cheap, any thread.</summary>
+    bool ExceedsMemory => false;
 
     /// <summary>
     /// Writes memory tables of every column family to sorted files. For tests and shutdown, not needed for durability.
@@ -131,8 +146,9 @@ public interface IEngine : IEngineReader, IDisposable
     IEngineTableWriter NewTableWriter(string path);
 
     /// <summary>
-    /// Ingests a table by copy: its range tombstones and keys win over everything written before. Durable on return,
-    /// with every batch written before it. A file that is no whole table is refused and changes nothing.
+    /// Ingests a table: its range tombstones and keys win over everything written before. Durable on return, as a batch
+    /// of <see cref="WriteAhead"/> is. The file stays, and may be deleted but not changed: the engine may have linked
+    /// it. A file that is no whole table is refused and changes nothing.
     /// </summary>
     void IngestTable(ColumnFamily family, string path);
 

@@ -6,10 +6,10 @@ namespace Kv.Engine;
 internal static class TableRoom
 {
     /// <summary>Before anything is written: what cannot be ended would only take the last room from others.</summary>
-    /// <exception cref="EngineFullException">There is less room than that beside the table.</exception>
-    public static void Require(IFileSystem files, string path, long bytes)
+    /// <exception cref="EngineFullException">The folder has less free space than that.</exception>
+    public static void Require(IFileSystem files, string folder, string path, long bytes)
     {
-        long free = files.FreeBytes(Path.GetDirectoryName(path)!);
+        long free = files.FreeBytes(folder);
         if (free < bytes)
         {
             throw new EngineFullException($"table ingest failed: {path} has {bytes} bytes, and {free} are free");

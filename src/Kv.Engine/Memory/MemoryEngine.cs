@@ -123,6 +123,21 @@ public sealed class MemoryEngine : IEngine
 
     public ulong FlushedPosition => _disk.FlushedPosition;
 
+    public bool SkipsWal => _disk.SkipsWal;
+
+    public EngineBacklog Backlog => _disk.Backlog;
+
+    public bool ExceedsMemory => _disk.UncachedEvery > 0;
+
+    public void MakeDurable()
+    {
+        lock (_writeLock)
+        {
+            CheckWritable();
+            Latch(() => _disk.SyncAndKeepSkipping(this));
+        }
+    }
+
     public void Flush()
     {
         lock (_writeLock)
@@ -173,18 +188,22 @@ public sealed class MemoryEngine : IEngine
         lock (_writeLock)
         {
             CheckWritable();
-            Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
+            if (!_disk.SkipsWal)
+            {
+                Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
+            }
+
             MemoryState state = _state.Apply(writes);
-            _disk.Ingest(this, state);
+            _disk.Ingest(this, state, earlier => earlier.Apply(writes));
             Volatile.Write(ref _state, state);
         }
     }
 
-    /// <summary>RocksDB is given a copy.</summary>
+    /// <summary>RocksDB copies a table that it cannot link.</summary>
     private void RequireRoom(string path)
     {
         using IFile table = _disk.Files.Open(path, create: false);
-        TableRoom.Require(_disk.Files, path, table.Length);
+        TableRoom.Require(_disk.Files, Path.GetDirectoryName(path)!, path, table.Length);
     }
 
     public IReadOnlyList<TableDamage> DamagedTables

@@ -73,6 +73,16 @@ public sealed class MemoryEngineDisk
         }
     }
 
+    /// <summary>What the engine reports as its backlog. Nothing else depends on it.</summary>
+    public EngineBacklog Backlog { get; set; } = EngineBacklog.None;
+
+    /// <summary>Whether the write-ahead log is skipped. A sync ends that.</summary>
+    public bool SkipsWal
+    {
+        get => Volatile.Read(ref _skipsWal);
+        set => Volatile.Write(ref _skipsWal, value);
+    }
+
     internal ulong FlushedPosition { get; private set; }
 
     internal IFileSystem Files { get; }
@@ -268,13 +278,33 @@ public sealed class MemoryEngineDisk
         }
     }
 
-    internal void Ingest(MemoryEngine engine, MemoryState state)
+    /// <summary>Everything written becomes durable, and a skipped log stays skipped.</summary>
+    internal void SyncAndKeepSkipping(MemoryEngine engine)
+    {
+        lock (_lock)
+        {
+            bool skipsWal = _skipsWal;
+            Sync(engine, MemoryEngineSite.SyncWal, "WAL sync");
+            _skipsWal = skipsWal;
+        }
+    }
+
+    /// <summary>While the log is skipped, only the table becomes durable.</summary>
+    internal void Ingest(MemoryEngine engine, MemoryState state, Func<MemoryState, MemoryState> replay)
     {
         lock (_lock)
         {
             RequireAttached(engine);
             ThrowFault(MemoryEngineSite.Ingest, "table ingest");
-            MakeDurable(state);
+            if (!_skipsWal)
+            {
+                MakeDurable(state);
+                return;
+            }
+
+            _written = state;
+            _unsynced.Enqueue(state);
+            _ahead.Add((++_writtenCount, replay));
         }
     }
 

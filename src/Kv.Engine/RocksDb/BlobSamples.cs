@@ -5,7 +5,6 @@
 // Invariant: only estimates depend on it, so what cannot be read is skipped.
 using System.Buffers.Binary;
 using Kv.Base;
-using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Engine.RocksDb;
 
@@ -72,9 +71,11 @@ internal sealed class BlobSamples(string folder)
         var samples = new List<BlobSample>();
         try
         {
-            using SafeFileHandle handle = File.OpenHandle(file.FullName, share: FileShare.ReadWrite | FileShare.Delete);
+            // The stream's buffer of one page serves several records of small values.
+            using FileStream stream = file.Open(FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             byte[] header = new byte[RecordHeaderBytes];
-            for (long at = FileHeaderBytes; RandomAccess.Read(handle, header, at) == header.Length;)
+            stream.Position = FileHeaderBytes;
+            while (stream.ReadAtLeast(header, header.Length, throwOnEndOfStream: false) == header.Length)
             {
                 ulong keyBytes = BinaryPrimitives.ReadUInt64LittleEndian(header);
                 ulong valueBytes = BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(sizeof(ulong)));
@@ -84,7 +85,7 @@ internal sealed class BlobSamples(string folder)
                 }
 
                 byte[] key = new byte[keyBytes];
-                RandomAccess.Read(handle, key, at + header.Length);
+                stream.ReadExactly(key);
                 long bytes = header.Length + key.Length + (long)valueBytes;
                 long weight = Math.Max(bytes, BytesPerSample * (1 + (key.Length / ShortKeyBytes)));
                 if (new DeterministicRandom(Crc32C.Compute(key)).Chance((double)bytes / weight))
@@ -92,7 +93,7 @@ internal sealed class BlobSamples(string folder)
                     samples.Add(new BlobSample(key, weight));
                 }
 
-                at += bytes;
+                stream.Position += (long)valueBytes;
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -21,9 +21,12 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // Tables that travel between stores are readable from RocksDB 6.6 on.
     private const int SentTableFormatVersion = 5;
 
-    // Indexes and filters take up to a twentieth of the tables. While the tables are at most so many times as large as
-    // the cache, each stays there as one block, and a get costs a third less than with parts that are looked up.
-    private const int WholeIndexTimes = 8;
+    // What a scan reads at once after its first blocks of a table. RocksDB begins with 8 KiB, which is one block.
+    private const int FirstReadaheadBytes = 32 << 10;
+
+    // Flow control slows writers long before the compaction debt gets here. RocksDB's defaults are within its range.
+    private const ulong DebtSlowdownBytes = 512UL << 30;
+    private const ulong DebtStopBytes = 1UL << 40;
 
     private readonly NativeObject _cache;
     private readonly NativeObject[] _families;
@@ -35,10 +38,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Blobs = new BlobFiles(options);
         DeletedKeys = new DeletedKeys(options.ReclaimBytesMin);
         Damage = new DamageLog(options.Folder, Blobs);
-        long cacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
-        long tableBytes = TableBytesIn(options.Folder);
-        bool isLarge = tableBytes / WholeIndexTimes > cacheBytes;
-        _cache = NewCache(cacheBytes);
+        CacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
+        OpenedTableBytes = TableBytesIn(options.Folder);
+        _cache = NewCache(CacheBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
         ErrorListener.Add(Database.Pointer, Damage, Flushed);
@@ -50,23 +52,22 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         // keys repeat the written key.
         _families =
         [
-            Family(options, options.DataWriteBufferBytes, filter: true, TableFormatVersion, isLarge, data),
-            Family(
-                options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, isLarge,
-                TableLayout.ForLongKeys),
-            Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, isLarge),
-            Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, isLarge),
+            Family(options, options.DataWriteBufferBytes, filter: true, TableFormatVersion, data),
+            Family(options, options.AuxWriteBufferBytes, filter: true, TableFormatVersion, TableLayout.ForLongKeys),
+            Family(options, options.MetaWriteBufferBytes, filter: false, TableFormatVersion, TableLayout.Default),
+            Family(options, bufferBytes: 1 << 20, filter: false, TableFormatVersion, TableLayout.Default),
         ];
 
-        DataShape = LevelShape.For(options, tableBytes);
+        DataShape = LevelShape.For(options, OpenedTableBytes);
         ApplyData(options);
 
         // One of them holds a whole region.
         _sentTables = Family(
-            options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, isLarge: true);
+            options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, TableLayout.Default,
+            isLarge: true);
         _sentLongKeyTables = Family(
-            options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, isLarge: true,
-            TableLayout.ForLongKeys);
+            options, options.DataWriteBufferBytes, filter: true, SentTableFormatVersion, TableLayout.ForLongKeys,
+            isLarge: true);
 
         Read = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
         ReadCached = new NativeObject(Native.ReadOptionsCreate(), &Native.ReadOptionsDestroy);
@@ -83,11 +84,12 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
         // RocksDB's own compactions go on beside it.
         Native.CompactOptionsSetExclusive(Compact.Pointer, 0);
-        Ingest = new NativeObject(Native.IngestOptionsCreate(), &Native.IngestOptionsDestroy);
-
-        // It gets a copy of its own, see TableCopy.
-        Native.IngestOptionsSetMoveFiles(Ingest.Pointer, 1);
     }
+
+    internal long CacheBytes { get; }
+
+    /// <summary>The size of all tables when the engine was opened.</summary>
+    internal long OpenedTableBytes { get; }
 
     internal DamageLog Damage { get; }
 
@@ -121,8 +123,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     internal NativeObject Compact { get; }
 
-    internal NativeObject Ingest { get; }
-
     /// <summary>Options of the tables that are written outside the database.</summary>
     internal nint SentTablePointer => (LongKeys.AreMany ? _sentLongKeyTables : _sentTables).Pointer;
 
@@ -149,7 +149,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         WriteSynced.Dispose();
         Flush.Dispose();
         Compact.Dispose();
-        Ingest.Dispose();
     }
 
     /// <summary>
@@ -236,10 +235,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     }
 
     private NativeObject Family(
-        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, bool isLarge,
-        TableLayout? layout = null)
+        RocksDbEngineOptions options, long bufferBytes, bool filter, int tableFormat, TableLayout layout,
+        bool isLarge = false)
     {
-        layout ??= TableLayout.Default;
         NativeObject family = NewOptions();
         nint pointer = family.Pointer;
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
@@ -248,6 +246,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetDynamicLevelBytes(pointer, 1);
         SetLevels(pointer, LevelShape.For(options, dataBytes: 0));
         Native.OptionsSetLevel0StopFiles(pointer, options.NewTablesMax);
+        Native.OptionsSetDebtSlowdownBytes(pointer, DebtSlowdownBytes);
+        Native.OptionsSetDebtStopBytes(pointer, DebtStopBytes);
         Native.OptionsSetTargetFileSizeBase(pointer, (ulong)options.TableBytes);
 
         int compression = (int)options.Compression;
@@ -266,6 +266,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.TableOptionsSetBlockSize(table.Pointer, (nuint)layout.BlockBytes);
         Native.TableOptionsSetRestartInterval(table.Pointer, layout.RowsPerWholeKey);
         Native.TableOptionsSetIndexRestartInterval(table.Pointer, layout.IndexEntriesPerWholeKey);
+        Native.TableOptionsSetFirstReadahead(table.Pointer, FirstReadaheadBytes);
         Native.TableOptionsSetBlockCache(table.Pointer, _cache.Pointer);
         Native.TableOptionsSetCacheIndexAndFilterBlocks(table.Pointer, 1);
         Native.TableOptionsSetPinLevel0InCache(table.Pointer, 1);

@@ -13,9 +13,16 @@ internal sealed class EngineLoad
     /// <summary>Rows written to any family since the start.</summary>
     public long Writes { get; private set; }
 
+    /// <summary>Their size.</summary>
+    public long WrittenBytes { get; private set; }
+
     public void AddGet(ColumnFamily family) => Reads += family == ColumnFamily.Data ? 1 : 0;
 
     public void AddScan(ColumnFamily family) => Reads += family == ColumnFamily.Data ? GetsPerScan : 0;
 
-    public void AddWrites(int rows) => Writes += rows;
+    public void AddWrites(int rows, long bytes)
+    {
+        Writes += rows;
+        WrittenBytes += bytes;
+    }
 }

@@ -1,5 +1,5 @@
-// Owns the callbacks that RocksDB's own threads call. Only errors and finished flushes are listened to; the C API wants
-// a function for every event.
+// Owns the callbacks that RocksDB's own threads call. Only errors, finished flushes and beginning compactions are
+// listened to; the C API wants a function for every event.
 using System.Runtime.InteropServices;
 
 namespace Kv.Engine.RocksDb;
@@ -15,7 +15,7 @@ internal static unsafe class ErrorListener
     {
         nint state = GCHandle.ToIntPtr(GCHandle.Alloc(new State(log, flushed)));
         Native.OptionsAddListener(options, Native.ListenerCreate(
-            state, &Free, &Ignore, &OnFlushed, &Ignore, &Ignore, &IgnoreShort, &IgnoreShort, &Ignore,
+            state, &Free, &Ignore, &OnFlushed, &OnCompacting, &Ignore, &IgnoreShort, &IgnoreShort, &Ignore,
             &OnBackgroundError, &IgnoreShort, &IgnoreShort));
     }
 
@@ -35,6 +35,9 @@ internal static unsafe class ErrorListener
     [UnmanagedCallersOnly]
     private static void OnFlushed(nint state, nint database, nint info) =>
         (GCHandle.FromIntPtr(state).Target as State)?.Flushed.RaiseTo(Native.FlushLargestSequence(info));
+
+    [UnmanagedCallersOnly]
+    private static void OnCompacting(nint state, nint database, nint info) => CompactionPriority.LowerCallingThread();
 
     /// <summary>RocksDB refuses writes after an error unless it is reset here.</summary>
     [UnmanagedCallersOnly]

@@ -20,9 +20,9 @@ internal static unsafe class FamilyCalls
         return text;
     }
 
-    /// <summary>A numeric property of the data family.</summary>
-    public static long Number(this DatabaseHandle.Use use, string name) =>
-        long.Parse(use.Property(ColumnFamily.Data, name), CultureInfo.InvariantCulture);
+    /// <summary>A numeric property of a family.</summary>
+    public static long Number(this DatabaseHandle.Use use, string name, ColumnFamily family = ColumnFamily.Data) =>
+        long.Parse(use.Property(family, name), CultureInfo.InvariantCulture);
 
     public static void Flush(this DatabaseHandle.Use use) =>
         DamageLog.Check(use.Database, use.TryFlush(), "flush", use.Database.Folder);
@@ -42,7 +42,7 @@ internal static unsafe class FamilyCalls
 
     /// <summary>Changes options of an open family. A switch takes 0 or 1.</summary>
     public static void SetOptions(
-        this DatabaseHandle.Use use, ColumnFamily family, params (string Name, double Value)[] options)
+        this DatabaseHandle.Use use, ColumnFamily family, params (string Name, IConvertible Value)[] options)
     {
         nint[] texts =
         [

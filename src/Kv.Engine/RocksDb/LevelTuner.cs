@@ -1,5 +1,5 @@
-// Owns the options of the data family that change while it is open: its shape follows its size, and level 0 is
-// compacted early when reads dominate (decision 0027).
+// Owns the options that change while the engine is open: the data family's shape and the indexes follow the size, and
+// level 0 is compacted early when reads dominate or a large store comes to rest (decision 0027).
 // Invariant: only speed depends on it, so a step that fails is simply tried again.
 using Kv.Engine.Files;
 
@@ -20,31 +20,51 @@ internal sealed class LevelTuner : IDisposable
     /// <summary>Free space, in sizes of the compaction: one that fills the disk would stop the store.</summary>
     private const int FreeTimesMin = 4;
 
+    /// <summary>A store rests once it has taken under a hundredth of a memtable in so many steps in a row.</summary>
+    private const int RestingSteps = 3;
+
+    /// <summary>Fewer files are not worth rewriting the level below without a reader.</summary>
+    private const int RestingFilesMin = 4;
+
     private readonly DatabaseHandle _database;
     private readonly RocksDbEngineOptions _options;
     private readonly SpaceReclaimer _reclaimer;
+    private readonly BacklogMeter _backlog;
     private readonly Func<bool> _hasFailed;
     private readonly ManualResetEventSlim _closed = new(initialState: false, spinCount: 0);
     private readonly Thread _thread;
+    private readonly TwoLevelIndexes _indexes;
     private (string Family, LevelShape Shape) _applied;
     private (long Reads, long Writes) _counted;
     private long _looks;
+    private long _countedBytes;
+    private int _quietSteps;
     private bool _compacts;
 
+    // Written by the tuner's thread, read by any.
+    private long _dataBytes;
+
     public LevelTuner(
-        DatabaseHandle database, RocksDbEngineOptions options, SpaceReclaimer reclaimer, Func<bool> hasFailed)
+        DatabaseHandle database, RocksDbEngineOptions options, SpaceReclaimer reclaimer, BacklogMeter backlog,
+        Func<bool> hasFailed)
     {
         _database = database;
         _options = options;
         _reclaimer = reclaimer;
+        _backlog = backlog;
+        _indexes = new TwoLevelIndexes(database.Options.CacheBytes);
         _hasFailed = hasFailed;
+        _dataBytes = database.Options.OpenedTableBytes;
         _applied = (database.NameOf(ColumnFamily.Data), database.Options.DataShape);
         _thread = new Thread(Run) { Name = "kv-tune", IsBackground = true };
         _thread.Start();
     }
 
-    /// <summary>Any thread may read it.</summary>
-    public long MemtableBytes => _applied.Shape.MemtableBytes;
+    /// <summary>The shape for the present size. Any thread may read it.</summary>
+    public LevelShape Shape => LevelShape.For(_options, Volatile.Read(ref _dataBytes));
+
+    /// <summary>The page cache holds about four times as much as the block cache. Any thread may read it.</summary>
+    public bool ExceedsMemory => Volatile.Read(ref _dataBytes) > 4 * _database.Options.CacheBytes;
 
     public void Dispose()
     {
@@ -59,7 +79,9 @@ internal sealed class LevelTuner : IDisposable
         if (!_hasFailed())
         {
             using DatabaseHandle.Use use = _database.Enter();
+            _backlog.Measure(use, Shape);
             ShapeLevels(use, freeBytes);
+            _indexes.Step(use);
             _database.Options.Blobs.Step(use, freeBytes, _reclaimer);
             _database.Options.DeletedKeys.Step(use, _reclaimer);
         }
@@ -70,26 +92,38 @@ internal sealed class LevelTuner : IDisposable
         (long reads, long writes) = _counted;
         _counted = (_database.Options.Load.Reads, _database.Options.Load.Writes);
         (reads, writes) = (_counted.Reads - reads, _counted.Writes - writes);
-        if (reads == 0 && writes == 0 && !_compacts)
+        bool rests = IsResting();
+        if (reads == 0 && writes == 0 && !_compacts && !rests)
         {
             return;
         }
 
         long dataBytes = use.Number("rocksdb.estimate-live-data-size");
-        var shape = LevelShape.For(_options, dataBytes);
+        Volatile.Write(ref _dataBytes, dataBytes);
+        LevelShape shape = Shape;
         long files = use.Number("rocksdb.num-files-at-level0");
         bool flushes = reads > ReadsPerWriteToFlush * writes
             && use.Number("rocksdb.cur-size-active-mem-table") > FlushBytesMin;
         long runs = files + (flushes ? 1 : 0);
         _looks = runs == 0 || reads < ReadsPerWriteMin * writes ? 0 : _looks + (reads * runs);
         long bytes = (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
-        _compacts = _looks * BytesPerLook > bytes && freeBytes > FreeTimesMin * bytes;
+        bool isWorthIt = _looks * BytesPerLook > bytes || (rests && files >= RestingFilesMin);
+        _compacts = isWorthIt && freeBytes > FreeTimesMin * bytes;
         if (_compacts && flushes)
         {
             use.Flush();
         }
 
         Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);
+    }
+
+    /// <summary>Beyond memory, each file of level 0 costs every scan a read from the disk.</summary>
+    private bool IsResting()
+    {
+        long writtenBytes = _database.Options.Load.WrittenBytes - _countedBytes;
+        _countedBytes += writtenBytes;
+        _quietSteps = writtenBytes < Shape.MemtableBytes / 100 ? Math.Min(_quietSteps + 1, RestingSteps) : 0;
+        return _quietSteps == RestingSteps && ExceedsMemory;
     }
 
     private void Run()

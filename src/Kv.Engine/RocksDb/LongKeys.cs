@@ -1,7 +1,5 @@
 // Owns the switch of the data family to the layout for long keys (Memory law). A file keeps it across restarts, since
 // compactions begin before the first write. Thread-safe.
-using System.Globalization;
-
 namespace Kv.Engine.RocksDb;
 
 internal sealed class LongKeys
@@ -52,18 +50,13 @@ internal sealed class LongKeys
             return;
         }
 
-        string[] properties = use.Property(ColumnFamily.Data, "rocksdb.aggregated-table-properties").Split("; ");
-        long bytes = NumberOf(properties, "raw key size=") - (OrdinaryKeyBytes * NumberOf(properties, "# entries="));
+        var sums = TableSums.Of(use, ColumnFamily.Data);
+        long bytes = sums.Number("raw key size=") - (OrdinaryKeyBytes * sums.Number("# entries="));
         if (bytes >= ManyBytes)
         {
             Add(use, bytes);
         }
     }
-
-    private static long NumberOf(string[] properties, string name) =>
-        Array.Find(properties, one => one.StartsWith(name, StringComparison.Ordinal)) is { } property
-            ? long.Parse(property.AsSpan(name.Length), CultureInfo.InvariantCulture)
-            : 0;
 
     private void Switch(DatabaseHandle.Use use)
     {

@@ -180,8 +180,14 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_ingestexternalfileoptions_destroy")]
     internal static partial void IngestOptionsDestroy(nint ingestOptions);
 
-    [LibraryImport(Library, EntryPoint = "rocksdb_ingestexternalfileoptions_set_move_files")]
-    internal static partial void IngestOptionsSetMoveFiles(nint ingestOptions, byte value);
+    [LibraryImport(Library, EntryPoint = "rocksdb_ingestexternalfileoptions_set_link_files")]
+    internal static partial void IngestOptionsSetLinkFiles(nint ingestOptions, byte value);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_ingestexternalfileoptions_set_failed_move_fall_back_to_copy")]
+    internal static partial void IngestOptionsAllowCopy(nint ingestOptions, byte value);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_ingestexternalfileoptions_set_allow_blocking_flush")]
+    internal static partial void IngestOptionsAllowBlockingFlush(nint ingestOptions, byte value);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_ingest_external_file_cf")]
     internal static partial void IngestExternalFiles(

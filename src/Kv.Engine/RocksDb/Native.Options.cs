@@ -69,6 +69,12 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_level0_stop_writes_trigger")]
     internal static partial void OptionsSetLevel0StopFiles(nint options, int count);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_soft_pending_compaction_bytes_limit")]
+    internal static partial void OptionsSetDebtSlowdownBytes(nint options, ulong bytes);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_hard_pending_compaction_bytes_limit")]
+    internal static partial void OptionsSetDebtStopBytes(nint options, ulong bytes);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_enable_statistics")]
     internal static partial void OptionsEnableStatistics(nint options);
 
@@ -147,6 +153,9 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_index_block_restart_interval")]
     internal static partial void TableOptionsSetIndexRestartInterval(nint tableOptions, int entries);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_initial_auto_readahead_size")]
+    internal static partial void TableOptionsSetFirstReadahead(nint tableOptions, nuint bytes);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_format_version")]
     internal static partial void TableOptionsSetFormatVersion(nint tableOptions, int version);

@@ -1,11 +1,10 @@
 // Owns the RocksDB engine of a store: the contract of IEngine over one database with the column families data, aux and
 // meta.
 // Invariants: a write with the WAL follows one without it only after a flush, so that a crash keeps a prefix of the
-// batches (but see WriteAhead); nothing is written after a failed write, flush or sync (Cut, Sync laws);
-// the folder is made only when told, and never repaired by deleting.
+// batches (but see WriteAhead and IngestTable); nothing is written after a failed write, flush or sync (Cut, Sync
+// laws); the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using Kv.Engine.Files;
 
@@ -24,6 +23,9 @@ public sealed unsafe class RocksDbEngine : IEngine
     // Memtables that are not walked count for at most this: large ones would have busy regions split too early.
     private const ulong UnwalkedBytesMax = 16 << 20;
 
+    // A range with so much in tables is estimated without the memtables, whose walk costs more than the rest.
+    private const ulong TablesOnlyBytesMin = 16 << 20;
+
     // The WAL is skipped only while writes fill a memtable in so many seconds.
     private const int FlushSecondsMax = 8;
 
@@ -32,6 +34,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
     private readonly TableDrop _drop;
+    private readonly BacklogMeter _backlog;
     private readonly TableRowCounts _rowCounts = new();
     private EngineManifest _manifest;
     private bool _disposed;
@@ -56,7 +59,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         _options = database.Options;
         _drop = new TableDrop(CheckWrite);
         _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.TombstoneFlushDelay);
-        Tuner = new LevelTuner(database, options, _reclaimer, () => Volatile.Read(ref _failure) is not null);
+        _backlog = new BacklogMeter(options);
+        Tuner = new LevelTuner(database, options, _reclaimer, _backlog, () => Volatile.Read(ref _failure) is not null);
     }
 
     internal LevelTuner Tuner { get; }
@@ -162,21 +166,29 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         using WriteTurn turn = sync ? EnterWithWal() : new WriteTurn(this);
-        NativeObject how = sync ? Options.WriteSynced : _skipsWal ? Options.WriteWithoutWal : Options.WriteUnsynced;
+        Write(turn, own, sync ? Options.WriteSynced : _skipsWal ? Options.WriteWithoutWal : Options.WriteUnsynced);
+    }
+
+    private void Write(WriteTurn turn, RocksDbBatch batch, NativeObject how)
+    {
         byte* error = null;
-        Native.Write(turn.Pointer, how.Pointer, own.For(turn.Database), &error);
-        CheckWrite(error, sync ? "synced write" : "write");
-        if (own.Deleted is { } deleted)
+        Native.Write(turn.Pointer, how.Pointer, batch.For(turn.Database), &error);
+        CheckWrite(error, how == Options.WriteSynced ? "synced write" : "write");
+        if (batch.Deleted is { } deleted)
         {
             _reclaimer.Add(deleted);
         }
 
-        _reclaimer.AddTombstones(own.TombstoneCount);
-        Options.Load.AddWrites(own.Count);
-        Options.Blobs.CountWrite(own.ByteCount, own.LargeValueBytes);
-        Options.LongKeys.Add(turn.Use, own.LongKeyBytes);
+        _reclaimer.AddTombstones(batch.TombstoneCount);
+        Options.Load.AddWrites(batch.Count, batch.ByteCount);
+        Options.Blobs.CountWrite(batch.ByteCount, batch.LargeValueBytes);
+        Options.LongKeys.Add(turn.Use, batch.LongKeyBytes);
+        if (_backlog.IsDueAfter(batch.ByteCount))
+        {
+            _backlog.Measure(turn.Use, Tuner.Shape);
+        }
 
-        GC.KeepAlive(own);
+        GC.KeepAlive(batch);
     }
 
     public void SyncWal()
@@ -195,14 +207,23 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         using (var turn = new WriteTurn(this))
         {
-            byte* error = null;
-            Native.Write(turn.Pointer, Options.WriteUnsynced.Pointer, ((RocksDbBatch)batch).For(turn.Database), &error);
-            CheckWrite(error, "write");
-            GC.KeepAlive(batch);
+            Write(turn, (RocksDbBatch)batch, Options.WriteUnsynced);
         }
 
         // A synced write would keep other writers waiting for the disk.
         SyncWalFiles();
+    }
+
+    public void MakeDurable()
+    {
+        if (_skipsWal)
+        {
+            Flush();
+        }
+        else
+        {
+            SyncWalFiles();
+        }
     }
 
     private void SyncWalFiles()
@@ -224,11 +245,17 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public ulong FlushedPosition => Options.Flushed.Sequence;
 
+    public bool SkipsWal => _skipsWal;
+
+    public EngineBacklog Backlog => _backlog.Current;
+
+    public bool ExceedsMemory => Tuner.ExceedsMemory;
+
     public ulong? TrySkipWal(long bytesPerSecond)
     {
         // What needs the WAL tends to come in series, as splits do. One flush then serves them all.
         bool isCalm = !Interlocked.Exchange(ref _neededWal, false);
-        if (_maySkipWal && !_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.MemtableBytes)
+        if (_maySkipWal && !_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.Shape.MemtableBytes)
         {
             Exclusively(() => _skipsWal = true);
         }
@@ -255,8 +282,9 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         using DatabaseHandle.Use use = Database.Enter();
         ReadOnlySpan<byte> end = endOrEmpty.IsEmpty ? KeyBounds.AfterLast : endOrEmpty;
-        return SpaceReclaimer.TableBytes(use, family, start, end)
-            + EstimateMemoryTables(use, family, start, endOrEmpty)
+        ulong tableBytes = SpaceReclaimer.TableBytes(use, family, start, end);
+        return tableBytes
+            + (tableBytes < TablesOnlyBytesMin ? EstimateMemoryTables(use, family, start, endOrEmpty) : 0)
             + (family == ColumnFamily.Data ? Options.Blobs.LiveBytes(use.Database, start, end) : 0);
     }
 
@@ -300,7 +328,8 @@ public sealed unsafe class RocksDbEngine : IEngine
     /// </remarks>
     public void IngestTable(ColumnFamily family, string path)
     {
-        if (TryAgain.Repeat(() => IngestOnce(family, path), Thread.Sleep) is { } error)
+        SyncWalFiles();
+        if (TableIngest.Run(path, _folder, options => IngestOnce(family, path, options), Flush) is { } error)
         {
             // RocksDB looks into its own tables to find a place for the new one.
             using DatabaseHandle.Use use = Database.Enter();
@@ -309,27 +338,12 @@ public sealed unsafe class RocksDbEngine : IEngine
     }
 
     /// <summary>RocksDB's error; null = done.</summary>
-    private string? IngestOnce(ColumnFamily family, string path)
+    private string? IngestOnce(ColumnFamily family, string path, nint options)
     {
-        string copy = TableCopy.Make(path);
-        SyncWal();
-        using WriteTurn turn = EnterWithWal();
-        byte* error = null;
-        var name = (byte*)Marshal.StringToCoTaskMemUTF8(copy);
-        try
+        using var turn = new WriteTurn(this);
+        if (TableIngest.Call(turn.Use, family, path, options) is { } error)
         {
-            Native.IngestExternalFiles(
-                turn.Pointer, turn.Database.Family(family), &name, count: 1, Options.Ingest.Pointer, &error);
-        }
-        finally
-        {
-            Marshal.FreeCoTaskMem((nint)name);
-            TableCopy.Remove(copy);
-        }
-
-        if (error is not null)
-        {
-            return RocksDbError.Take(error);
+            return error;
         }
 
         if (family == ColumnFamily.Data && new FileInfo(path) is { Exists: true } table)

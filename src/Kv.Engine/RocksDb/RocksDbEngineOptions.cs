@@ -7,9 +7,6 @@ namespace Kv.Engine.RocksDb;
 /// </summary>
 public sealed record RocksDbEngineOptions
 {
-    /// <summary>Level 0 is compacted at this many files at the latest. The next level holds as many bytes.</summary>
-    public const int Level0FilesMax = 16;
-
     /// <summary>
     /// The folder RocksDB owns alone. Created, parents included, only with <see cref="CreateIfMissing"/>.
     /// </summary>
@@ -103,4 +100,8 @@ public sealed record RocksDbEngineOptions
     /// Blocks below the first two levels, which hold nearly all bytes. Younger levels stay uncompressed.
     /// </summary>
     public RocksDbCompression Compression { get; init; } = RocksDbCompression.Lz4;
+
+    /// <summary>Level 0 is compacted at this many files at the latest. The next level holds as many bytes.</summary>
+    /// <param name="newTablesMax">The engine's <see cref="NewTablesMax"/>.</param>
+    public static int Level0FilesMaxFor(int newTablesMax) => Math.Max(16, newTablesMax * 4 / 9);
 }

@@ -10,6 +10,7 @@ public sealed class BlobFileTests : IDisposable
     private const long Mebi = 1 << 20;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-blobs-").FullName;
+    private long _blobBytesMin = 32 << 10;
     private RocksDbEngine _engine;
 
     public BlobFileTests() => _engine = Open();
@@ -40,6 +41,21 @@ public sealed class BlobFileTests : IDisposable
 
         Assert.Equal(exist, BlobFiles.Length > 0);
         Assert.Equal(ValueOf(7, ValueBytes), _engine.Get(ColumnFamily.Data, "a007"u8));
+    }
+
+    [Fact]
+    public void ValuesOf512Bytes_GoIntoBlobFilesIfConfigured_AndCountInTheSizeOfTheirRange()
+    {
+        _blobBytesMin = 512;
+        Reopen();
+        Put("a", 40_000, valueBytes: 512);
+        StepUntil(() => true);
+        _engine.Flush();
+        StepUntil(() => true);
+
+        Assert.InRange(TableBytes, 0, BlobBytes / 10);
+        Assert.InRange((long)_engine.EstimateBytes(ColumnFamily.Data, "a"u8, "b"u8), 12 * Mebi, 32 * Mebi);
+        Assert.Equal(ValueOf(7, 512), _engine.Get(ColumnFamily.Data, "a007"u8));
     }
 
     [Fact]
@@ -187,6 +203,7 @@ public sealed class BlobFileTests : IDisposable
             Folder = _folder,
             CreateIfMissing = true,
             BlockCacheBytes = 1,
+            BlobBytesMin = _blobBytesMin,
             DataWriteBufferBytes = 64 * Mebi,
             TableBytes = 4 * Mebi,
             ReclaimBytesMin = Mebi,

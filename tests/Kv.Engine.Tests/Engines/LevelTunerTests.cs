@@ -12,8 +12,9 @@ public sealed class LevelTunerTests : IDisposable
 
     public LevelTunerTests() => _engine = Open();
 
-    private RocksDbEngine Open() => RocksDbEngine.Open(new RocksDbEngineOptions
+    private RocksDbEngine Open(long cacheBytes = 0) => RocksDbEngine.Open(new RocksDbEngineOptions
     {
+        BlockCacheBytes = cacheBytes,
         Folder = _folder,
         CreateIfMissing = true,
         DataWriteBufferBytes = 2 * Mebi,
@@ -40,7 +41,7 @@ public sealed class LevelTunerTests : IDisposable
         var options = new RocksDbEngineOptions { Folder = _folder, DataWriteBufferBytesMax = 64 * Mebi };
 
         Assert.Equal(
-            new LevelShape(memtableMebi * Mebi, files, (files + 36) / 2, baseMebi * Mebi),
+            new LevelShape(memtableMebi * Mebi, files, Level0SlowdownFiles: 34, baseMebi * Mebi),
             LevelShape.For(options, dataMebi * Mebi));
     }
 
@@ -99,12 +100,65 @@ public sealed class LevelTunerTests : IDisposable
         Assert.Equal((3, 8), (Level0Files, Option("level0_file_num_compaction_trigger")));
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(64, 8)]
+    public void WritesStop_OnlyAStoreBeyondMemoryCompactsLevel0WithoutReaders(long cacheMebi, long trigger)
+    {
+        Reopen(cacheMebi * Mebi);
+        for (int i = 0; i < 4; i++)
+        {
+            Write(rows: 5_000);
+            _engine.Flush();
+        }
+
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
+        Assert.Equal(8, Option("level0_file_num_compaction_trigger"));
+        for (int step = 0; step < 3; step++)
+        {
+            _engine.Tuner.Step(freeBytes: long.MaxValue);
+        }
+
+        Assert.Equal(trigger, Option("level0_file_num_compaction_trigger"));
+    }
+
+    [Fact]
+    public void IndexesOutgrowTheCache_NewTablesArePartitioned_WithoutARestart()
+    {
+        Reopen(cacheBytes: Mebi / 4);
+        Write(rows: 10_000, valueBytes: 100);
+        _engine.Flush();
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
+        Write(rows: 80_000, valueBytes: 1);
+        _engine.Flush();
+        Assert.Equal(0, IndexPartitionCount());
+
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
+        Write(rows: 10_000, valueBytes: 100);
+        _engine.Flush();
+
+        Assert.True(IndexPartitionCount() > 0);
+        Assert.NotNull(_engine.Get(ColumnFamily.Data, BitConverter.GetBytes(9_999)));
+    }
+
     [Fact]
     public void Estimate_OfASixteenthOfALargeMemtable_IsNotTheWholeMemtable()
     {
         Write(rows: 80_000, valueBytes: 500);
 
         Assert.InRange((long)_engine.EstimateBytes(ColumnFamily.Data, [0], [16]), 2 * Mebi, 16 * Mebi);
+    }
+
+    private void Reopen(long cacheBytes)
+    {
+        _engine.Dispose();
+        _engine = Open(cacheBytes);
+    }
+
+    private long IndexPartitionCount()
+    {
+        using DatabaseHandle.Use use = _engine.Database.Enter();
+        return TableSums.Of(use, ColumnFamily.Data).Number("# index partitions");
     }
 
     private void FillLevel0()

@@ -264,7 +264,21 @@ public sealed class RocksDbEngineTests : IDisposable
     public void Write_DiskFull_ThrowsNoSpaceAndRefusesEveryWriteAfter() => OnTinyDisk(CheckFullDisk);
 
     [Fact]
-    public void IngestTable_DiskFull_LeavesTheEngineAsItWas() => OnTinyDisk(CheckIngest);
+    public void IngestTable_FromAnotherDiskOntoAFullOne_LeavesTheEngineAsItWas() => OnTinyDisk(CheckIngest);
+
+    [Fact]
+    public void IngestTable_OnTheSameDisk_TakesNoSecondCopy() => OnTinyDisk(static folder =>
+    {
+        using RocksDbEngine engine = RocksDbEngine.Open(
+            new RocksDbEngineOptions { Folder = folder, CreateIfMissing = true });
+        WriteLargeTable(engine, folder + ".table");
+        File.WriteAllBytes(folder + ".foreign", new byte[10 << 20]);
+
+        engine.IngestTable(ColumnFamily.Data, folder + ".table");
+        File.Delete(folder + ".table");
+
+        Assert.Equal(8 << 20, engine.Get(ColumnFamily.Data, "k"u8)!.Length);
+    });
 
     private void OnTinyDisk(Action<string> check)
     {
@@ -282,21 +296,23 @@ public sealed class RocksDbEngineTests : IDisposable
         }
     }
 
-    private static void CheckIngest(string folder)
+    private static void WriteLargeTable(RocksDbEngine engine, string path)
+    {
+        using IEngineTableWriter table = engine.NewTableWriter(path);
+        byte[] value = new byte[8 << 20];
+        new Kv.Base.DeterministicRandom(1).Fill(value);
+        table.Put("k"u8, value);
+        table.Finish();
+    }
+
+    private void CheckIngest(string folder)
     {
         using RocksDbEngine engine = RocksDbEngine.Open(
             new RocksDbEngineOptions { Folder = folder, CreateIfMissing = true });
-        string path = folder + ".table";
-        using (IEngineTableWriter table = engine.NewTableWriter(path))
-        {
-            byte[] value = new byte[8 << 20];
-            new Kv.Base.DeterministicRandom(1).Fill(value);
-            table.Put("k"u8, value);
-            table.Finish();
-        }
-
+        string path = Path.Combine(_root, "table");
+        WriteLargeTable(engine, path);
         string foreign = folder + ".foreign";
-        File.WriteAllBytes(foreign, new byte[10 << 20]);
+        File.WriteAllBytes(foreign, new byte[18 << 20]);
         Assert.Throws<EngineFullException>(() => engine.IngestTable(ColumnFamily.Data, path));
         Put(engine, "more", "v");
 

@@ -93,6 +93,48 @@ public sealed class SkippedWalTests : IDisposable
     }
 
     [Fact]
+    public void MakeDurable_CoversEarlierWrites_AndTheWalStaysSkipped()
+    {
+        Assert.NotNull(Engine.TrySkipWal(Heavy));
+        Write(1);
+
+        Engine.MakeDurable();
+        Write(2);
+
+        Assert.True(Engine.SkipsWal);
+        Assert.Equal(1, BatchesAfterAKill());
+    }
+
+    [Theory]
+    [InlineData("x", 1)]
+    [InlineData("k2", 2)]
+    public void Ingest_SurvivesAKill_AndFlushesOnlyIfItOverlapsAMemtable(string key, int keptBatches)
+    {
+        string path = _harness.NewPath("table");
+        using (IEngineTableWriter table = Engine.NewTableWriter(path))
+        {
+            table.Put(Bytes.Of(key), "ingested"u8);
+            table.Finish();
+        }
+
+        Write(1);
+        Assert.NotNull(Engine.TrySkipWal(Heavy));
+        Write(2);
+        Engine.IngestTable(ColumnFamily.Data, path);
+        Write(3);
+        using (IEngineBatch batch = Engine.NewBatch())
+        {
+            batch.Put(ColumnFamily.Meta, "installed"u8, [1]);
+            Engine.WriteAhead(batch);
+        }
+
+        Assert.True(Engine.SkipsWal);
+        Assert.Equal(keptBatches, BatchesAfterAKill());
+        Assert.Equal(Bytes.Of("ingested"), Engine.Get(ColumnFamily.Data, Bytes.Of(key)));
+        Assert.Equal([1], Engine.Get(ColumnFamily.Meta, "installed"u8));
+    }
+
+    [Fact]
     public void Close_KeepsEverything()
     {
         Assert.NotNull(Engine.TrySkipWal(Heavy));
