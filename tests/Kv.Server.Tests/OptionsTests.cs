@@ -46,6 +46,19 @@ public class OptionsTests
     }
 
     [Fact]
+    public void MemoryBudget_BeyondTheSmallest_GoesMoreToTheEngine_UnlessItIsTheWholeMachine()
+    {
+        MemoryBudget limited = Read([], "--set", "memory.bytesMax=896MiB").Memory;
+        Assert.Equal((176L << 20, 120L << 20), (limited.CacheBytes(0), limited.WriteBufferBytes));
+
+        long machine = Kv.Engine.RocksDb.MachineLimits.MachineBytes;
+        if (machine == Kv.Engine.RocksDb.MachineLimits.MemoryBytes)
+        {
+            Assert.Equal(Math.Min(machine / 8, 8L << 30), new MemoryBudget(machine).CacheBytes(0));
+        }
+    }
+
+    [Fact]
     public void LaterSources_WinOverEarlierOnes()
     {
         using var folder = new TestFolder();

@@ -47,7 +47,7 @@ public sealed class VolumeSizesTests
     [InlineData(16, 8_192, 8)]
     [InlineData(64, 8_192, 32)]
     [InlineData(1_024, 8_192, 64)]
-    [InlineData(1_024, 768, 16)]
+    [InlineData(1_024, 896, 40)]
     public void Memtables_GrowAsFarAsVolumeAndMemoryAllow_AndTheirCompactionHasSpace(
         long volumeGibi, long memoryMebi, long memtableMebi)
     {

@@ -32,7 +32,15 @@ internal sealed record MemoryBudget(long Bytes)
     public int ReadAheadBytes => (int)Math.Clamp(Bytes / 131_072, 8 * Kibi, 128 * Kibi);
 
     /// <summary>RocksDB's memtables.</summary>
-    public long WriteBufferBytes => Math.Min(Bytes / 16, 192 * Mebi);
+    public long WriteBufferBytes => Math.Min((Bytes / 16) + EngineExtraBytes, 192 * Mebi);
+
+    /// <summary>
+    /// The heap needs no larger share than it has of the smallest budget, so memtables and block cache each get a sixth
+    /// of what a limit has beyond that. Without a limit, other processes and the page cache share the machine.
+    /// </summary>
+    private long EngineExtraBytes => IsLimited ? Math.Max(0, Bytes - BytesMin) / 6 : 0;
+
+    private bool IsLimited => Bytes < MachineLimits.MachineBytes;
 
     /// <summary>Sizes for the budget of this process. Settings named in <paramref name="given"/> are kept.</summary>
     public static ServerOptions Fit(ServerOptions options, IReadOnlySet<string> given)
@@ -71,8 +79,17 @@ internal sealed record MemoryBudget(long Bytes)
         (int)Math.Clamp(Math.Min(cores / 4, bytes / (1_024 * Mebi)), 1, StoreOptions.ApplyLoopsMax);
 
     /// <param name="configured">The value of rocksdb.cacheBytes; 0 = follow the budget.</param>
-    public long CacheBytes(long configured) =>
-        configured > 0 ? configured : MachineLimits.BlockCacheBytesFor(Math.Min(Bytes, MachineLimits.MemoryBytes));
+    public long CacheBytes(long configured)
+    {
+        if (configured > 0)
+        {
+            return configured;
+        }
+
+        // A budget may exceed the limit of the cgroup.
+        var available = new MemoryBudget(Math.Min(Bytes, MachineLimits.MemoryBytes));
+        return MachineLimits.BlockCacheBytesFor(available.Bytes) + available.EngineExtraBytes;
+    }
 
     /// <summary>
     /// Lowers the limit of the managed heap to what the budget leaves beside native memory, so that the garbage
@@ -81,7 +98,7 @@ internal sealed record MemoryBudget(long Bytes)
     public void LimitHeap(long configuredCacheBytes)
     {
         long heap = Math.Max(Bytes - CacheBytes(configuredCacheBytes) - WriteBufferBytes - NativeBytes, 128 * Mebi);
-        if (Bytes < MachineLimits.MachineBytes && heap < GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
+        if (IsLimited && heap < GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
         {
             AppContext.SetData("GCHeapHardLimit", (ulong)heap);
             GC.RefreshMemoryLimit();

@@ -88,10 +88,10 @@ internal static class SettingTable
             (o, v) => o with { PipelineInFlightMax = (int)SettingText.Count(v, 1, 1_000_000) }),
         One("pipeline.waitingBytesMax", "unread responses per client; beyond this the client is disconnected",
             (o, v) => o with { PipelineWaitingBytesMax = SettingText.Bytes(v, Mebi, 4 * Gibi) }),
-        One("rocksdb.cacheBytes", "block cache; 0 = an eighth of memory.bytesMax", (o, v) =>
+        One("rocksdb.cacheBytes", "block cache; 0 = a share of memory.bytesMax", (o, v) =>
             o with { RocksDbCacheBytes = v == "0" ? 0 : SettingText.Bytes(v, Mebi, 1_024 * Gibi) }),
         One("rocksdb.blobBytesMin", "values of this size go into blob files, once they are most writes; 0 = never",
-            (o, v) => o with { BlobBytesMin = v == "0" ? 0 : SettingText.Bytes(v, 4 << 10, 8 * Mebi) }),
+            (o, v) => o with { BlobBytesMin = v == "0" ? 0 : SettingText.Bytes(v, 512, 8 * Mebi) }),
         One("rocksdb.wal", "auto: under heavy writes, only the raft log logs them; always: RocksDB does too", (o, v) =>
             o with { MaySkipWal = SettingText.OneOf(v, "auto", "always") == "auto" }),
         One("cpu.scheduling", "batch: highest throughput on dedicated cores; normal: lower latency on shared cores",

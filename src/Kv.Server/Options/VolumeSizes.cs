@@ -39,6 +39,7 @@ internal static class VolumeSizes
         long proposals = Math.Max(write, volumeBytes / 16);
         long tight = (2 * segment) + WriteBuffersBytes(volumeBytes) + WalBytes(volumeBytes);
         int jobs = EngineSizes.BackgroundJobs(Environment.ProcessorCount, long.MaxValue, volumeBytes);
+        int newTables = NewTables(volumeBytes);
         long furtherCompactions = (jobs - EngineSizes.JobsMin) * CompactionTables * TableBytes(volumeBytes);
         return options with
         {
@@ -56,7 +57,7 @@ internal static class VolumeSizes
                 DiskTightBytes = Math.Min(tight, volumeBytes / 4),
                 DiskCompactionBytesMax = furtherCompactions + Math.Max(
                     CompactionTables * TableBytes(volumeBytes),
-                    (NewTables(volumeBytes) + RocksDbEngineOptions.Level0FilesMax) * MemtableBytesMax(volumeBytes)),
+                    (newTables + RocksDbEngineOptions.Level0FilesMaxFor(newTables)) * MemtableBytesMax(volumeBytes)),
                 DiskCrowdedBytes = store.DiskCrowdedBytes > 0
                     ? store.DiskCrowdedBytes
                     : Math.Min(50 * Gibi, volumeBytes / 20),
@@ -68,14 +69,18 @@ internal static class VolumeSizes
     public static long WriteBuffersBytes(long volumeBytes) => Math.Max(
         Math.Clamp(volumeBytes / 32, 4 * Mebi, 64 * Mebi), EngineSizes.Memtables * MemtableBytesMax(volumeBytes));
 
-    /// <summary>How far a memtable may grow: a compaction of level 0 needs free space for about fifty.</summary>
+    /// <summary>How far a memtable may grow: a compaction of level 0 needs free space for up to a hundred.</summary>
     public static long MemtableBytesMax(long volumeBytes) => Math.Min(volumeBytes / 2_048, 64 * Mebi);
 
     /// <summary>One table file of the engine.</summary>
     public static long TableBytes(long volumeBytes) => Math.Clamp(volumeBytes / 64, 2 * Mebi, 32 * Mebi);
 
-    /// <summary>Newest tables of the engine that may wait for a compaction, which takes all of them.</summary>
-    public static int NewTables(long volumeBytes) => volumeBytes < 2 * Gibi ? 16 : 36;
+    /// <summary>
+    /// Newest tables of the engine that may wait for a compaction, which takes all of them. The more it takes, the less
+    /// often the lower levels are rewritten.
+    /// </summary>
+    public static int NewTables(long volumeBytes) =>
+        volumeBytes < 2 * Gibi ? 16 : (int)Math.Clamp(volumeBytes / (3 * Gibi), 36, 72);
 
     /// <summary>The engine's write-ahead logs together.</summary>
     public static long WalBytes(long volumeBytes) => Math.Clamp(volumeBytes / 32, 4 * Mebi, 128 * Mebi);
