@@ -19,6 +19,9 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
     private int _electionTimeout;
     private int _priorityRefusals;
 
+    // Use: the leader that was forgotten last, and its term. Its order to campaign still counts in that term.
+    private (PeerId Leader, Term Term) _forgotten;
+
     public Term Term { get; private set; } = term;
 
     public PeerId Vote { get; private set; } = vote;
@@ -61,10 +64,13 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
     {
         if (Role == Role.Follower)
         {
+            _forgotten = Leader.IsNone ? _forgotten : (Leader, Term);
             Leader = default;
             core.Reads.RefuseForwarded();
         }
     }
+
+    public bool HasForgotten(PeerId leader) => Leader.IsNone && _forgotten == (leader, Term);
 
     public void Resign()
     {

@@ -167,7 +167,9 @@ internal sealed class LeaderTransfer(PeerCore core)
     public void OnTimeoutNow(Message message, Instant now)
     {
         // Equal terms only (Step saw to higher and lower ones), and only from the leader this peer follows.
-        if (core.Role == Role.Follower && core.Leader == message.From && core.Election.IsPromotable)
+        // A leader that is stuck hands over just when its followers forget it for its store's silence.
+        bool follows = core.Role == Role.Follower && core.Leader == message.From;
+        if ((follows || core.Election.HasForgotten(message.From)) && core.Election.IsPromotable)
         {
             core.Election.Start(transfer: true);
         }
