@@ -48,8 +48,11 @@ public static class ProtocolVersion
     /// <summary>Transactions hold ranges: version 5 of commands.</summary>
     public const uint RangeIntents = 8;
 
+    /// <summary>Heartbeats and reports say how far a store's engine is behind, and why it is not ready.</summary>
+    public const uint FlowControl = 9;
+
     /// <summary>The newest version that this program knows.</summary>
-    public const uint Newest = KeyedOutcomes;
+    public const uint Newest = FlowControl;
 
     /// <summary>
     /// While any store has a label of this name, the active version does not rise. A label, because the hold has to be

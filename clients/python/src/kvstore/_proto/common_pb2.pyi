@@ -13,6 +13,10 @@ PEER_ROLE_INCOMING_VOTER: PeerRole
 PEER_ROLE_LEARNER: PeerRole
 PEER_ROLE_LEAVING_VOTER: PeerRole
 PEER_ROLE_VOTER: PeerRole
+WRITE_PRESSURE_CAUSE_COMPACTION_DEBT: WritePressureCause
+WRITE_PRESSURE_CAUSE_LEVEL0: WritePressureCause
+WRITE_PRESSURE_CAUSE_MEMTABLES: WritePressureCause
+WRITE_PRESSURE_CAUSE_NONE: WritePressureCause
 
 class DataDamaged(_message.Message):
     __slots__ = ["store_id"]
@@ -289,8 +293,19 @@ class WriteIdentity(_message.Message):
     stamp: int
     def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ..., is_undivided: bool = ...) -> None: ...
 
+class WritePressure(_message.Message):
+    __slots__ = ["cause", "per_mille"]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    PER_MILLE_FIELD_NUMBER: _ClassVar[int]
+    cause: WritePressureCause
+    per_mille: int
+    def __init__(self, per_mille: _Optional[int] = ..., cause: _Optional[_Union[WritePressureCause, str]] = ...) -> None: ...
+
 class PeerRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Denial(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class WritePressureCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
