@@ -58,6 +58,9 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, Instant now)
 
     public bool HasAllSent => Next == Content!.Bytes;
 
+    /// <summary>Whether the receiver has all of it, and only has to install it.</summary>
+    public bool HasArrived => Received == Content?.Bytes;
+
     public void BeginSending(SnapshotContent content, uint tableFormat, SnapshotFiles files, Instant at)
     {
         Maker?.Dispose();

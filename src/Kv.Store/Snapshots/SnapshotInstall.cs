@@ -18,6 +18,8 @@ internal sealed class SnapshotInstall(IEngine engine, SnapshotFiles files)
     /// </summary>
     public void Mark(SnapshotContent content, IReadOnlyList<PeerRecord> absorbed)
     {
+        // From here on the install depends on no batch that a crash may lose, so other regions wait for no flush.
+        engine.MakeDurable();
         using IEngineBatch batch = engine.NewBatch();
         foreach (PeerRecord ended in absorbed)
         {
@@ -32,7 +34,7 @@ internal sealed class SnapshotInstall(IEngine engine, SnapshotFiles files)
         }
 
         batch.Put(ColumnFamily.Meta, MetaKeys.Install(content.Descriptor.Id), content.Encode());
-        engine.Write(batch, sync: true);
+        engine.WriteAhead(batch);
     }
 
     /// <summary>Step 3: the region's data and aux are the snapshot's, and nothing else of them is left.</summary>
@@ -110,6 +112,6 @@ internal sealed class SnapshotInstall(IEngine engine, SnapshotFiles files)
             StoreMeta.ClearDoubts(batch, record.Descriptor.Id);
         }
 
-        engine.Write(batch, sync: true);
+        engine.WriteAhead(batch);
     }
 }

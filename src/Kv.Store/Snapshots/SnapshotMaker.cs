@@ -10,6 +10,9 @@ namespace Kv.Store.Snapshots;
 
 internal sealed class SnapshotMaker : IDisposable
 {
+    /// <summary>To sum so many bytes of a file takes as long as to write one.</summary>
+    private const int SummedPerWritten = 8;
+
     private readonly byte[] _buffer = new byte[256 * 1024];
     private readonly IEngine _engine;
     private readonly SnapshotFiles _files;
@@ -69,7 +72,7 @@ internal sealed class SnapshotMaker : IDisposable
             SnapshotFileKind kind = SnapshotContent.Kinds[_parts.Count];
             if (_written is not null)
             {
-                bytes -= Sum(kind);
+                bytes -= Sum(kind) / SummedPerWritten;
                 continue;
             }
 
@@ -117,7 +120,7 @@ internal sealed class SnapshotMaker : IDisposable
         _rows.SeekToFirst();
     }
 
-    private IEngineIterator Iterate(RowRange range) => _view.Iterate(range.Family, range.Start, range.End);
+    private IEngineIterator Iterate(RowRange range) => _view.Walk(range.Family, range.Start, range.End);
 
     private long WriteRow(SnapshotFileKind kind)
     {

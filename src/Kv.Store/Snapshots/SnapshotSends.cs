@@ -11,6 +11,12 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
     /// <summary>Written of a snapshot in one turn; between turns others are served.</summary>
     private const long MakeBytesPerTurn = 1024 * 1024;
 
+    /// <summary>As many bytes as a turn makes, so that making the next snapshot does not slow this one.</summary>
+    private const int ChunksPerTurn = 4;
+
+    /// <summary>Files are made faster than they are sent, so that the next ones are ready in time.</summary>
+    private const int MadePerSent = 4;
+
     /// <summary>Snapshots on the way to stores that stand still, beside those that move: each has its files.</summary>
     private const int SilentSendsMax = 16;
 
@@ -33,8 +39,7 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
     private long _credit;
 
     /// <summary>
-    /// Like the credit to send, and at the same rate: reading and writing costs others as much. Small ones need not
-    /// wait.
+    /// Like the credit to send: reading and writing costs others too. Small ones need not wait.
     /// </summary>
     private long _makeCredit = MakeBytesPerTurn;
 
@@ -105,13 +110,13 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
     }
 
     /// <summary>
-    /// Whether there is a place for one more. Those to stores that say nothing, or that have all and do not come to
-    /// install it, keep theirs only as long as nobody else wants it.
+    /// Whether there is a place for one more. Those to stores that say nothing, or that have all of it, keep theirs
+    /// only as long as nobody else wants it.
     /// </summary>
     private bool MaySend(RegionId region)
     {
         int moving = _outgoing.Count(o => o.Wish.Region.Id != RegionId.System
-            && (o.Phase == SendPhase.Making || !StandsStill(o)));
+            && (o.Phase == SendPhase.Making || !(StandsStill(o) || o.HasArrived)));
         return region == RegionId.System
             || (moving < turn.Options.SnapshotSendsMax
                 && _outgoing.Count < turn.Options.SnapshotSendsMax + SilentSendsMax);
@@ -152,7 +157,7 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
                     YieldLog(outgoing);
                 }
 
-                return SendOn(outgoing);
+                return SendSome(outgoing);
             default:
                 throw Invariant.Unreachable(outgoing.Phase);
         }
@@ -197,7 +202,9 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
             _pins.Set(outgoing.Id, region.Id, outgoing.Maker.Index);
         }
 
-        if (_makeCredit <= 0)
+        // One after the other: snapshots that are made together would leave nothing to send meanwhile.
+        OutgoingSnapshot? next = _outgoing.Find(static other => other.Phase == SendPhase.Making);
+        if (_makeCredit <= 0 || (outgoing != next && region.Id != RegionId.System))
         {
             return false;
         }
@@ -213,6 +220,17 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
         }
 
         return true;
+    }
+
+    private bool SendSome(OutgoingSnapshot outgoing)
+    {
+        int sentCount = 0;
+        while (sentCount < ChunksPerTurn && SendOn(outgoing))
+        {
+            sentCount++;
+        }
+
+        return sentCount > 0;
     }
 
     private bool SendOn(OutgoingSnapshot outgoing)
@@ -268,7 +286,7 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
         long microseconds = Math.Min(100_000, (turn.Now.Nanoseconds - _creditAt.Nanoseconds) / 1_000);
         long more = rate * microseconds / 1_000_000;
         _credit = Math.Min(rate / 10, _credit + more);
-        _makeCredit = Math.Min(Math.Max(rate / 10, MakeBytesPerTurn), _makeCredit + more);
+        _makeCredit = Math.Min(Math.Max(MadePerSent * rate / 10, MakeBytesPerTurn), _makeCredit + (MadePerSent * more));
         _creditAt = turn.Now;
     }
 

@@ -279,8 +279,8 @@ public sealed class SnapshotTransferTests
     }
 
     /// <summary>
-    /// Row E8: a receiver that has fallen silent, or that has all and never installs it, keeps its place from others
-    /// for a while only, and long before it is given up.
+    /// Row E8: a receiver that has fallen silent keeps its place from others for a while only, and long before it is
+    /// given up. One that has all and never installs it keeps no place.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -303,7 +303,7 @@ public sealed class SnapshotTransferTests
 
         Assert.All(sources[1..], source => rig[1].Send(source, to: 3));
         rig.Pass(1_000);
-        Assert.Equal((1, 3), (rig[1].Loop.Numbers.Sending, rig[1].Loop.Numbers.Waiting));
+        Assert.Equal((1, hasAll ? 0 : 3), (rig[1].Loop.Numbers.Sending, rig[1].Loop.Numbers.Waiting));
         rig.PassUntil(() => rig[1].Sent.Count == 3, msMax: 10_000);
         Assert.Equal([3UL, 4UL, 5UL], rig[1].Sent.Select(sent => sent.Region));
 
@@ -425,7 +425,9 @@ public sealed class SnapshotTransferTests
         rig.Network = letter =>
         {
             most = Math.Max(most, rig[4].Loop.Numbers.Receiving);
-            Assert.All([1UL, 2UL, 3UL], s => Assert.True(rig[s].Loop.Numbers.Sending <= 2));
+
+            // Two of each leader are on their way, beside those that the receiver has and installs.
+            Assert.All([1UL, 2UL, 3UL], s => Assert.InRange(rig[s].Loop.Numbers.Sending, 0, 2 + 3));
             return [letter.Envelope];
         };
         for (int i = 0; i < 60; i++)
@@ -485,6 +487,29 @@ public sealed class SnapshotTransferTests
         Assert.InRange(bytes[2], 14_000, 24_000);
         rig.PassUntil(() => rig[1].Sent.Count == 2);
         Assert.All(rig[1].Sent, sent => Assert.True(sent.Ok));
+    }
+
+    [Fact]
+    public void ManySnapshots_AreSentAtTheConfiguredRate()
+    {
+        const int Rate = 2 << 20;
+        using var rig = new SnapshotRig(configure: static options => options with
+        {
+            SnapshotBytesPerSecond = Rate,
+            SnapshotChunkBytes = StoreOptions.Default.SnapshotChunkBytes,
+            SnapshotWindowBytes = StoreOptions.Default.SnapshotWindowBytes,
+        });
+        for (int i = 0; i < 8; i++)
+        {
+            RegionDescriptor region = rig.Region(2 + (ulong)i, $"{(char)('a' + i)}", $"{(char)('b' + i)}");
+            rig[1].Send(rig[1].Add(region, index: 900, keys: 100, valueBytes: 25_000), to: 2);
+        }
+
+        rig.Pass(1_000);
+        long before = rig[1].Loop.Numbers.SentBytes;
+        rig.Pass(7_000);
+
+        Assert.InRange((rig[1].Loop.Numbers.SentBytes - before) / 7.0, 0.95 * Rate, 1.05 * Rate);
     }
 
     [Fact]
