@@ -23,12 +23,17 @@ internal sealed class ReadLoop : Pump
     /// <summary>Dead values that a page passes over; the next one goes on from there.</summary>
     private const int DeadPerPageMax = 10_000;
 
+    /// <summary>Responses gather for so long, and for so many reads, at most.</summary>
+    private const int TogetherMs = 2;
+    private const int TogetherCountMax = 16;
+
     private readonly IEngine _engine;
     private readonly TimeProvider _clock;
     private readonly RegionClock _regionClock;
     private readonly Limits _limits;
     private readonly FairMailbox<ReadRequest> _mailbox;
     private readonly Action<ReadRequest> _serve;
+    private readonly Action _serveSome;
     private Func<ReadRequest, bool>? _askRaft;
     private Action<ReadRequest, byte[], ulong>? _endDue;
     private Action<RegionHandle, byte[]>? _lookAt;
@@ -43,6 +48,7 @@ internal sealed class ReadLoop : Pump
         _limits = limits;
         _mailbox = new FairMailbox<ReadRequest>(waitingMax, Wake);
         _serve = Serve;
+        _serveSome = ServeSome;
     }
 
     public override string Name { get; }
@@ -63,7 +69,26 @@ internal sealed class ReadLoop : Pump
 
     public bool TryPost(ReadRequest read) => _mailbox.TryPost(read.Sink.Memory?.Tenant, read);
 
-    public override bool RunOnce() => _mailbox.Serve(_serve);
+    public override bool RunOnce()
+    {
+        if (!_engine.ExceedsMemory || _mailbox.Count < 2)
+        {
+            return _mailbox.Serve(_serve);
+        }
+
+        RespondTogether(_serveSome);
+        return true;
+    }
+
+    /// <summary>After a read from the disk, a response that is sent alone costs as much CPU time as the read.</summary>
+    private void ServeSome()
+    {
+        Instant until = Instant.Now(_clock).PlusMs(TogetherMs);
+        for (int i = 0; i < TogetherCountMax && Instant.Now(_clock) < until; i++)
+        {
+            _mailbox.Serve(_serve, countMax: 1);
+        }
+    }
 
     private void Serve(ReadRequest read)
     {

@@ -1,6 +1,6 @@
 // Owns which read loop a read goes to. The first runs scans and confirmed reads, whose answers then go out together (in
 // turn over all loops a scan costs a third more CPU time); the others take multi-gets and gets that need the disk in
-// turn, so that one that waits long does not hold up all.
+// turn, so that one that waits long does not hold up all. Beyond memory, scans wait for the disk too, and take turns.
 using Kv.Base;
 using Kv.Engine;
 
@@ -10,11 +10,13 @@ namespace Kv.Store.Reads;
 internal sealed class ReadLoops
 {
     private readonly ReadLoop[] _loops;
+    private readonly IEngine _engine;
     private uint _turn;
 
     public ReadLoops(IEngine engine, TimeProvider clock, RegionClock regionClock, StoreOptions options)
     {
         Invariant.Require(options.ReadLoops > 0);
+        _engine = engine;
         _loops = new ReadLoop[options.ReadLoops];
         for (int i = 0; i < _loops.Length; i++)
         {
@@ -43,7 +45,7 @@ internal sealed class ReadLoops
         Array.ForEach(_loops, loop => loop.SetLookAt(lookAt));
 
     /// <summary>A scan or a confirmed read. False = too many wait.</summary>
-    public bool TryPost(ReadRequest read) => _loops[0].TryPost(read);
+    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory ? TryPostGet(read) : _loops[0].TryPost(read);
 
     /// <summary>
     /// A multi-get under lease, or a get under lease that was not in memory. False = too many wait.
