@@ -3,6 +3,7 @@ global using Kv.Store.Apply;
 global using Kv.Store.Changes;
 global using Kv.Store.Compare;
 global using Kv.Store.Disk;
+global using Kv.Store.Flow;
 global using Kv.Store.Lives;
 global using Kv.Store.Loop;
 global using Kv.Store.Peers;

@@ -52,7 +52,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _watch = new WatchLoop(context, clock, () => _door!.Watches);
         _memories = new RegionMemory[options.ApplyLoops];
         var pace = new SpillPace(context.Clock);
-        _apply = NewApplyLoops(pace);
+        var flushes = new FlushPump(context.Engine);
+        _apply = NewApplyLoops(pace, flushes);
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
         var surveys = new SurveyPump(context.Engine);
@@ -62,6 +63,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             Context = context,
             Table = _table,
             Apply = _apply,
+            Spills = pace,
             Reads = _reads,
             Writer = writer,
             Surveys = surveys,
@@ -89,14 +91,15 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, .. _apply.All, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry];
-        Pumps = [.. Pumps, _views, _door.Queues, _watch, new Access.PolicyWriter(context.Engine, context.Policy)];
+        Pumps = [.. Pumps, flushes, _views, _door.Queues, _watch];
+        Pumps = [.. Pumps, new Access.PolicyWriter(context.Engine, context.Policy)];
         if (context.TransactionLeft is { } end)
         {
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
         }
     }
 
-    private ApplyLoops NewApplyLoops(SpillPace pace)
+    private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes)
     {
         StoreOptions options = _context.Options;
         var loops = new ApplyLoop[options.ApplyLoops];
@@ -108,7 +111,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
                 _watch, done => _raft.PostApplyDone(done));
         }
 
-        return new ApplyLoops(loops, action => _raft.PostControl(action));
+        return new ApplyLoops(loops, action => _raft.PostControl(action), _context.Engine, flushes.AfterFlush);
     }
 
     private void OnSized(SurveyPump surveys, RegionHandle region, bool countsKeys)
@@ -417,6 +420,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             HeartbeatsWithheldCount = Parts.Contacts.HeartbeatsWithheld,
             SplitCount = Parts.Splits.SplitCount,
             MergeCount = Parts.Merges.MergeCount,
+            Backlog = _context.Engine.Backlog,
+            Flow = Parts.Flow.Numbers,
             Watches = _watch.Numbers,
             Snapshots = _snapshots.Numbers,
             Damage = new DamageNumbers(

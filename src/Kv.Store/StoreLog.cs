@@ -26,8 +26,13 @@ internal static partial class StoreLog
 
     [LoggerMessage(
         2007, LogLevel.Error,
-        "the {Loop} has made no progress for {ProgressMs} ms: this store transfers its leaderships until it recovers")]
+        "the {Loop} has made no progress for {ProgressMs} ms: this store leads no region until it recovers")]
     public static partial void Stalls(ILogger logger, string loop, int progressMs);
+
+    [LoggerMessage(
+        2041, LogLevel.Warning,
+        "the {Loop} has made no progress for {StuckMs} ms: this store transfers its leaderships to other stores")]
+    public static partial void HandsOver(ILogger logger, string loop, long stuckMs);
 
     [LoggerMessage(2008, LogLevel.Warning, "log and apply make progress again")]
     public static partial void Moves(ILogger logger);

@@ -39,6 +39,12 @@ public sealed record StoreOptions
     /// <summary>No heartbeat is sent when the newest log sync is older than this (Progress law).</summary>
     public int ProgressMs { get; init; } = 5_000;
 
+    /// <summary>
+    /// A store whose log or apply loop has not moved for so long transfers its leaderships. That is done before a
+    /// client's first attempt times out.
+    /// </summary>
+    public int HandOverMs { get; init; } = 1_000;
+
     /// <summary>Quiet time after which a region goes to sleep.</summary>
     public int SleepAfterMs { get; init; } = 3_000;
 
@@ -82,6 +88,9 @@ public sealed record StoreOptions
     /// The same for one region, so that one cannot starve the others; the system region has its own share.
     /// </summary>
     public long ProposalBytesPerRegionMax { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>The rate of flow control at the lowest write pressure. At the highest it is a 512th of this.</summary>
+    public long ThrottledBytesPerSecondMax { get; init; } = 512L * 1024 * 1024;
 
     /// <summary>Bytes of messages from other stores waiting; beyond it they are dropped.</summary>
     public long EnvelopeBytesMax { get; init; } = 128L * 1024 * 1024;

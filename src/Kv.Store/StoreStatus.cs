@@ -98,6 +98,10 @@ public sealed record StoreStatus
     /// <summary>Regions whose peer here was taken over by a neighbour's since the start.</summary>
     public required long MergeCount { get; init; }
 
+    public Engine.EngineBacklog Backlog { get; init; } = Engine.EngineBacklog.None;
+
+    public FlowNumbers Flow { get; init; }
+
     public WatchNumbers Watches { get; init; }
 
     public required SnapshotNumbers Snapshots { get; init; }

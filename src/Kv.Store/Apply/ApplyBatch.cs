@@ -171,7 +171,9 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
     }
 
     /// <summary>Writes it, unless it is empty, and begins anew, blind.</summary>
-    public void Write(bool sync = false)
+    /// <param name="sync">It is durable on return.</param>
+    /// <param name="ahead">Earlier batches need not become durable with it.</param>
+    public void Write(bool sync = false, bool ahead = false)
     {
         _view?.Release();
         _view = null;
@@ -184,7 +186,15 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
         else if (Count > 0)
         {
             AddOverlay();
-            engine.Write(_batch, sync);
+            if (ahead)
+            {
+                engine.WriteAhead(_batch);
+            }
+            else
+            {
+                engine.Write(_batch, sync);
+            }
+
             _batch.Clear();
         }
 

@@ -183,7 +183,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             case RecoverPeer recover:
                 WriteBatch();
                 RegionChange recovery = recover.Applier.Recover(recover.Start, recover.End, _batch);
-                PutInForce(recover.Applier, recovery);
+                PutInForce(recover.Applier, recovery, isIndependent: false);
                 recover.Told(recovery.Refusal);
                 break;
             default:
@@ -229,7 +229,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             if (needs == EntryNeeds.Alone)
             {
                 WriteBatch();
-                PutInForce(applier, applier.Change(entry, _batch));
+                PutInForce(applier, applier.Change(entry, _batch), isIndependent: i == 0 && work.FollowsFlush);
                 continue;
             }
 
@@ -312,15 +312,18 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         if (!applier.IsGone)
         {
             WriteBatch();
-            PutInForce(applier, applier.Destroy(life, gone, _batch));
+
+            // It deletes whatever earlier batches of the region have written.
+            PutInForce(applier, applier.Destroy(life, gone, _batch), isIndependent: true);
         }
     }
 
     /// <summary>
     /// Writes the batch that changes a region, synced, and lets this store know: first the map that requests are routed
-    /// by, then the raft loop. Nothing is answered in between.
+    /// by, then the raft loop. Nothing is answered in between. A change that is independent of all batches that a crash
+    /// may still lose does not wait for them (Cut law).
     /// </summary>
-    private void PutInForce(RegionApplier applier, RegionChange change)
+    private void PutInForce(RegionApplier applier, RegionChange change, bool isIndependent)
     {
         RegionHandle handle = applier.Handle;
         if (change is GoneChange)
@@ -339,7 +342,8 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             absorbed.IsGone = true;
         }
 
-        _batch.Write(sync: change.Refusal is null && change is not ComparisonChange);
+        bool sync = change.Refusal is null && change is not ComparisonChange;
+        _batch.Write(sync, ahead: sync && isIndependent);
         foreach (FeedUpdate update in FeedUpdate.Of(applier, change))
         {
             _watch.Post(update);

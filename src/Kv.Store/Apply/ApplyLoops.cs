@@ -4,13 +4,17 @@
 //
 // Invariant: the work of a region is applied in the order in which it was posted, and never by two loops at once.
 using Kv.Base;
+using Kv.Engine;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Apply;
 
 /// <param name="loops">At least one.</param>
 /// <param name="inRaftLoop">Runs an action inside the raft loop.</param>
-internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRaftLoop) : IDisposable
+/// <param name="engine">The store's.</param>
+/// <param name="afterFlush">Runs an action, in another loop, once all batches of the engine are durable.</param>
+internal sealed class ApplyLoops(
+    ApplyLoop[] loops, Action<Action<Instant>> inRaftLoop, IEngine engine, Action<Action> afterFlush) : IDisposable
 {
     private readonly long[] _seenCommands = new long[loops.Length];
 
@@ -22,7 +26,10 @@ internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRa
     public IReadOnlyList<ApplyLoop> All => loops;
 
     /// <inheritdoc cref="ApplyLoop.WaitingBytes"/>
-    public long WaitingBytes => _heldBytes + Sum(static loop => loop.WaitingBytes);
+    public long WaitingBytes => _heldBytes + Changes.WaitingBytes + Sum(static loop => loop.WaitingBytes);
+
+    private ChangeWaits Changes =>
+        field ??= new ChangeWaits(engine, Dispatch, resume => afterFlush(() => inRaftLoop(_ => resume())));
 
     /// <summary>Fibonacci hashing spreads ids of any stride evenly.</summary>
     public static int LoopOf(RegionId region, int loopCount) =>
@@ -65,7 +72,9 @@ internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRa
 
     public void Dispose() => ForEach(static loop => loop.Dispose());
 
-    public void Post(ApplyWork work)
+    public void Post(ApplyWork work) => Changes.Post(work);
+
+    private void Dispatch(ApplyWork work)
     {
         if (loops.Length == 1)
         {
@@ -120,6 +129,6 @@ internal sealed class ApplyLoops(ApplyLoop[] loops, Action<Action<Instant>> inRa
     private void Resume()
     {
         _isHolding = false;
-        TakeHeld().ForEach(Post);
+        TakeHeld().ForEach(Dispatch);
     }
 }

@@ -23,7 +23,19 @@ internal sealed record CommittedEntries(
 {
     public long Bytes { get; } = Entries.Sum(static entry => (long)entry.Data.Length);
 
+    /// <summary>All that the region has applied before the first entry is durable (Cut law).</summary>
+    public bool FollowsFlush { get; init; }
+
     public override RegionId? SoleRegion() => Entries.Any(EntryCheck.ChangesRegion) ? null : Applier.Handle.Id;
+
+    /// <summary>From <paramref name="start"/> to before <paramref name="end"/>, with their writes.</summary>
+    public CommittedEntries Slice(int start, int end)
+    {
+        Entry[] entries = [.. Entries.Take(start..end)];
+        (LogIndex first, LogIndex last) = (entries[0].Index, entries[^1].Index);
+        return new CommittedEntries(
+            Applier, entries, [.. Proposals.Where(one => one.Index >= first && one.Index <= last)]);
+    }
 }
 
 /// <summary>Is answered when all earlier work is in the engine: it shows that the loops turn (Progress law).</summary>

@@ -12,7 +12,10 @@ internal sealed class SpillPace(TimeProvider clock)
     private int _openCount;
     private long _restsUntilNanoseconds;
 
-    public bool IsResting => Volatile.Read(ref _openCount) > 0
+    /// <summary>Whether such a batch is being applied.</summary>
+    public bool IsSpilling => Volatile.Read(ref _openCount) > 0;
+
+    public bool IsResting => IsSpilling
         || Instant.Now(clock).Nanoseconds < Volatile.Read(ref _restsUntilNanoseconds);
 
     public Instant OnBegin()

@@ -46,6 +46,14 @@ internal sealed class DurabilityPump(
     private const int RecountMs = 30_000;
 
     /// <summary>
+    /// In a busy region above this size, an estimate seeks in every file of level 0. So its keys follow its bytes, and
+    /// are estimated again only after the longer time.
+    /// </summary>
+    private const ulong ScaledBytesMin = 32 << 20;
+
+    private const int ScaledRecountMs = 600_000;
+
+    /// <summary>
     /// How far other stores have come is written this often at least, with a sync that is made anyway.
     /// </summary>
     private const int MarksMs = 60_000;
@@ -168,8 +176,9 @@ internal sealed class DurabilityPump(
 
             if (applied == note.Seen || now >= note.Due)
             {
+                ulong before = region.EstimatedBytes;
                 region.EstimatedBytes = (ulong)DataSize.Estimate(
-                    engine, region.Descriptor.Start, region.Descriptor.End, (long)region.EstimatedBytes);
+                    engine, region.Descriptor.Start, region.Descriptor.End, (long)before);
                 ulong bytes = region.EstimatedBytes;
                 note = note with
                 {
@@ -179,13 +188,19 @@ internal sealed class DurabilityPump(
                 };
 
                 bool isPostponed = applied != note.Seen && now < note.RecountAt;
+                bool isLarge = Math.Min(before, bytes) > ScaledBytesMin;
+                if (isPostponed && isLarge)
+                {
+                    region.EstimatedKeys = (ulong)((double)region.EstimatedKeys * bytes / before);
+                }
 
                 // A snapshot replaces the peer, and nothing is known of the new one.
                 bool countsKeys = bytes <= CountedBytesMin || region.EstimatedKeys == 0
                     || (!isPostponed && Math.Abs((double)bytes - note.Counted) >= note.Counted / 16.0);
                 if (countsKeys)
                 {
-                    note = note with { Counted = bytes, RecountAt = now.PlusMs(RecountMs) };
+                    int recountMs = bytes > ScaledBytesMin ? ScaledRecountMs : RecountMs;
+                    note = note with { Counted = bytes, RecountAt = now.PlusMs(recountMs) };
                 }
 
                 sized(region, countsKeys);

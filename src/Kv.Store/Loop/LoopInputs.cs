@@ -9,6 +9,8 @@ internal sealed record LoopInputs
 
     public required ApplyLoops Apply { get; init; }
 
+    public required SpillPace Spills { get; init; }
+
     public required ReadLoops Reads { get; init; }
 
     public required LogWriter Writer { get; init; }

@@ -28,6 +28,7 @@ internal sealed class LoopParts
         Leaderships = new Leaderships(this);
         Applied = new ApplyResults(this);
         Contacts = new StoreContacts(this);
+        Flow = new FlowControl(Context, Contacts);
         Progress = new ProgressWatch(this);
         Campaigns = new Campaigns(this);
         Greetings = new Greetings(this);
@@ -123,6 +124,8 @@ internal sealed class LoopParts
     public ApplyResults Applied { get; }
 
     public StoreContacts Contacts { get; }
+
+    public FlowControl Flow { get; }
 
     public ProgressWatch Progress { get; }
 

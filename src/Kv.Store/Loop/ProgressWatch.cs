@@ -12,14 +12,22 @@ internal sealed class ProgressWatch(LoopParts loop)
     private ulong _pingAnswered;
     private Instant _applyTurnedAt = loop.StartedAt;
     private bool _stalled;
+    private bool _handsOver;
 
     /// <summary>The log or the apply loop does not move.</summary>
     public bool IsStalled => _stalled;
+
+    /// <summary>How long the log or the apply loop has had work without finishing any.</summary>
+    public long StuckMs => Math.Max(LogStuckMs, ApplyStuckMs);
 
     /// <summary>The newest ping that the apply loop has answered, and the newest that it was sent.</summary>
     public ulong Answered => _pingAnswered;
 
     public ulong Sent => _pingSent;
+
+    private long LogStuckMs => loop.Log.IsBusy ? loop.Now.MsSince(loop.Log.HandedAt) : 0;
+
+    private long ApplyStuckMs => _pingAnswered != _pingSent ? loop.Now.MsSince(_applyTurnedAt) : 0;
 
     public void OnAnswer(ulong number)
     {
@@ -43,8 +51,8 @@ internal sealed class ProgressWatch(LoopParts loop)
 
     /// <summary>
     /// Progress law: with a log or an apply loop that does not move, this store can commit and apply nothing, and its
-    /// heartbeats to followers would only keep others from doing so. It leads nothing and campaigns for nothing until
-    /// both move again.
+    /// heartbeats to followers would only keep others from doing so. It first offers its leaderships to stores that
+    /// make progress. Later it leads nothing and campaigns for nothing until both move again.
     /// </summary>
     public void Check()
     {
@@ -54,9 +62,8 @@ internal sealed class ProgressWatch(LoopParts loop)
             _applyTurnedAt = loop.Now;
         }
 
-        bool logStalls = loop.Log.IsBusy && loop.Now.MsSince(loop.Log.HandedAt) >= loop.Options.ProgressMs;
-        bool applyStalls = _pingAnswered != _pingSent && loop.Now.MsSince(_applyTurnedAt) >= loop.Options.ProgressMs;
-        bool stalls = logStalls || applyStalls;
+        HandOverWhileStuck();
+        bool stalls = StuckMs >= loop.Options.ProgressMs;
         if (stalls == _stalled)
         {
             return;
@@ -69,7 +76,7 @@ internal sealed class ProgressWatch(LoopParts loop)
             return;
         }
 
-        StoreLog.Stalls(loop.Context.Logger, logStalls ? "raft log" : "apply loop", loop.Options.ProgressMs);
+        StoreLog.Stalls(loop.Context.Logger, StuckPart(), loop.Options.ProgressMs);
         foreach (StorePeer peer in loop.Peers.All)
         {
             if (peer.Core.IsLeader)
@@ -78,6 +85,26 @@ internal sealed class ProgressWatch(LoopParts loop)
                 peer.Core.Resign();
                 loop.Peers.Touch(peer);
             }
+        }
+    }
+
+    private string StuckPart() => LogStuckMs >= ApplyStuckMs ? "raft log" : "apply loop";
+
+    private void HandOverWhileStuck()
+    {
+        // A batch that is too large for memory takes as long on the next leader.
+        long stuckMs = loop.Inputs.Spills.IsSpilling ? LogStuckMs : StuckMs;
+        if (stuckMs < loop.Options.HandOverMs)
+        {
+            _handsOver = false;
+            loop.Transfers.ForgetOffers();
+            return;
+        }
+
+        if (loop.Transfers.HandOverToMovingStores() && !_handsOver)
+        {
+            _handsOver = true;
+            StoreLog.HandsOver(loop.Context.Logger, StuckPart(), stuckMs);
         }
     }
 

@@ -64,6 +64,7 @@ internal sealed class RaftLoop : Pump
         get
         {
             Instant due = Parts.Writes.Due < _nextTick ? Parts.Writes.Due : _nextTick;
+            due = Parts.Flow.Due < due ? Parts.Flow.Due : due;
             return Holds && Parts.Log.HoldUntil < due ? Parts.Log.HoldUntil : due;
         }
     }
@@ -153,7 +154,8 @@ internal sealed class RaftLoop : Pump
         worked |= Parts.Cuts.TakeDurable(_durableMail.Drain());
         worked |= Run(_controlMail.Drain());
         worked |= Run(_forwardMail.Drain());
-        worked |= Parts.Writes.Take(_writeMail.Drain());
+        worked |= Parts.Writes.Take(Parts.Flow.Release(Parts.Now));
+        worked |= Parts.Writes.Take(Parts.Flow.Admit(_writeMail.Drain(), Parts.Now));
         worked |= Parts.Reads.Take(_readMail.Drain());
         worked |= TickWhenDue();
         Parts.Delays.EndDue();
@@ -229,6 +231,7 @@ internal sealed class RaftLoop : Pump
         _nextTick = Parts.Now.PlusMs(Parts.Options.TickMs);
         Parts.Views.Tick();
         Parts.Contacts.Tick();
+        Parts.Flow.Tick(Parts.Now);
         Parts.Ticks.Tick();
         Parts.Campaigns.Run();
         Parts.Cuts.Tick();

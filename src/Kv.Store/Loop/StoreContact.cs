@@ -21,6 +21,11 @@ internal sealed class StoreContact
 
     public DiskState Disk { get; set; }
 
+    public Engine.EngineBacklog Backlog { get; set; } = Engine.EngineBacklog.None;
+
+    /// <summary>How long its log or apply loop had not moved when it sent its last heartbeat.</summary>
+    public long StuckMs { get; set; }
+
     /// <summary>When it was answered last what is remembered of it.</summary>
     public Instant GreetedAt { get; set; }
 

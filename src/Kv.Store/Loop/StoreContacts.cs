@@ -46,6 +46,10 @@ internal sealed class StoreContacts(LoopParts loop)
     public bool Hears(StoreId store) =>
         store == loop.Context.Id || _contacts.GetValueOrDefault(store) is { Silent: false, Incarnation: > 0 };
 
+    /// <summary>Whether the store has just shown that its log and its apply loop move (Progress law).</summary>
+    public bool MakesProgress(StoreId store) => _contacts.TryGetValue(store, out StoreContact? contact)
+        && loop.Now.MsSince(contact.LastHeard) + contact.StuckMs <= 2L * loop.Options.StoreHeartbeatMs;
+
     /// <summary>The stores whose links lose packets or flap.</summary>
     public IEnumerable<ulong> Unstable() => _contacts
         .Where(one => loop.Now < one.Value.FlapsUntil || (!one.Value.Silent && loop.Context.Transport.IsLossy(one.Key)))
@@ -65,6 +69,8 @@ internal sealed class StoreContacts(LoopParts loop)
         contact.Incarnation = Math.Max(contact.Incarnation, info.Incarnation);
         bool wasSilent = contact.Silent;
         contact.Silent = false;
+        contact.Backlog = WritePressures.Read(heartbeat.WritePressure);
+        contact.StuckMs = heartbeat.StuckMs;
         loop.Room.Note(contact, heartbeat);
         loop.Stores.Learn(info);
         loop.Context.Protocol.Hear(heartbeat.ProtocolVersion);
@@ -306,6 +312,11 @@ internal sealed class StoreContacts(LoopParts loop)
                 : _policy.NewsFor(to, Hears(to), runsPlacement: system.Store == loop.Context.Id, loop.Now),
         };
         loop.Room.Tell(envelope.Heartbeat);
+        if (loop.Context.Protocol.Current >= ProtocolVersion.FlowControl)
+        {
+            envelope.Heartbeat.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
+            envelope.Heartbeat.StuckMs = (uint)Math.Min(loop.Progress.StuckMs, uint.MaxValue);
+        }
 
         // A lost store learns what it is from this list.
         IReadOnlyList<StoreInfo> others = loop.Stores.Others();

@@ -29,6 +29,9 @@ internal sealed class ReadinessCheck(
     /// <summary>Replicas of the store's predecessors; null = not known. Once it is 0, it stays so.</summary>
     private uint? _unreplaced = context.MayBeReplacement ? null : 0;
 
+    /// <summary>Null = the store is ready, or does not check.</summary>
+    public string? WhyNot => context.OnReadiness is null ? null : _whyNot;
+
     /// <param name="count">Null = placement runs on 0.3.0, and does not count.</param>
     public void OnUnreplaced(uint? count)
     {

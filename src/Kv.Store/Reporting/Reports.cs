@@ -49,6 +49,7 @@ internal sealed class Reports(LoopParts loop)
     private ulong _reportSequence;
     private ulong _sweepSince;
     private bool _sweepsSoon = true;
+    private bool _toldReady;
 
     /// <summary>
     /// While everything is being told: how many of <see cref="_toReport"/> that still takes. Busy peers that queue up
@@ -77,7 +78,7 @@ internal sealed class Reports(LoopParts loop)
             return;
         }
 
-        bool isUrgent = loop.Orders.HasRefusals || HasToReport;
+        bool isUrgent = loop.Orders.HasRefusals || HasToReport || _toldReady != (loop.Readiness.WhyNot is null);
         if (loop.Now.MsSince(_reportAt) < (isUrgent ? ReportSoonMs : loop.Options.ReportIntervalMs))
         {
             return;
@@ -203,6 +204,7 @@ internal sealed class Reports(LoopParts loop)
             NewestProtocol = loop.Context.Protocol.Newest,
             ForgotPeers = loop.Forgotten.IsAsking,
         };
+        AddCondition(report);
         foreach ((StoreId store, StoreContact contact) in loop.Contacts.All.Where(one => !loop.Stores.IsLost(one.Key)))
         {
             (contact.Silent ? report.SilentStores : report.HeardStores).Add(store.Value);
@@ -239,6 +241,16 @@ internal sealed class Reports(LoopParts loop)
         else
         {
             loop.Outbox.To(leader.Store, Lane.Control).Report = report;
+        }
+    }
+
+    private void AddCondition(StoreReport report)
+    {
+        _toldReady = loop.Readiness.WhyNot is null;
+        if (loop.Context.Protocol.Current >= Protocol.ProtocolVersion.FlowControl)
+        {
+            report.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
+            report.NotReady = loop.Readiness.WhyNot ?? "";
         }
     }
 

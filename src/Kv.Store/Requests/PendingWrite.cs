@@ -25,6 +25,11 @@ internal sealed class PendingWrite(
     /// <summary>The stored values for which its response has memory.</summary>
     public long ReservedValueBytes { get; init; }
 
+    /// <summary>Flow control does not delay it: it is a renewal, an order, or the store's own write.</summary>
+    public bool IsUrgent { get; init; } = true;
+
+    public Tenant Tenant => _tenant;
+
     public RegionHandle Region => region;
 
     /// <summary>RegionEpoch.Version the caller was routed by.</summary>

@@ -8,6 +8,9 @@ internal readonly record struct Proposal(
 {
     public Term RequiredTerm { get; init; }
 
+    /// <summary>It is the store's own write, not a client's.</summary>
+    public bool IsOwn { get; init; }
+
     /// <summary>What applying it costs beyond its bytes.</summary>
     public long WorkBytes { get; init; }
 

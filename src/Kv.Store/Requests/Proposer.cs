@@ -39,7 +39,11 @@ internal sealed class Proposer(
 
     public RegionError? SubmitOwn(
         RegionHandle region, ulong version, byte[] command, IResponseSink sink, Term term) =>
-        Propose(new Proposal(region, version, command, 0, context.DeadlineOf(0), sink) { RequiredTerm = term });
+        Propose(new Proposal(region, version, command, 0, context.DeadlineOf(0), sink)
+        {
+            RequiredTerm = term,
+            IsOwn = true,
+        });
 
     private Tenant TenantOf(IResponseSink sink) => sink.Memory?.Tenant ?? context.Shares.Store;
 
@@ -120,6 +124,7 @@ internal sealed class Proposer(
         {
             RequiredTerm = proposal.RequiredTerm,
             Cost = cost,
+            IsUrgent = proposal.IsOwn || FairShare.PriorityOf(cost, memory?.IsUrgent == true) == Priority.Urgent,
             ReservedValueBytes = proposal.ReturnedBytes,
         };
         if (Buggify.At("store.door.full") || !raft.TryPostWrite(pending))

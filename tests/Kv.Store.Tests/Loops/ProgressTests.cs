@@ -33,6 +33,55 @@ public sealed class ProgressTests
             $"the others may have committed the entry: {stuck.Response}");
     }
 
+    /// <summary>Before a client's first attempt times out, whenever the stall begins.</summary>
+    [Theory]
+    [InlineData("log", true)]
+    [InlineData("apply", true)]
+    [InlineData("apply", false)]
+    public void Leader_ItsLoopHangs_HasHandedOverWithinOneAndAHalfSeconds(string loop, bool isBusy)
+    {
+        for (int phase = 0; phase < 600; phase += 30)
+        {
+            using var group = new StoreGroup(3);
+            ulong leader = group.AwaitLeader();
+            group.Pass(phase);
+            group[leader].Held.Add(loop);
+            for (int ms = 0; ms < 1_450; ms += 50)
+            {
+                if (isBusy || ms == 0)
+                {
+                    group.Put(leader, "k", "stuck");
+                }
+
+                group.Pass(50);
+            }
+
+            ulong next = group[leader].Show().Status.LeaderStoreId;
+            Assert.True(next != leader && next != 0 && group[next].IsLeader, $"store {next} leads at phase {phase}");
+        }
+    }
+
+    [Theory]
+    [InlineData("log")]
+    [InlineData("apply")]
+    public void AllStoresHangTogether_NoLeadershipMoves(string loop)
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group[leader].Store!.Protocol.Hear(Kv.Protocol.ProtocolVersion.FlowControl);
+        group.Pass(2_500);
+        ulong term = group[leader].Show().Status.Term;
+        Array.ForEach<ulong>([1, 2, 3], store => group[store].Held.Add(loop));
+        StoreGroup.Answer slow = group.Put(leader, "k", "slow");
+        group.Pass(ProgressMs - 1_500);
+
+        Array.ForEach<ulong>([1, 2, 3], store => group[store].Held.Clear());
+        group.Pass(300);
+
+        Assert.NotEqual(0ul, slow.Revision);
+        Assert.Equal(term, group[leader].Show().Status.Term);
+    }
+
     [Fact]
     public void Leader_ItsLogHangsForLessThanTheBound_GoesOnLeading()
     {
@@ -40,7 +89,7 @@ public sealed class ProgressTests
         ulong leader = group.AwaitLeader();
         group[leader].Held.Add("log");
         StoreGroup.Answer slow = group.Put(leader, "k", "slow");
-        group.Pass(ProgressMs - 1_500);
+        group.Pass(StoreOptions.Default.HandOverMs - 100);
         Assert.True(slow.IsOpen);
 
         group[leader].Held.Clear();

@@ -75,9 +75,12 @@ internal sealed class MembershipChanges(LoopParts loop)
         loop.Sleep.Wake(peer);
         ProposeResult result = peer.Core.ProposeConfChange(change, loop.Now);
         loop.Peers.Touch(peer);
-        return result.IsAccepted
-            ? null
-            : $"region {region.Id} takes no change of membership now: {result.Outcome}; another may be in progress, or "
-                + "a learner lags";
+        return result.Outcome switch
+        {
+            ProposeOutcome.Accepted => null,
+            ProposeOutcome.ConfChangeRefused =>
+                $"region {region.Id} waits until its learner has caught up, or its last change is applied",
+            _ => $"region {region.Id} takes no change of membership now: {result.Outcome}",
+        };
     }
 }

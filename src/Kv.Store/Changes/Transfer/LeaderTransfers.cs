@@ -5,8 +5,9 @@ using Kv.Raft;
 namespace Kv.Store.Changes;
 
 /// <summary>
-/// Leadership that is handed over: by an administrator, by placement, or because this store stops. Nobody gets it who
-/// does not answer: a silent store is refused here, and the core asks a peer that it has not heard of a moment ago.
+/// Leadership that is handed over: by an administrator, by placement, or because this store stops or is stuck.
+/// Nobody gets it who does not answer: a silent store is refused here, and the core asks a peer that it has not heard
+/// of a moment ago.
 /// </summary>
 internal sealed class LeaderTransfers(LoopParts loop)
 {
@@ -26,7 +27,7 @@ internal sealed class LeaderTransfers(LoopParts loop)
 
     private bool _stopping;
 
-    /// <summary>Whom leadership was offered because this store stops, and who did not take it.</summary>
+    /// <summary>Whom leadership was offered because this store stops or is stuck, and who did not take it.</summary>
     private readonly HashSet<(RegionId Region, PeerId Peer)> _offered = [];
 
     /// <summary>This store stops, and hands its leaderships away.</summary>
@@ -76,25 +77,43 @@ internal sealed class LeaderTransfers(LoopParts loop)
             loop.Reports.Hurry();
         }
 
-        int room = HandOversMax;
-        foreach (StorePeer peer in loop.Peers.All)
-        {
-            room -= peer.Core.IsHandingOver ? 1 : 0;
-        }
+        HandOverSome(loop.Peers.All, HandOversMax, loop.Contacts.IsAlive);
+    }
 
-        foreach (StorePeer peer in loop.Peers.All)
-        {
-            if (room <= 0)
-            {
-                return;
-            }
+    /// <summary>
+    /// As <see cref="BeginStop"/>, for a store that is stuck: regions with callers go first. Where all stores are
+    /// stuck, as on one slow disk, nothing moves. True = a transfer was begun.
+    /// </summary>
+    public bool HandOverToMovingStores()
+    {
+        StorePeer[] awakeFirst = [.. loop.Peers.All.OrderBy(static peer => peer.Sleep == SleepPhase.Asleep)];
+        return HandOverSome(awakeFirst, loop.Options.WakePerTickMax, loop.Contacts.MakesProgress);
+    }
 
-            if (peer.Core.IsLeader && !peer.Core.IsHandingOver && NextSuccessor(peer) is { } target)
+    private bool HandOverSome(IEnumerable<StorePeer> peers, int atOnceMax, Func<StoreId, bool> mayLead)
+    {
+        int room = atOnceMax - loop.Peers.All.Count(static peer => peer.Core.IsHandingOver);
+        int begun = 0;
+        foreach (StorePeer peer in peers)
+        {
+            if (begun < room && peer.Core.IsLeader && !peer.Core.IsHandingOver
+                && NextSuccessor(peer, mayLead) is { } target)
             {
-                room--;
+                begun++;
                 _offered.Add((peer.Handle.Id, target));
                 HandOver(peer, target);
             }
+        }
+
+        return begun > 0;
+    }
+
+    /// <summary>The store moves again. A later hand-over begins with all successors.</summary>
+    public void ForgetOffers()
+    {
+        if (!_stopping)
+        {
+            _offered.Clear();
         }
     }
 
@@ -112,14 +131,14 @@ internal sealed class LeaderTransfers(LoopParts loop)
     /// One of those with most of the log, another one for each region, so that no store gets all. Who did not take it
     /// is asked again when all others have been.
     /// </summary>
-    private PeerId? NextSuccessor(StorePeer peer)
+    private PeerId? NextSuccessor(StorePeer peer, Func<StoreId, bool> mayLead)
     {
         var able = new List<PeerProgress>();
         foreach (PeerProgress progress in peer.Core.Status().Progress)
         {
             if (progress.Peer != peer.Core.Id && !progress.IsLearner
                 && peer.Handle.Descriptor.PeerOf(progress.Peer) is { } descriptor
-                && loop.Contacts.IsAlive(descriptor.Store))
+                && mayLead(descriptor.Store))
             {
                 able.Add(progress);
             }
