@@ -6,9 +6,13 @@ namespace Kv.Placement;
 /// <param name="SilentStoreCount">Stores that are not up.</param>
 /// <param name="BlockedRegionCount">Regions whose peers should be elsewhere, and have no place to go.</param>
 /// <param name="LastBackupUnixMs">The time of the newest verified backup; 0 = none was recorded.</param>
+/// <param name="RepairBytesLeft">Of the replicas on stores that are down.</param>
+/// <param name="RepairMsLeft">Of the longest repair, by its pace so far; 0 = none, or not known yet.</param>
 public sealed record PlacementNumbers(
     IReadOnlyList<(string Scheduler, long Open, long Begun)> Schedulers,
     long FailedCount,
     long SilentStoreCount,
     long BlockedRegionCount,
-    ulong LastBackupUnixMs);
+    ulong LastBackupUnixMs,
+    long RepairBytesLeft,
+    long RepairMsLeft);

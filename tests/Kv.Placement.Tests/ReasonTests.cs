@@ -17,6 +17,11 @@ public class ReasonTests
         [Reason.PeerStopped] = static () => Tells(Even(4), 2, static report => report.StoppedPeers.Add(
             new Protocol.Placement.V1.StoppedPeer { RegionId = 10, PeerId = 10_002, Reason = "its log is damaged" })),
         [Reason.StoreReplaced] = static () => Replace(Even(3), 1),
+        [Reason.RepairGoes] = static () => After(Replace(Even(4), 1), seconds: 1),
+        [Reason.RepairBlocked] = static () => After(Lose(Even(3, Quick), 1), seconds: 15),
+        [Reason.StoreNotReady] = static () => Tells(Even(3), 1, static report => report.NotReady = "it catches up"),
+        [Reason.WritesSlowed] = static () => Tells(
+            Even(3), 1, static report => report.WritePressure = new WritePressure { PerMille = 500 }),
         [Reason.StoreLost] = static () => GiveUp(Even(3), store: 1),
         [Reason.LabelMissing] = static () => Require(Even(4), "disk", "ssd", 1, 2, 3),
         [Reason.TooFewVoters] = static () => Of(4, world => world.Add(1, 2)),

@@ -60,7 +60,9 @@ public class StoreAddressTests
         for (ulong term = 8; term < 10; term++)
         {
             Assert.Equal(["replaced", "down"], Status(world, 3)!.Troubles);
-            Explanation why = world.Explain(new ExplainRequest { StoreId = 3 }).Explanations[0];
+            IList<Explanation> reasons = world.Explain(new ExplainRequest { StoreId = 3 }).Explanations;
+            Assert.Equal(("repair-blocked", true), (reasons[0].Reason, reasons[0].Blocks));
+            Explanation why = reasons[1];
             Assert.Equal(
                 ("store-replaced",
                     "store 3 counts as lost: a new store with an empty directory is at its address", false),

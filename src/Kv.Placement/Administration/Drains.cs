@@ -6,7 +6,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Placement.Administration;
 
-/// <summary>How far stores are drained, and what keeps the rest of their peers there.</summary>
+/// <summary>How far stores are drained or repaired, and what keeps the rest of their peers there.</summary>
 internal sealed class Drains(Leadership lead)
 {
     public const string UnknownRegions =
@@ -20,6 +20,50 @@ internal sealed class Drains(Leadership lead)
 
     /// <summary>The wish to drain the store has changed.</summary>
     public void Forget(StoreId store) => _began.Remove(store);
+
+    /// <summary>What is left to re-create of a store that is down; null = it is not down.</summary>
+    public StoreDrain? RepairOf(StoreEntry store) => lead.Liveness.IsDown(store) ? Of(store) : null;
+
+    /// <summary>Sums up all repairs. Called in every round, so that their pace is known from their start.</summary>
+    public (long BytesLeft, long MsLeft) TrackRepairs()
+    {
+        long bytesLeft = 0;
+        long msLeft = 0;
+        foreach (StoreEntry store in lead.Stores.All)
+        {
+            if (lead.Liveness.IsDown(store))
+            {
+                StoreHolding holding = lead.Regions.HoldingOf(store.Id);
+                bytesLeft += Math.Max(0, holding.Bytes);
+                msLeft = Math.Max(msLeft, (long)MsLeft(store, holding));
+            }
+            else if (!store.Record.Draining)
+            {
+                Forget(store.Id);
+            }
+        }
+
+        return (bytesLeft, msLeft);
+    }
+
+    /// <summary>Null = the store is not down, or nothing of it is left to re-create.</summary>
+    public CurrentReason? ExplainRepair(StoreEntry store)
+    {
+        if (RepairOf(store) is not { PeersLeft: > 0 } repair)
+        {
+            return null;
+        }
+
+        bool isBlocked = repair.Blocked.Length > 0;
+        var why = new Why(isBlocked ? Reason.RepairBlocked : Reason.RepairGoes)
+        {
+            Store = store.Id,
+            Count = repair.PeersLeft,
+            Of = (long)repair.BytesLeft,
+            Name = repair.Blocked,
+        };
+        return new CurrentReason(why, isBlocked, (long)repair.MsLeft, CauseOfBlock(store));
+    }
 
     public StoreDrain Of(StoreEntry store)
     {
@@ -43,7 +87,7 @@ internal sealed class Drains(Leadership lead)
         {
             PeersLeft = (uint)holding.Held.Count,
             BytesLeft = (ulong)Math.Max(0, holding.Bytes),
-            MsLeft = MsLeft(store, holding.Bytes + (holding.Held.Count * BytesPerPeer)),
+            MsLeft = MsLeft(store, holding),
             Blocked = WhyBlocked(store)?.Text ?? "",
         };
     }
@@ -61,19 +105,19 @@ internal sealed class Drains(Leadership lead)
             Of = (long)drain.BytesLeft,
             Name = drain.Blocked,
         };
-        return new CurrentReason(
-            why,
-            Blocks: reason == Reason.DrainBlocked,
-            (long)drain.MsLeft,
-            lead.Liveness.CheckComplete() ? WhyBlocked(store)?.Cause : lead.Liveness.WhyIncomplete().Why);
+        return new CurrentReason(why, Blocks: reason == Reason.DrainBlocked, (long)drain.MsLeft, CauseOfBlock(store));
     }
 
-    private ulong MsLeft(StoreEntry store, long left)
+    private Why? CauseOfBlock(StoreEntry store) =>
+        lead.Liveness.CheckComplete() ? WhyBlocked(store)?.Cause : lead.Liveness.WhyIncomplete().Why;
+
+    private ulong MsLeft(StoreEntry store, StoreHolding holding)
     {
+        long left = holding.Bytes + (holding.Held.Count * BytesPerPeer);
         if (!_began.TryGetValue(store.Id, out (Instant At, long Work) began))
         {
             began = (lead.Now, left);
-            if (store.Record.Draining)
+            if (store.Record.Draining || lead.Liveness.IsDown(store))
             {
                 _began.Add(store.Id, began);
             }

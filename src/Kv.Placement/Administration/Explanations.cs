@@ -82,6 +82,7 @@ internal sealed class Explanations(Leadership lead)
 
         reasons.AddRange(lead.Schedulers.ExplainRange(region));
         AddSkew(region, reasons);
+        AddWritePressure(region.Descriptor.Peers.Select(static peer => peer.Store), reasons);
         string role = region.Descriptor.IsSystem
             ? "the system region, never split or merged"
             : $"{region.Bytes} bytes";
@@ -221,6 +222,8 @@ internal sealed class Explanations(Leadership lead)
             reasons.Add(lead.Drains.Explain(store));
         }
 
+        AddRepairs(store, reasons);
+        AddWritePressure([id], reasons);
         if (reasons.Count == 0)
         {
             AddShare(lead.Regions.HoldingOf(id), reasons);
@@ -229,6 +232,35 @@ internal sealed class Explanations(Leadership lead)
         IReadOnlyList<StoreId> group = lead.Views.Groups().Of(id);
         string inGroup = group.Count == 0 ? "" : $", in the group of stores {string.Join(", ", group.Order())}";
         return ($"store {id} at {store.Info.ClientAddress}{inGroup}", reasons);
+    }
+
+    /// <summary>The store's own repair, and that of the stores which it replaces.</summary>
+    private void AddRepairs(StoreEntry store, List<CurrentReason> reasons)
+    {
+        if (lead.Liveness.WhyNotReady(store) is { } whyNot)
+        {
+            reasons.Add(new CurrentReason(new Why(Reason.StoreNotReady) { Name = whyNot }));
+        }
+
+        foreach (StoreEntry lost in lead.GivenUp.PredecessorsOf(store).Prepend(store))
+        {
+            if (lead.Drains.ExplainRepair(lost) is { } repair)
+            {
+                reasons.Add(repair);
+            }
+        }
+    }
+
+    private void AddWritePressure(IEnumerable<StoreId> stores, List<CurrentReason> reasons)
+    {
+        foreach (StoreId id in stores)
+        {
+            if (lead.Stores.TryFind(id, out StoreEntry? store) && lead.Liveness.IsUp(store)
+                && WritePressureReasons.Of(store) is { } slowed)
+            {
+                reasons.Add(slowed);
+            }
+        }
     }
 
     private void AddSilence(StoreEntry store, StoreView view, List<CurrentReason> reasons)

@@ -158,6 +158,9 @@ internal sealed class StatusAnswers(Leadership lead)
             WritesPerSecond = (ulong)holding.Writes,
             PeerMovesMax = (uint)lead.Stores.PeerMovesMax(store),
             LeadersEvicted = store.Record.LeadersEvicted,
+            Repair = lead.Drains.RepairOf(store),
+            NotReady = lead.Liveness.WhyNotReady(store) ?? "",
+            WritePressure = isUp ? store.Load?.WritePressure : null,
         };
         status.Troubles.AddRange(Troubles(lead.Views.Of(store), isCutOff, lead.Links.CutFrom(store).Count > 0));
         return status;

@@ -72,6 +72,11 @@ public static class ReasonText
         Reason.DrainDone => "it holds no peers, and can be removed",
         Reason.DrainGoes => $"peers left of the drain: {why.Count}, with {why.Of} bytes",
         Reason.DrainBlocked => $"peers left of the drain: {why.Count}; they cannot go: {why.Name}",
+        Reason.RepairGoes => $"peers of store {why.Store} left to re-create: {why.Count}, with {why.Of} bytes",
+        Reason.RepairBlocked => $"peers of store {why.Store} left to re-create: {why.Count}; they wait: {why.Name}",
+        Reason.StoreNotReady => $"it runs, but is not ready: {why.Name}",
+        Reason.WritesSlowed =>
+            $"flow control slows the writers of store {why.Store}, at a write pressure of {why.Count} %: {why.Name}",
         Reason.SchedulerPaused => $"{why.Name} was paused by an administrator",
         Reason.SchedulerOff => $"the setting {why.Name} turns that off",
         Reason.PictureIncomplete => $"placement has just taken over, and {why.Count} stores have not reported yet",
@@ -99,7 +104,10 @@ public static class ReasonText
             ? $"kvctl store label --store {why.Store} {label}"
             : "add a store: start one more kvserver with --join and the peer address of any other",
         Reason.NoPlaceApart => "add a store in another place, or kvctl placement rules check",
-        Reason.DrainBlocked or Reason.NoOtherLeader => "kvctl store list",
+        Reason.WritesSlowed =>
+            $"nothing, if it passes; otherwise give store {why.Store} a faster disk or more cores, or add stores",
+        Reason.StoreNotReady => "kvctl cluster check",
+        Reason.DrainBlocked or Reason.RepairBlocked or Reason.NoOtherLeader => "kvctl store list",
         Reason.MovesFull => "wait, or allow more at a time: "
             + (why.Store.IsNone
                 ? $"kvctl config set placement.peerMovesMax {why.Of}"
@@ -127,7 +135,7 @@ public static class ReasonText
             or Reason.LoadStuck or Reason.LeaderInTheWay or Reason.TooLarge or Reason.TooManyKeys or Reason.TooBusy
             or Reason.TooHot or Reason.TooSmall or Reason.Asked or Reason.AskedMerge or Reason.Resumed
             or Reason.NotMergedNow or Reason.NoLeader or Reason.StoreWell or Reason.DrainGoes
-            or Reason.PictureIncomplete or Reason.SchedulerRests => "",
+            or Reason.RepairGoes or Reason.PictureIncomplete or Reason.SchedulerRests => "",
     };
 #pragma warning restore CS8524
 

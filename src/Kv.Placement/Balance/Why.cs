@@ -70,6 +70,10 @@ public enum Reason
     DrainDone,
     DrainGoes,
     DrainBlocked,
+    RepairGoes,
+    RepairBlocked,
+    StoreNotReady,
+    WritesSlowed,
 
     // How a scheduler does.
     SchedulerPaused,

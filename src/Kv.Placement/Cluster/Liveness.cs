@@ -54,6 +54,10 @@ internal sealed class Liveness(Leadership lead)
     /// <summary>Whether there is no such store, or it is not up.</summary>
     public bool IsSilent(StoreId id) => !lead.Stores.TryFind(id, out StoreEntry? store) || !IsUp(store);
 
+    /// <summary>Why a store that is up says that it is not ready; null = it is ready, or not up.</summary>
+    public string? WhyNotReady(StoreEntry store) =>
+        IsUp(store) && store.Load is { NotReady.Length: > 0 } report ? report.NotReady : null;
+
     public long MsUntilDown(StoreEntry store) => lead.Options.StoreDownMs - SilentMs(store);
 
     /// <summary>

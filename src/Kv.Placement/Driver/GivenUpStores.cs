@@ -55,13 +55,17 @@ internal sealed class GivenUpStores(Leadership lead)
         && PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is { } address
         && !lead.Stores.At(address).Any(lead.Liveness.IsUp);
 
+    /// <summary>The given-up stores whose address this store has.</summary>
+    public IEnumerable<StoreEntry> PredecessorsOf(StoreEntry store) =>
+        lead.Stores.All.Where(old => old.IsGivenUp && store.Info.Replaces(old.Info));
+
     /// <summary>
     /// The peers that the store's predecessors have, or have lost in an unsafe recovery. While not all regions are
     /// known, it is one more.
     /// </summary>
     public int UnreplacedBy(StoreEntry store)
     {
-        StoreEntry[] predecessors = [.. lead.Stores.All.Where(old => old.IsGivenUp && store.Info.Replaces(old.Info))];
+        StoreEntry[] predecessors = [.. PredecessorsOf(store)];
         if (predecessors.Length == 0 && !lead.Stores.Removed.Any(store.Info.Replaces))
         {
             return 0;

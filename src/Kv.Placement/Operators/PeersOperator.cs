@@ -286,9 +286,10 @@ internal sealed class PeersOperator(
             return;
         }
 
-        // The leader sends the new peer its snapshot, so it stays until that has arrived.
+        // Until the new peer's snapshot has arrived, the leader that sends it stays, and would reject a promotion.
         bool isPromotion = need == PeerNeed.MoveLeader && change.Kind != PeerChangeKind.Remove;
-        if (isPromotion && region.AppliedOn(new StoreId(change.StoreId)) is null)
+        bool needsSnapshot = isPromotion || need is PeerNeed.Promote or PeerNeed.Replace;
+        if (needsSnapshot && region.AppliedOn(new StoreId(change.StoreId)) is null)
         {
             return;
         }

@@ -130,7 +130,30 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
 
         due.Sort(static (a, b) =>
             a.Living != b.Living ? a.Living.CompareTo(b.Living) : a.Region.Id.CompareTo(b.Region.Id));
-        return due.ConvertAll(static one => one.Region);
+        return InTurnsOfLeaders(due);
+    }
+
+    /// <summary>
+    /// A region's leader sends the snapshot, at the rate of its store. So among equally urgent regions, the one whose
+    /// leader has the fewest to send goes first.
+    /// </summary>
+    private List<RegionView> InTurnsOfLeaders(List<(int Living, RegionView Region)> due)
+    {
+        var sends = new Dictionary<StoreId, int>();
+        int NextTurn(RegionId region)
+        {
+            StoreId leader = Lead.Regions.Find(region)?.LeaderStore ?? default;
+            return sends[leader] = sends.GetValueOrDefault(leader) + 1;
+        }
+
+        foreach (PeersOperator open in Lead.Operators.All.OfType<PeersOperator>())
+        {
+            NextTurn(open.Region);
+        }
+
+        (int Living, int Turn, RegionView Region)[] turns =
+            [.. due.Select(one => (one.Living, NextTurn(one.Region.Id), one.Region))];
+        return [.. turns.OrderBy(static one => (one.Living, one.Turn)).Select(static one => one.Region)];
     }
 
     /// <summary>

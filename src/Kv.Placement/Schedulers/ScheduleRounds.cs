@@ -48,7 +48,7 @@ internal sealed class ScheduleRounds(Leadership lead)
             lead.GivenUp.RemoveEmpty();
             _patrol.SeeStores();
             lead.Schedulers.Decide();
-            CountUp();
+            CountUp(lead.Drains.TrackRepairs());
             HasNews = lead.Operators.All.Count > 0;
             lead.Scattering.Continue();
         }
@@ -56,7 +56,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         return true;
     }
 
-    private void CountUp() => lead.Driver.Numbers = new PlacementNumbers(
+    private void CountUp((long BytesLeft, long MsLeft) repairs) => lead.Driver.Numbers = new PlacementNumbers(
         [
             .. lead.Schedulers.All.Select(one => (
                 one.Name, (long)one.OpenCount, (long)lead.Operators.CountBegun(one))),
@@ -65,5 +65,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         lead.Operators.History.FailedCount,
         lead.Views.StoresSeen.Count(static store => !store.Up),
         lead.Schedulers.RepairPeers.BlockedCount,
-        lead.LastBackup.UnixMs);
+        lead.LastBackup.UnixMs,
+        repairs.BytesLeft,
+        repairs.MsLeft);
 }

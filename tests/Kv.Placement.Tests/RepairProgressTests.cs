@@ -1,0 +1,111 @@
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Tests;
+
+/// <summary>What administrators see of a repair, and of a store that is not ready or slows its writers.</summary>
+public sealed class RepairProgressTests
+{
+    private const ulong RegionBytes = 100 << 20;
+    private const int RegionCount = 20;
+
+    [Fact]
+    public void Repair_ShowsItsBytesAndTimeLeft_AtTheLostStoreAndAtItsReplacement()
+    {
+        ObedientWorld world = World(new PlacementOptions { PeerMovesOpenMax = 1 });
+        Assert.All(world.World.Status().Stores, static store => Assert.Null(store.Repair));
+        ulong replacement = Replace(world, 3);
+        while (world.PeersOn(3) > RegionCount / 2)
+        {
+            world.Run(1);
+        }
+
+        StoreDrain repair = world.World.Status().Stores.Single(static store => store.Store.Id == 3).Repair;
+        Assert.InRange(repair.PeersLeft, 9U, 11U);
+        Assert.Equal(repair.PeersLeft * RegionBytes, repair.BytesLeft);
+        Assert.InRange(world.World.Driver.Numbers!.RepairBytesLeft, 9L * (long)RegionBytes, 11L * (long)RegionBytes);
+        Assert.True(world.World.Driver.Numbers.RepairMsLeft > 0);
+        foreach (ulong store in (ulong[])[3, replacement])
+        {
+            IList<Explanation> reasons = world.Explain(new ExplainRequest { StoreId = store }).Explanations;
+            Assert.Equal(repair.MsLeft, Assert.Single(reasons, static one => one.Reason == "repair-goes").MsLeft);
+            Assert.DoesNotContain(reasons, static one => one.Reason == "store-well");
+        }
+
+        int seconds = 0;
+        for (; world.PeersOn(3) > 0; seconds++)
+        {
+            world.Run(1);
+        }
+
+        Assert.InRange(repair.MsLeft / 1_000.0, 0.7 * seconds, 1.3 * seconds);
+        world.Run(2);
+        Assert.Equal((0, 0), (world.World.Driver.Numbers.RepairBytesLeft, world.World.Driver.Numbers.RepairMsLeft));
+    }
+
+    [Fact]
+    public void Repair_WhileSnapshotsTravel_OrdersNoPromotion_AndAllLeadersSend()
+    {
+        ObedientWorld world = World(new PlacementOptions { TransfersPerRoundMax = 0 });
+        world[Replace(world, 3)].TakesSnapshots = false;
+
+        world.Run(15);
+
+        IReadOnlyList<OperatorStatus> copies = world.World.Operators();
+        Assert.All(copies, static copy => Assert.Equal("", copy.LastRefusal));
+        Assert.Equal(
+            [4, 4],
+            copies.CountBy(copy => ObedientWorld.LeaderStore(world.Region(copy.RegionId))).Select(s => s.Value));
+    }
+
+    [Fact]
+    public void StoreThatIsNotReady_IsNotCalledWell()
+    {
+        ObedientWorld world = World(new PlacementOptions { TransfersPerRoundMax = 0 });
+        world[2].Change = static report => report.NotReady = "3 of 20 replicas have not caught up with a leader";
+        world.Run(1);
+
+        IList<Explanation> reasons = world.Explain(new ExplainRequest { StoreId = 2 }).Explanations;
+
+        Assert.Contains(reasons, static one => one.Text.EndsWith("caught up with a leader", StringComparison.Ordinal));
+        Assert.DoesNotContain(reasons, static one => one.Reason == "store-well");
+        Assert.NotEmpty(world.World.Status().Stores[1].NotReady);
+    }
+
+    [Fact]
+    public void WritePressure_IsExplained_ForTheStoreAndItsRegions()
+    {
+        ObedientWorld world = World(new PlacementOptions());
+        var pressure = new WritePressure { PerMille = 420, Cause = WritePressureCause.Level0 };
+        world[2].Change = report => report.WritePressure = pressure;
+        world.Run(1);
+
+        foreach (ExplainRequest request in (ExplainRequest[])[new() { StoreId = 2 }, new() { RegionId = 10 }])
+        {
+            Assert.Equal(
+                "flow control slows the writers of store 2, at a write pressure of 42 %: files of level 0 wait for a "
+                    + "compaction",
+                Assert.Single(world.Explain(request).Explanations, static one => one.Reason == "writes-slowed").Text);
+        }
+
+        Assert.Equal(pressure, world.World.Status().Stores[1].WritePressure);
+    }
+
+    /// <summary>Store 1 leads the first half of the regions, and store 2 the second.</summary>
+    private static ObedientWorld World(PlacementOptions options)
+    {
+        var world = new ObedientWorld(3, options);
+        for (int i = 0; i < RegionCount; i++)
+        {
+            (i < RegionCount / 2 ? world.Add(1, 2, 3) : world.Add(2, 1, 3)).Bytes = RegionBytes;
+        }
+
+        world.Start().Run(2);
+        return world;
+    }
+
+    private static ulong Replace(ObedientWorld world, ulong store)
+    {
+        world.Kill(store);
+        return world.Join(DriverWorld.Info(store).PeerAddress, attempt: 7).Response!.StoreId;
+    }
+}
