@@ -51,6 +51,17 @@ tests:
           - { labels: '{alertname="KvMemory"}', value: 1 }
           - { labels: '{alertname="KvCertificateExpiry"}', value: 1 }
           - { labels: '{alertname="KvAuditFailing"}', value: 1 }
+  - name: flow control keeps RocksDB from stalling, at a high pressure
+    interval: 1m
+    input_series:
+      - { series: 'kv_engine_stall_seconds_total{job="kvstore"}', values: 0x30 }
+      - { series: 'kv_engine_write_pressure{job="kvstore",cause="level0"}', values: 0.9x30 }
+      - { series: 'kv_engine_write_pressure{job="kvstore",cause="memtables"}', values: 0x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname="KvWriteStalls"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="KvWriteStalls"}', value: 1 }
   - name: a busy, healthy store
     interval: 1m
     input_series:
@@ -71,6 +82,7 @@ tests:
       - { series: 'kv_leader_changes_total{job="kvstore"}', values: 0+1x30 }
       - { series: 'kv_regions{job="kvstore"}', values: 10x30 }
       - { series: 'kv_engine_stall_seconds_total{job="kvstore"}', values: 0+1x30 }
+      - { series: 'kv_engine_write_pressure{job="kvstore",cause="level0"}', values: 0.5x30 }
       - { series: 'kv_memory_resident_bytes{job="kvstore"}', values: 80x30 }
       - { series: 'kv_memory_budget_bytes{job="kvstore"}', values: 100x30 }
       - { series: 'kv_tls_certificate_expiry_seconds{job="kvstore"}', values: 8640000x30 }

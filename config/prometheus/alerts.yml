@@ -89,7 +89,9 @@ groups:
           summary: "{{ $labels.instance }} wins elections again and again"
           runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvleaderchanges
       - alert: KvWriteStalls
-        expr: rate(kv_engine_stall_seconds_total[5m]) > 0.1
+        expr: >-
+          rate(kv_engine_stall_seconds_total[5m]) > 0.1
+          or sum without (cause) (avg_over_time(kv_engine_write_pressure[5m])) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Client;
+using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Ctl.Output;
 using Kv.Protocol.V1;
@@ -10,6 +11,8 @@ namespace Kv.Ctl.Commands;
 internal static class HealthCommands
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan PlacementPatience = TimeSpan.FromSeconds(1);
 
     private static readonly Finding HalfRestored = new(
         Severity.Warning, "half-restored", "a restore has not finished, so keys are missing",
@@ -33,11 +36,30 @@ internal static class HealthCommands
             {
                 health = new ClusterHealth(survey, HalfRestored);
             }
+            else if (survey.Stores.Any(store => !survey.Runs(store.Id)))
+            {
+                health = new ClusterHealth(survey, await FindRepairsAsync(context, cancellationToken));
+            }
 
             context.Print(HealthReports.Check(health));
             return health.IsHealthy ? ExitCode.Success : ExitCode.Unhealthy;
         });
         return command;
+    }
+
+    /// <summary>None if placement does not respond soon: the check must not wait for it.</summary>
+    private static async Task<Finding[]> FindRepairsAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using KvAdmin admin = context.Environment.OpenAdministration(
+                context.Connection with { Timeout = PlacementPatience });
+            return RepairFindings.Of((await admin.ClusterStatusAsync(cancellationToken)).Stores);
+        }
+        catch (KvException)
+        {
+            return [];
+        }
     }
 
     /// <summary>The store with this id, or all stores.</summary>

@@ -22,8 +22,11 @@ internal static partial class AdminReports
         return report
             .Fact("store", "id", Cell.Id(store.Id))
             .Fact("state", "state", Cell.Of(StateName(status.State)))
-            .Fact("troubles", "troubles", Cell.List(status.Troubles))
+            .Fact("troubles", "troubles", TroublesOf(status))
+            .FactNotPlain("not ready", "not_ready", Cell.OfOrNone(status.NotReady))
+            .FactNotPlain("write pressure", "write_pressure_percent", PressureOf(status))
             .Fact("drain", "drain", DrainOf(status.Drain))
+            .FactNotPlain("repair", "repair", DrainOf(status.Repair))
             .Fact("leaders evicted", "leaders_evicted", Cell.Of(status.LeadersEvicted))
             .Fact("peers moved at a time", "peer_moves_max", Cell.Of(status.PeerMovesMax))
             .Fact("labels", "labels", Cell.Labels(store.Labels))
@@ -54,6 +57,9 @@ internal static partial class AdminReports
                 new("heard", "last_heartbeat_ms_ago", IsNumber: true, IsDetail: true), new("drain", "drain"),
                 new("leaders evicted", "leaders_evicted", IsPlain: false),
                 new("requests/s", "requests_per_second", IsNumber: true), new("troubles", "troubles"),
+                new("repair", "repair", IsPlain: false),
+                new("not ready", "not_ready", IsDetail: true, IsPlain: false),
+                new("write pressure", "write_pressure_percent", IsDetail: true, IsPlain: false),
             ]);
         foreach (StoreStatus status in stores)
         {
@@ -65,11 +71,27 @@ internal static partial class AdminReports
                     Cell.Of(status.PeerCount), Cell.Bytes(status.DataBytes), Cell.Bytes(status.LogBytes),
                     Cell.Bytes(status.FreeBytes), Cell.Ms(status.LastHeartbeatMsAgo), DrainOf(status.Drain),
                     status.LeadersEvicted ? Cell.Of(true) : Cell.Of(false) with { Table = Cell.None.Table },
-                    Cell.Of(status.RequestsPerSecond), Cell.List(status.Troubles),
+                    Cell.Of(status.RequestsPerSecond), TroublesOf(status), DrainOf(status.Repair),
+                    Cell.OfOrNone(status.NotReady), PressureOf(status),
                 ]);
         }
 
         return list;
+    }
+
+    /// <summary>A table also names what the other formats have in fields of their own.</summary>
+    private static Cell TroublesOf(StoreStatus status)
+    {
+        IEnumerable<string> shown = status.Troubles;
+        shown = status.NotReady.Length == 0 ? shown : shown.Append("not ready");
+        shown = status.WritePressure is null ? shown : shown.Append("slows writes");
+        return Cell.List(status.Troubles) with { Table = Cell.List([.. shown]).Table };
+    }
+
+    private static Cell PressureOf(StoreStatus status)
+    {
+        uint percent = ((status.WritePressure?.PerMille ?? 0) + 9) / 10;
+        return Cell.Of(percent) with { Table = Cell.Of($"{percent} %").Table };
     }
 
     private static Cell DrainOf(StoreDrain? drain) => drain is null ? Cell.None : Cell.Of(TextOf(drain)) with

@@ -85,6 +85,7 @@ internal static class HealthReports
             LastHeartbeatMsAgo =
                 answer is null ? survey.Answers.Max(one => one.SilentMs.GetValueOrDefault(store.Id)) : 0,
             Troubles = { "without placement" },
+            NotReady = answer?.NotReady ?? "",
         };
     }
 }

@@ -134,9 +134,12 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
             survey.AnswerOf(store.Id) is null ? null : await DiagnoseAsync(store, hasHistory: false))));
         long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         (HotRegionsResponse? loads, OperatorListResponse? open) = (await hot, await operators);
-        byte[] json = await ComputeAsync(() => JsonSerializer.SerializeToUtf8Bytes(
-            ClusterPage.Of(unixMs, survey, stores, loads, open) with { LastBackupUnixMs = status?.LastBackupUnixMs },
-            DashboardJson.Default.ClusterPage));
+        byte[] json = await ComputeAsync(() =>
+        {
+            var page = ClusterPage.Of(unixMs, survey, stores, loads, open, RepairFindings.Of(known));
+            return JsonSerializer.SerializeToUtf8Bytes(
+                page with { LastBackupUnixMs = status?.LastBackupUnixMs }, DashboardJson.Default.ClusterPage);
+        });
         return new Reading(survey, json, options.Clock.GetTimestamp());
     }
 

@@ -31,9 +31,10 @@ internal sealed record ClusterPage(
     public ulong? LastBackupUnixMs { get; init; }
 
     public static ClusterPage Of(
-        long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators)
+        long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators,
+        params Finding[] repairs)
     {
-        var health = new ClusterHealth(survey);
+        var health = new ClusterHealth(survey, repairs);
         ILookup<ulong, RegionStatus> loads = (hot?.Regions ?? []).ToLookup(static region => region.Region.Id);
         Finding silence = new(Severity.Critical, "no-store", string.Join("; ", survey.Failures.Values), "");
         return stores.Length == 0 ? new ClusterPage(unixMs, "", "unavailable", [silence], [], [], null) : new(
@@ -69,7 +70,7 @@ internal sealed record StoreRow(
             status.Store,
             StateOf(status.Store, survey),
             answer is not null,
-            status.Drain is null ? status.Troubles : [.. status.Troubles, "draining"],
+            [.. TroublesOf(status)],
             said.Peers.Count,
             said.Peers.Count(static peer => peer.Led),
             said.Peers.Sum(static peer => (long)peer.Bytes),
@@ -77,6 +78,13 @@ internal sealed record StoreRow(
             said.SilentStores,
             said.UnstableStores,
             diagnostics);
+    }
+
+    private static IEnumerable<string> TroublesOf(StoreStatus status)
+    {
+        IEnumerable<string> troubles = status.Troubles;
+        troubles = status.Drain is null ? troubles : troubles.Append("draining");
+        return status.WritePressure is null ? troubles : troubles.Append("slows writes");
     }
 
     private static string StateOf(StoreInfo store, ClusterSurvey survey)

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Kv.Engine;
 using Kv.Placement;
 using Kv.Protocol.Raft.V1;
 using Kv.Server.Hosting;
@@ -16,6 +17,12 @@ internal sealed class ServerMetrics
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private static readonly Measurement<long>[] Nothing = [];
+
+    private static readonly (BacklogCause Cause, string Name)[] BacklogCauses =
+    [
+        (BacklogCause.Memtables, "memtables"), (BacklogCause.Level0, "level0"),
+        (BacklogCause.CompactionDebt, "compaction_debt"),
+    ];
 
     private readonly Meter _meter;
     private readonly Func<ServingStore?> _serving;
@@ -51,6 +58,7 @@ internal sealed class ServerMetrics
         Counter("kv.regions.merged", static s => s.MergeCount,
             "Replicas on this store that were merged into a neighbour.");
         AddSnapshots();
+        AddFlowControl();
         Gauge("kv.regions.damaged", static s => s.Damage.Damaged, "Replicas on this store whose data is corrupt.");
         Counter("kv.regions.healed", static s => s.Damage.Healed,
             "Corrupt replicas that were rebuilt from a snapshot.");
@@ -123,6 +131,32 @@ internal sealed class ServerMetrics
         Counter("kv.snapshots.received.bytes", static s => s.Snapshots.ReceivedBytes, "Snapshot bytes received.");
     }
 
+    private void AddFlowControl()
+    {
+        _meter.CreateObservableGauge(
+            "kv.engine.write.pressure", WritePressure, null,
+            "How close RocksDB is to stopping writes, from 0 to 1, by cause. Above 0, flow control slows writers.");
+        Counter("kv.writes.throttled", static s => s.Flow.DelayedCount, "Writes that flow control delayed.");
+        Counter("kv.writes.throttled.ms", static s => s.Flow.DelayedMs,
+            "Milliseconds for which flow control delayed writes, summed over the writes.");
+        Counter("kv.writes.throttled.rejected", static s => s.Flow.RejectedCount,
+            "Delayed writes that flow control rejected for a retry.");
+    }
+
+    private IEnumerable<Measurement<double>> WritePressure()
+    {
+        if (_status?.Backlog is not { } backlog)
+        {
+            yield break;
+        }
+
+        foreach ((BacklogCause cause, string name) in BacklogCauses)
+        {
+            double pressure = backlog.Cause == cause ? (double)backlog.Pressure / EngineBacklog.PressureMax : 0;
+            yield return new Measurement<double>(pressure, new KeyValuePair<string, object?>("cause", name));
+        }
+    }
+
     private void AddPlacement()
     {
         _meter.CreateObservableGauge(
@@ -137,6 +171,10 @@ internal sealed class ServerMetrics
         Placement("kv.placement.stores.silent", static n => n.SilentStoreCount, "Stores that placement cannot reach.");
         Placement("kv.placement.regions.blocked", static n => n.BlockedRegionCount,
             "Regions with a replica that should move, but that no store can take.");
+        Placement("kv.placement.repair.left.bytes", static n => n.RepairBytesLeft,
+            "Size of the replicas of down stores that have yet to be re-created.");
+        Placement("kv.placement.repair.left.seconds", static n => (n.RepairMsLeft + 999) / 1_000,
+            "The time that those repairs will take at their pace so far; 0 = none, or not known yet.");
         Placement("kv.placement.last.backup.seconds", static n => (long)(n.LastBackupUnixMs / 1_000),
             "The Unix time of the newest verified backup; 0 = none was recorded.");
     }

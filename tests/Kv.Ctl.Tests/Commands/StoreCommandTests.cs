@@ -79,6 +79,31 @@ public sealed class StoreCommandTests
     }
 
     [Fact]
+    public async Task List_ShowsRepairsAndUnwellStores_AndKeepsItsPlainOutput()
+    {
+        _ctl.Administration.Answer(
+            AdminMethods.StoreList, _ => new StoreListResponse { Stores = { Store(2), Store(3) } });
+        string plain = (await _ctl.RunAsync("store", "list")).Output;
+        StoreStatus repaired = Store(2);
+        repaired.Repair = new StoreDrain { PeersLeft = 4, BytesLeft = 3 << 20, MsLeft = 4_200 };
+        StoreStatus unwell = Store(3);
+        unwell.NotReady = "it catches up";
+        unwell.WritePressure = new WritePressure { PerMille = 421 };
+        _ctl.Administration.Answer(
+            AdminMethods.StoreList, _ => new StoreListResponse { Stores = { repaired, unwell } });
+
+        JsonElement json = JsonDocument.Parse((await _ctl.RunAsync("store", "list", "-o", "json")).Output).RootElement;
+        string table = (await _ctl.RunAsync("store", "list", "-o", "table")).Output;
+
+        Assert.Equal(3 << 20, json[0].GetProperty("repair").GetProperty("bytes_left").GetInt32());
+        Assert.Equal("it catches up", json[1].GetProperty("not_ready").GetString());
+        Assert.Equal(43, json[1].GetProperty("write_pressure_percent").GetInt32());
+        Assert.Contains("about 5 s", table, StringComparison.Ordinal);
+        Assert.Contains("not ready, slows writes", table, StringComparison.Ordinal);
+        Assert.Equal(plain, (await _ctl.RunAsync("store", "list")).Output);
+    }
+
+    [Fact]
     public async Task Show_IsOneStoreWithItsLabelsAndWhatPlacementSaysOfIt()
     {
         ExplainRequest? asked = null;
