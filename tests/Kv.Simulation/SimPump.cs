@@ -82,6 +82,9 @@ public sealed class SimPump
     /// <summary>Its thread does not run, whatever the machine does.</summary>
     public bool IsStalled { get; set; }
 
+    public bool WritesEngine => _pump.Name is "durable" or "flush" or "snapshot"
+        || _pump.Name.StartsWith("apply", StringComparison.Ordinal);
+
     private bool IsHeld => IsStalled || _machine.IsPaused || (_usesDisk && _machine.DiskIsStuck);
 
     private void Wake()

@@ -225,6 +225,7 @@ public sealed class SimStore
 
     private void Open()
     {
+        RelieveEngine();
         MemoryEngine engine = MemoryEngine.Open(_engineDisk);
         _engine = engine;
         SharedLog log = RaftLogFolder.Open(
@@ -237,7 +238,7 @@ public sealed class SimStore
         {
             Cluster = _cluster,
             Self = Info,
-            Options = _options.Store with { ApplyBytesMax = ApplyBytesMax, SendBytesMax = SendBytesMax },
+            Options = Options,
             Engine = engine,
             Log = log,
             Files = _files,
@@ -298,12 +299,20 @@ public sealed class SimStore
     /// <summary>In another fourth, regions have to take turns at sending entries.</summary>
     private long SendBytesMax => _options.Seed % 4 == 3 ? 512 : _options.Store.SendBytesMax;
 
+    /// <summary>The writes of a simulation are small and few, so flow control has a low rate.</summary>
+    private StoreOptions Options => _options.Store with
+    {
+        ApplyBytesMax = ApplyBytesMax,
+        SendBytesMax = SendBytesMax,
+        ThrottledBytesPerSecondMax = 256 * 1024,
+    };
+
     private void AddPumps(LocalStore store, StoreEnder ender)
     {
         foreach (Pump pump in store.Pumps.Where(
             one => (one.Name != "watch" || Effects is not null) && (one.Name != "access" || Access is not null)))
         {
-            bool usesDisk = pump.Name is "log" or "durable" or "snapshot" or "access";
+            bool usesDisk = pump.Name is "log" or "durable" or "flush" or "snapshot" or "access";
             bool reads = pump.Name.StartsWith("read", StringComparison.Ordinal);
             int readDelayNs = reads ? _options.ReadDelayMs * 1_000_000 : 0;
             AddPump(pump, pump.Name, (usesDisk ? DiskDelayNs : LoopDelayNs) + readDelayNs, usesDisk);
@@ -505,6 +514,19 @@ public sealed class SimStore
 
     /// <summary>One loop, by its place, turns no more; 0 is that of raft.</summary>
     public void Stall(int loop) => _pumps[loop % _pumps.Count].IsStalled = true;
+
+    /// <summary>The engine is under heavy writes, so it also skips its WAL.</summary>
+    public void BurdenEngine(EngineBacklog backlog, bool stalls)
+    {
+        _engineDisk.Backlog = backlog;
+        _engineDisk.SkipsWal = true;
+        foreach (SimPump pump in _pumps.Where(pump => stalls && pump.WritesEngine))
+        {
+            pump.IsStalled = true;
+        }
+    }
+
+    public void RelieveEngine() => _engineDisk.Backlog = EngineBacklog.None;
 
     public void EndStalls()
     {

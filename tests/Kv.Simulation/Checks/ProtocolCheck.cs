@@ -54,6 +54,13 @@ internal static class ProtocolCheck
             return $"rows of appends need protocol {ProtocolVersion.AppendRows}";
         }
 
+        bool hasFlowControl = envelope.Heartbeat is { WritePressure: not null } or { StuckMs: > 0 }
+            || envelope.Report is { WritePressure: not null } or { NotReady.Length: > 0 };
+        if (hasFlowControl && program < ProtocolVersion.FlowControl)
+        {
+            return $"a store's write pressure and readiness need protocol {ProtocolVersion.FlowControl}";
+        }
+
         foreach (RaftEntry entry in envelope.Messages.SelectMany(static message => message.Entries))
         {
             // A damaged one is refused by its checksum.

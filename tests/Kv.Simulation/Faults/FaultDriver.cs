@@ -193,6 +193,7 @@ public sealed partial class FaultDriver
         FaultKind.LeaderTransfer => Transfer(fault),
         FaultKind.LogBitRot => Rot(fault),
         FaultKind.LoopStall => Stall(fault),
+        FaultKind.SlowEngine or FaultKind.StalledEngine => BurdenEngine(fault),
         FaultKind.RestartBehindCut => RestartBehindCut(fault),
         FaultKind.StopInRound => StopInRound(fault),
         FaultKind.FolderIsOldCopy or FaultKind.EngineIsOlder or FaultKind.LogIsOlder => BringBack(fault),
@@ -540,6 +541,7 @@ public sealed partial class FaultDriver
         store.Machine.CpuFactor = 1;
         store.Machine.DiskDelayNs = 0;
         store.Machine.DiskIsStuck = false;
+        store.RelieveEngine();
         store.EndStalls();
         store.Resume();
     }

@@ -58,6 +58,8 @@ public enum FaultKind
     EngineIsOlder,
     LogIsOlder,
     DataDamage,
+    SlowEngine,
+    StalledEngine,
 }
 
 /// <summary>What each kind is.</summary>

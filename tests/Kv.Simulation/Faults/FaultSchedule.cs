@@ -46,7 +46,7 @@ public static class FaultSchedule
         FaultKind.KillMidWrite => random.Next(10, 300),
         FaultKind.StopInRound => random.Next(1_500, 4_500),
         FaultKind.RestartBehindCut => random.Next(2_500, 8_000),
-        FaultKind.LoopStall => random.Next(200, 6_000),
+        FaultKind.LoopStall or FaultKind.StalledEngine => random.Next(200, 6_000),
         FaultKind.FolderIsOldCopy or FaultKind.EngineIsOlder or FaultKind.LogIsOlder => random.Next(1_000, 10_000),
         _ => random.Next(300, 8_000),
     };
