@@ -64,6 +64,27 @@ public sealed class TransferTests
     }
 
     [Fact]
+    public void TargetHasForgottenTheLeader_StillObeysItsOrder()
+    {
+        var group = new TestGroup(3);
+        group.Elect(1);
+        group.Lose = m =>
+        {
+            if (m.Kind == MessageKind.TimeoutNow)
+            {
+                group[2].Core.ForgetLeader(group[2].Now);
+            }
+
+            return false;
+        };
+
+        group[1].Core.TransferLeadership(new PeerId(2), group[1].Now);
+        group.Tick(1);
+
+        Assert.True(group[2].Core.IsLeader);
+    }
+
+    [Fact]
     public void A11_TransferGivenUpBeforeTimeoutNow_LeaseComesBack()
     {
         var group = new TestGroup(3);
