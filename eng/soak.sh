@@ -28,6 +28,7 @@ idle        |                      |         | *_AndWakeWithinThreeSeconds      
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
 keyed       | KV_TEST_KEYED_WRITES | 2000000 | *.MillionsOfKeys_*                      | writes with idempotency keys
 kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                           | kills under load
+large       | KV_TEST_LARGE_KEYS   | 20000000 | Kv.Bench                               | keys on three stores of 1 GiB, and a lost disk; needs root
 locks       | KV_TEST_HANDOVERS    | 10000   | *.GuardedOperationTests.*               | lock handovers under kills
 memory      |                      |         | *.MemoryBudgetTests.*                   | 200 callers in 512 MiB
 overload    |                      |         | *.AllFloods_*                           | every flood against three stores of 512 MiB
@@ -60,6 +61,13 @@ fi
 export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
 export KV_TEST_LIMIT_SECONDS=${KV_TEST_LIMIT_SECONDS:-43200}
 what="${variable:+${2:-$default} }$what"
+
+if [ "$name" = large ]; then
+  eng/setup.sh
+  build_release bench/Kv.Bench
+  use_native_server
+  KVSERVER_PATH=$KV_TEST_KVSERVER exec bench/Kv.Bench/bin/Release/net10.0/Kv.Bench --large "$KV_TEST_LARGE_KEYS"
+fi
 
 projects=(Kv.Cluster.Tests)
 [[ "$name" != allocations && "$name" != recovery ]] || projects=(Kv.Client.Extensions.Tests)
