@@ -26,6 +26,9 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, Instant now)
     // What the receiver said last, be it less than before.
     private long _answered;
 
+    /// <summary>What had been sent when a gap was last noticed. Answers below it may still be about that gap.</summary>
+    private long _resentUpTo;
+
     public SnapshotSend Wish { get; } = wish;
 
     /// <summary>Fresh over all lives of this store: names the snapshot on the wire, and its files here.</summary>
@@ -123,6 +126,13 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, Instant now)
         if (received < 0 || received > Content!.Bytes)
         {
             return;
+        }
+
+        // Only a chunk that did not fit is answered without progress. The rest is sent again at once.
+        if (received == Received && received < Next && received >= _resentUpTo)
+        {
+            _resentUpTo = Next;
+            Next = received;
         }
 
         _answered = received;

@@ -198,6 +198,27 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    public void Send_OneChunkIsLost_SendsItAgainWithoutATimeout()
+    {
+        using var rig = new SnapshotRig();
+        RegionDescriptor region = rig.Region(2, "d", "m");
+        bool wasLost = false;
+        rig.Network = letter =>
+        {
+            bool isLost = !wasLost && letter.Envelope.SnapshotChunks.Any(chunk => chunk.Offset > 5_000);
+            wasLost |= isLost;
+            return isLost ? [] : [letter.Envelope];
+        };
+
+        rig[1].Send(rig[1].Add(region, index: 900, keys: 800), to: 2);
+        rig.Pass(500);
+
+        Assert.True(wasLost);
+        Assert.True(Assert.Single(rig[1].Sent).Ok);
+        Assert.Equal(rig[1].Hash(region), rig[2].Hash(region));
+    }
+
+    [Fact]
     public void Send_ReceiverStartsAnew_BeginsAgainAndArrives()
     {
         using var rig = new SnapshotRig();
