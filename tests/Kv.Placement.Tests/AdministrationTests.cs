@@ -130,8 +130,13 @@ public class AdministrationTests
         world.Start(term: 9);
         Assert.Equal(3, world.World.Status().Stores.Count);
         JoinAnswer? joined = null;
-        world.World.Driver.Join(
-            new JoinRequest { Store = DriverWorld.Info(4), Attempt = 77 }, answer => joined = answer);
+        var request = new JoinRequest
+        {
+            Store = DriverWorld.Info(4),
+            Attempt = 77,
+            NewestProtocol = Protocol.ProtocolVersion.Newest,
+        };
+        world.World.Driver.Join(request, answer => joined = answer);
         world.World.Run();
         Assert.True(joined!.Value.Response!.StoreId > 4);
     }

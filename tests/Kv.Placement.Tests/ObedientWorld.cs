@@ -117,7 +117,13 @@ internal sealed class ObedientWorld
     {
         JoinAnswer? answer = null;
         var info = new StoreInfo { PeerAddress = address };
-        World.Driver.Join(new JoinRequest { Store = info, Attempt = attempt }, given => answer = given);
+        var request = new JoinRequest
+        {
+            Store = info,
+            Attempt = attempt,
+            NewestProtocol = Protocol.ProtocolVersion.Newest,
+        };
+        World.Driver.Join(request, given => answer = given);
         World.Run();
         if (answer!.Value.Response is { StoreId: > 0 } welcome)
         {
@@ -174,7 +180,7 @@ internal sealed class ObedientWorld
                 continue;
             }
 
-            World.Report(id, store.Change, _regions.Values.Where(region => region.Region.Peers.Any(
+            World.Report(id, store.Complete, _regions.Values.Where(region => region.Region.Peers.Any(
                 peer => peer.StoreId == id)).Select(region =>
                 {
                     RegionReport told = region.Clone();
@@ -256,5 +262,11 @@ internal sealed class ObedientWorld
 
         /// <summary>Changes what it would report.</summary>
         public Action<StoreReport> Change { get; set; } = static _ => { };
+
+        public void Complete(StoreReport report)
+        {
+            report.NewestProtocol = Protocol.ProtocolVersion.Newest;
+            Change(report);
+        }
     }
 }

@@ -43,6 +43,28 @@ public sealed class RepairProgressTests
     }
 
     [Fact]
+    public void Repair_ThatWasBlockedForLong_DoesNotCountThatTime()
+    {
+        ObedientWorld world = World(new PlacementOptions { PeerMovesOpenMax = 1, StoreDownMs = 12_000 });
+        world.Kill(3);
+        world.Run(600);
+        Replace(world, 3);
+        while (world.PeersOn(3) > RegionCount / 2)
+        {
+            world.Run(1);
+        }
+
+        long msLeft = world.World.Driver.Numbers!.RepairMsLeft;
+        int seconds = 0;
+        for (; world.PeersOn(3) > 0; seconds++)
+        {
+            world.Run(1);
+        }
+
+        Assert.InRange(msLeft / 1_000.0, 0.7 * seconds, 1.3 * seconds);
+    }
+
+    [Fact]
     public void Repair_WhileSnapshotsTravel_OrdersNoPromotion_AndAllLeadersSend()
     {
         ObedientWorld world = World(new PlacementOptions { TransfersPerRoundMax = 0 });
@@ -88,6 +110,24 @@ public sealed class RepairProgressTests
         }
 
         Assert.Equal(pressure, world.World.Status().Stores[1].WritePressure);
+    }
+
+    [Fact]
+    public void StoreWhoseDiskHangs_IsNotCalledUnreachable_UntilItStopsReporting()
+    {
+        ObedientWorld world = World(new PlacementOptions());
+        IEnumerable<string> Reasons() =>
+            world.Explain(new ExplainRequest { StoreId = 3 }).Explanations.Select(static one => one.Reason);
+        world[3].Change = static report => report.Stopping = report.Stalled = true;
+        world.World.Driver.OnContact(new Base.StoreId(3), silent: true);
+        world.Run(15);
+
+        Assert.Contains("store-stalled", Reasons());
+        Assert.DoesNotContain("store-silent", Reasons());
+
+        world.Kill(3);
+        world.Run(5);
+        Assert.Contains("store-silent", Reasons());
     }
 
     /// <summary>Store 1 leads the first half of the regions, and store 2 the second.</summary>

@@ -15,7 +15,7 @@ internal sealed class Drains(Leadership lead)
     /// <summary>Moving an empty peer takes as long as sending so many bytes.</summary>
     private const long BytesPerPeer = 8L << 20;
 
-    /// <summary>When this leadership first saw a drain, and how much there was to move: for the time left.</summary>
+    /// <summary>Since when a drain has not been blocked, and how much there was to move: for the time left.</summary>
     private readonly Dictionary<StoreId, (Instant At, long Work)> _began = [];
 
     /// <summary>The wish to drain the store has changed.</summary>
@@ -37,7 +37,7 @@ internal sealed class Drains(Leadership lead)
                 bytesLeft += Math.Max(0, holding.Bytes);
                 msLeft = Math.Max(msLeft, (long)MsLeft(store, holding));
             }
-            else if (!store.Record.Draining)
+            else if (!store.Record.Draining || WhyBlocked(store) is not null)
             {
                 Forget(store.Id);
             }
@@ -113,6 +113,12 @@ internal sealed class Drains(Leadership lead)
 
     private ulong MsLeft(StoreEntry store, StoreHolding holding)
     {
+        if (WhyBlocked(store) is not null)
+        {
+            Forget(store.Id);
+            return 0;
+        }
+
         long left = holding.Bytes + (holding.Held.Count * BytesPerPeer);
         if (!_began.TryGetValue(store.Id, out (Instant At, long Work) began))
         {

@@ -269,7 +269,7 @@ internal sealed class Explanations(Leadership lead)
         {
             reasons.Add(new CurrentReason(new Why(Reason.StoreUnheard), MsLeft: lead.Liveness.LeaseMsLeft));
         }
-        else if (!view.Up && !view.Down)
+        else if (!view.Up && !view.Down && !lead.Liveness.ReportsAStall(store))
         {
             reasons.Add(new CurrentReason(
                 new Why(Reason.StoreSilent) { Store = store.Id }, Blocks: true, lead.Liveness.MsUntilDown(store)));
@@ -301,7 +301,8 @@ internal sealed class Explanations(Leadership lead)
             reasons.Add(new CurrentReason(off, Blocks: true));
         }
 
-        reasons.Add(new CurrentReason(
-            new Why(Reason.StoreWell) { Count = holding.Held.Count, Of = holding.Led.Count }));
+        bool knowsReadiness = lead.Protocol.InForce >= Protocol.ProtocolVersion.FlowControl;
+        Reason reason = knowsReadiness ? Reason.StoreWell : Reason.ReadinessUnknown;
+        reasons.Add(new CurrentReason(new Why(reason) { Count = holding.Held.Count, Of = holding.Led.Count }));
     }
 }

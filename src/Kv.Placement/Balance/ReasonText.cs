@@ -72,8 +72,9 @@ public static class ReasonText
         Reason.DrainDone => "it holds no peers, and can be removed",
         Reason.DrainGoes => $"peers left of the drain: {why.Count}, with {why.Of} bytes",
         Reason.DrainBlocked => $"peers left of the drain: {why.Count}; they cannot go: {why.Name}",
-        Reason.RepairGoes => $"peers of store {why.Store} left to re-create: {why.Count}, with {why.Of} bytes",
+        Reason.RepairGoes => $"peers of store {why.Store} left to re-create: {why.Count}, with {why.Of >> 20} MiB",
         Reason.RepairBlocked => $"peers of store {why.Store} left to re-create: {why.Count}; they wait: {why.Name}",
+        Reason.ReadinessUnknown => "it is up; until the upgrade is finalized, placement does not know if it is ready",
         Reason.StoreNotReady => $"it runs, but is not ready: {why.Name}",
         Reason.WritesSlowed =>
             $"flow control slows the writers of store {why.Store}, at a write pressure of {why.Count} %: {why.Name}",
@@ -106,7 +107,7 @@ public static class ReasonText
         Reason.NoPlaceApart => "add a store in another place, or kvctl placement rules check",
         Reason.WritesSlowed =>
             $"nothing, if it passes; otherwise give store {why.Store} a faster disk or more cores, or add stores",
-        Reason.StoreNotReady => "kvctl cluster check",
+        Reason.StoreNotReady or Reason.ReadinessUnknown => "kvctl cluster check",
         Reason.DrainBlocked or Reason.RepairBlocked or Reason.NoOtherLeader => "kvctl store list",
         Reason.MovesFull => "wait, or allow more at a time: "
             + (why.Store.IsNone

@@ -73,6 +73,7 @@ public enum Reason
     RepairGoes,
     RepairBlocked,
     StoreNotReady,
+    ReadinessUnknown,
     WritesSlowed,
 
     // How a scheduler does.

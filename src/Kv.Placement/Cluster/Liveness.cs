@@ -13,6 +13,9 @@ namespace Kv.Placement.Cluster;
 /// <summary>Which stores are up, which regions have a leader, and whether all stores have reported.</summary>
 internal sealed class Liveness(Leadership lead)
 {
+    /// <summary>A store that runs reports several times within this.</summary>
+    private const int StallReportMsMax = 3_000;
+
     /// <summary>Peers that have stopped because of damage, on stores that are up, and why.</summary>
     private readonly Dictionary<PeerId, string> _stoppedPeers = [];
 
@@ -66,6 +69,10 @@ internal sealed class Liveness(Leadership lead)
     public long SilentMs(StoreEntry store) => Math.Max(
         lead.Now.MsSince(LastSign(store)),
         lead.Driver.SilentSince.TryGetValue(store.Id, out Instant since) ? lead.Now.MsSince(since) : 0);
+
+    /// <summary>The store runs, and only its disk keeps it silent.</summary>
+    public bool ReportsAStall(StoreEntry store) =>
+        store.Stalled && lead.Now.MsSince(store.LastSign) < StallReportMsMax;
 
     public Instant LastSign(StoreEntry store) =>
         store.LastSign > lead.TookOver ? store.LastSign : lead.TookOver;
