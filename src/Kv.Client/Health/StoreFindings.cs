@@ -25,6 +25,12 @@ internal sealed class StoreFindings(ClusterSurvey survey)
         {
             yield return Unreachable(store);
         }
+        else if (answer?.NotReady == NotReadyReasons.DiskStalls)
+        {
+            // It withholds its heartbeats, which looks like a fault of the network to the others.
+            yield return Warn(
+                "store-not-ready", $"store {id} is not ready: {answer.NotReady}", $"check the disk of store {id}", id);
+        }
         else if (IsIsolated(id))
         {
             yield return Warn(

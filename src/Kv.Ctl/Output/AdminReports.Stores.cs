@@ -79,13 +79,12 @@ internal static partial class AdminReports
         return list;
     }
 
-    /// <summary>A table also names what the other formats have in fields of their own.</summary>
     private static Cell TroublesOf(StoreStatus status)
     {
         IEnumerable<string> shown = status.Troubles;
         shown = status.NotReady.Length == 0 ? shown : shown.Append("not ready");
         shown = status.WritePressure is null ? shown : shown.Append("slows writes");
-        return Cell.List(status.Troubles) with { Table = Cell.List([.. shown]).Table };
+        return Cell.List([.. shown]);
     }
 
     private static Cell PressureOf(StoreStatus status)

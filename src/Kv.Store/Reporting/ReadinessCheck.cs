@@ -52,7 +52,7 @@ internal sealed class ReadinessCheck(
             return;
         }
 
-        string? whyNot = isStalled ? "its disk does not complete writes" : WhyNotInCluster(now, stoppedCount);
+        string? whyNot = isStalled ? NotReadyReasons.DiskStalls : WhyNotInCluster(now, stoppedCount);
         bool isStarting = whyNot is not null && now.MsSince(_startedAt) < ProbeAgainMs;
         _due = now.PlusMs(isStarting ? 0 : IntervalMs);
         if (whyNot != _whyNot)

@@ -106,6 +106,9 @@ public sealed class HealthCommandTests
         _stores[3].SilentStores.Add([1, 2]);
         Assert.StartsWith("store-isolated replicas-missing", (await CheckAsync()).Kinds, StringComparison.Ordinal);
 
+        _stores[3].NotReady = "its disk does not complete writes";
+        Assert.StartsWith("store-not-ready replicas-missing", (await CheckAsync()).Kinds, StringComparison.Ordinal);
+
         _stores.Remove(3);
         Assert.Equal("client-cut", (await CheckAsync()).Kinds);
         Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "1")).ExitCode);

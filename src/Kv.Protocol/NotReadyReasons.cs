@@ -1,0 +1,8 @@
+namespace Kv.Protocol;
+
+/// <summary>Reasons why a store is not ready that tools recognize. Every release uses these words.</summary>
+public static class NotReadyReasons
+{
+    /// <summary>The store's raft log or its engine does not move (Progress law).</summary>
+    public const string DiskStalls = "its disk does not complete writes";
+}
