@@ -137,8 +137,8 @@ internal sealed class ServerMetrics
             "kv.engine.write.pressure", WritePressure, null,
             "How close RocksDB is to stopping writes, from 0 to 1, by cause. Above 0, flow control slows writers.");
         Counter("kv.writes.throttled", static s => s.Flow.DelayedCount, "Writes that flow control delayed.");
-        Counter("kv.writes.throttled.ms", static s => s.Flow.DelayedMs,
-            "Milliseconds for which flow control delayed writes, summed over the writes.");
+        Counter("kv.writes.throttled.seconds", static s => s.Flow.DelayedMs / 1_000,
+            "Seconds for which flow control delayed writes, summed over the writes.");
         Counter("kv.writes.throttled.rejected", static s => s.Flow.RejectedCount,
             "Delayed writes that flow control rejected for a retry.");
     }

@@ -80,7 +80,7 @@ public sealed class EarlierReleaseTests
             cluster.Start();
             await cluster.FoundAsync([(byte[])[(byte)'m']], TimeSpan.FromSeconds(60), Token);
             await cluster.WaitReadyAsync(TimeSpan.FromSeconds(60), Token);
-            await UseAsync(cluster.Seeds, hasViews: version != "0.1.0");
+            await UseAsync(cluster.Seeds, hasViews: version != "0.1.0", hasScans: version == "0.4.0");
         }
         finally
         {
@@ -147,7 +147,7 @@ public sealed class EarlierReleaseTests
         return [.. rows];
     }
 
-    private static async Task UseAsync(IReadOnlyList<string> seeds, bool hasViews)
+    private static async Task UseAsync(IReadOnlyList<string> seeds, bool hasViews, bool hasScans)
     {
         await using KvClient client = await KvClient.ConnectAsync(new KvClientOptions { Seeds = seeds }, Token);
         await client.PutAsync("apple", "red", Token);
@@ -163,7 +163,11 @@ public sealed class EarlierReleaseTests
         }
 
         Assert.Equal(["count", "pear", "zest"], keys);
-        if (hasViews)
+        if (hasScans)
+        {
+            Assert.Equal(3, await client.TransactAsync(async tx => (await tx.ScanAsync(KvRange.All)).Count, Token));
+        }
+        else if (hasViews)
         {
             Exception tooOld = await Assert.ThrowsAsync<KvInvalidRequestException>(() =>
                 client.TransactAsync(async tx => tx.PutJson("rows", (await tx.ScanAsync(KvRange.All)).Count), Token));
