@@ -98,8 +98,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
                 _polls.Change(PollTime, Timeout.InfiniteTimeSpan);
             }
 
-            if (fake.LosesAnswers
-                && message.Requests.Any(static request => request is not { Write: null, Step: null }))
+            if (fake.LosesAnswers && message.Requests.Any(IsAwaitedWrite))
             {
                 sink.OnDisconnected(address, "the fake store dropped the response");
             }
@@ -110,6 +109,10 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
         }
 
         public ValueTask DisposeAsync() => _polls?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+        /// <summary>The cleanup of an earlier transaction would retry, and keep later writes from being sent.</summary>
+        private static bool IsAwaitedWrite(Request request) =>
+            request.Write is not null || request.Step is { Kind: not (StepKind.Settle or StepKind.Forget) };
 
         private void EndPolls(object? state)
         {
