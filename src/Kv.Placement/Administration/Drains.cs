@@ -16,7 +16,7 @@ internal sealed class Drains(Leadership lead)
     private const long BytesPerPeer = 8L << 20;
 
     /// <summary>Since when a drain has not been blocked, and how much there was to move: for the time left.</summary>
-    private readonly Dictionary<StoreId, (Instant At, long Work)> _began = [];
+    private readonly Dictionary<StoreId, (Instant At, long Work, long Bytes)> _began = [];
 
     /// <summary>The wish to drain the store has changed.</summary>
     public void Forget(StoreId store) => _began.Remove(store);
@@ -120,9 +120,9 @@ internal sealed class Drains(Leadership lead)
         }
 
         long left = holding.Bytes + (holding.Held.Count * BytesPerPeer);
-        if (!_began.TryGetValue(store.Id, out (Instant At, long Work) began))
+        if (!_began.TryGetValue(store.Id, out (Instant At, long Work, long Bytes) began))
         {
-            began = (lead.Now, left);
+            began = (lead.Now, left, holding.Bytes);
             if (store.Record.Draining || lead.Liveness.IsDown(store))
             {
                 _began.Add(store.Id, began);
@@ -131,7 +131,9 @@ internal sealed class Drains(Leadership lead)
 
         // The first peers may have been small: they say nothing of the time that the large ones will take.
         long gone = began.Work - left;
-        return left > 0 && gone > began.Work / 20 ? (ulong)(lead.Now.MsSince(began.At) * (double)left / gone) : 0;
+        bool isMostlyData = began.Bytes > began.Work / 2;
+        bool isPaceKnown = isMostlyData ? began.Bytes - holding.Bytes > began.Bytes / 20 : gone > began.Work / 20;
+        return left > 0 && gone > 0 && isPaceKnown ? (ulong)(lead.Now.MsSince(began.At) * (double)left / gone) : 0;
     }
 
     /// <summary>Peers that the region will have once its open operator is done.</summary>
