@@ -65,6 +65,32 @@ public sealed class RepairProgressTests
     }
 
     [Fact]
+    public void Repair_OnlyEmptyRegionsAreDone_EstimatesNoTime()
+    {
+        var world = new ObedientWorld(3, new PlacementOptions { PeerMovesOpenMax = 1 });
+        for (int i = 0; i < 5; i++)
+        {
+            world.Add(1, 2, 3).Bytes = i == 2 ? RegionBytes : 0;
+        }
+
+        world.Start().Run(2);
+        Replace(world, 3);
+        var early = new List<StoreDrain>();
+        while (world.PeersOn(3) > 0)
+        {
+            world.Run(1);
+            StoreDrain? repair = world.World.Status().Stores.SingleOrDefault(static one => one.Store.Id == 3)?.Repair;
+            if (repair is { PeersLeft: < 5, BytesLeft: RegionBytes })
+            {
+                early.Add(repair);
+            }
+        }
+
+        Assert.NotEmpty(early);
+        Assert.All(early, static repair => Assert.Equal(0UL, repair.MsLeft));
+    }
+
+    [Fact]
     public void Repair_WhileSnapshotsTravel_OrdersNoPromotion_AndAllLeadersSend()
     {
         ObedientWorld world = World(new PlacementOptions { TransfersPerRoundMax = 0 });
@@ -112,13 +138,15 @@ public sealed class RepairProgressTests
         Assert.Equal(pressure, world.World.Status().Stores[1].WritePressure);
     }
 
-    [Fact]
-    public void StoreWhoseDiskHangs_IsNotCalledUnreachable_UntilItStopsReporting()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void StoreWhoseDiskHangs_IsNotCalledUnreachable_UntilItStopsReporting(bool saysSo)
     {
         ObedientWorld world = World(new PlacementOptions());
         IEnumerable<string> Reasons() =>
             world.Explain(new ExplainRequest { StoreId = 3 }).Explanations.Select(static one => one.Reason);
-        world[3].Change = static report => report.Stopping = report.Stalled = true;
+        world[3].Change = report => report.Stopping = report.Stalled = saysSo;
         world.World.Driver.OnContact(new Base.StoreId(3), silent: true);
         world.Run(15);
 

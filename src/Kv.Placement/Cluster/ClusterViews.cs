@@ -49,7 +49,7 @@ internal sealed class ClusterViews(Leadership lead)
         {
             Draining = store.Record.Draining || lead.Stores.IsLeaving(store),
             Down = lead.Liveness.IsDown(store),
-            Stalled = store.Stalled,
+            Stalled = store.Stalled || lead.Liveness.ReportsAStall(store),
             Replaced = store.Record.Replaced,
             Lost = store.Record.Lost,
             Crowded = store.Load is { Crowded: true } or { DiskFull: true },

@@ -70,9 +70,16 @@ internal sealed class Liveness(Leadership lead)
         lead.Now.MsSince(LastSign(store)),
         lead.Driver.SilentSince.TryGetValue(store.Id, out Instant since) ? lead.Now.MsSince(since) : 0);
 
-    /// <summary>The store runs, and only its disk keeps it silent.</summary>
-    public bool ReportsAStall(StoreEntry store) =>
-        store.Stalled && lead.Now.MsSince(store.LastSign) < StallReportMsMax;
+    /// <summary>
+    /// The store runs, and only its disk keeps it silent. It withholds its heartbeats seconds before it calls itself
+    /// stalled, so a report that arrives after they have stopped counts too.
+    /// </summary>
+    public bool ReportsAStall(StoreEntry store)
+    {
+        bool reportsWithoutHeartbeats =
+            lead.Driver.SilentSince.TryGetValue(store.Id, out Instant silentSince) && store.LastSign > silentSince;
+        return (store.Stalled || reportsWithoutHeartbeats) && lead.Now.MsSince(store.LastSign) < StallReportMsMax;
+    }
 
     public Instant LastSign(StoreEntry store) =>
         store.LastSign > lead.TookOver ? store.LastSign : lead.TookOver;
