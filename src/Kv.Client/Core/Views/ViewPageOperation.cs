@@ -70,8 +70,10 @@ public sealed class ViewPageOperation : ClientOperation
             return;
         }
 
+        // Not the lane's own id: a replacement may have taken over the address of the store that had the view.
+        ulong storeId = Part.Left.Find(id => pump.LaneOf(id) == lane);
         _asked++;
-        _call = new StoreCall(pump, this, lane, Fill, response => OnAnswered(pump, lane, response));
+        _call = new StoreCall(pump, this, lane, Fill, response => OnAnswered(pump, storeId, lane, response));
         _call.Dispatch();
     }
 
@@ -93,7 +95,7 @@ public sealed class ViewPageOperation : ClientOperation
         };
     }
 
-    private void OnAnswered(ClientPump pump, StoreLane lane, Response? response)
+    private void OnAnswered(ClientPump pump, ulong storeId, StoreLane lane, Response? response)
     {
         if (response?.ViewPage is { } page)
         {
@@ -120,9 +122,9 @@ public sealed class ViewPageOperation : ClientOperation
 
         // Another one is asked first next time, also by those who come later.
         bool isLost = response?.Error?.KindCase == RegionError.KindOneofCase.ViewLost;
-        if (Part.Left.Remove(lane.StoreId) && !isLost)
+        if (Part.Left.Remove(storeId) && !isLost)
         {
-            Part.Left.Add(lane.StoreId);
+            Part.Left.Add(storeId);
         }
 
         if (isLost)
