@@ -1,3 +1,4 @@
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;
@@ -91,6 +92,28 @@ public sealed class RepairProgressTests
     }
 
     [Fact]
+    public void Repair_OfOneSlowSnapshot_CountsWhatHasArrived()
+    {
+        var world = new ObedientWorld(3, new PlacementOptions());
+        RegionReport region = world.Add(1, 2, 3);
+        region.Bytes = RegionBytes;
+        world.Start().Run(2);
+        ulong replacement = Replace(world, 3);
+        var progress = new SnapshotProgress { RegionId = region.Region.Id };
+        world[replacement].TakesSnapshots = false;
+        world[replacement].Change = report => report.Receiving.Add(progress.Clone());
+        for (uint second = 1; second <= 25; second++)
+        {
+            progress.PerMille = 10 * second;
+            world.Run(1);
+        }
+
+        StoreDrain repair = world.World.Status().Stores.Single(static store => store.Store.Id == 3).Repair;
+        Assert.Equal((1U, RegionBytes * 3 / 4), (repair.PeersLeft, repair.BytesLeft));
+        Assert.InRange(repair.MsLeft, 65_000UL, 95_000UL);
+    }
+
+    [Fact]
     public void Repair_WhileSnapshotsTravel_OrdersNoPromotion_AndAllLeadersSend()
     {
         ObedientWorld world = World(new PlacementOptions { TransfersPerRoundMax = 0 });
@@ -139,23 +162,28 @@ public sealed class RepairProgressTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void StoreWhoseDiskHangs_IsNotCalledUnreachable_UntilItStopsReporting(bool saysSo)
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void StoreWhoseDiskHangs_IsNeitherWellNorUnreachable_UntilItStopsReporting(bool isStalled, bool isSilent)
     {
         ObedientWorld world = World(new PlacementOptions());
-        IEnumerable<string> Reasons() =>
-            world.Explain(new ExplainRequest { StoreId = 3 }).Explanations.Select(static one => one.Reason);
-        world[3].Change = report => report.Stopping = report.Stalled = saysSo;
-        world.World.Driver.OnContact(new Base.StoreId(3), silent: true);
+        string[] Reasons() =>
+            [.. world.Explain(new ExplainRequest { StoreId = 3 }).Explanations.Select(static one => one.Reason)];
+        IList<string> Troubles() => world.World.Status().Stores[2].Troubles;
+        world[3].Change = report => (report.Hangs, report.Stopping, report.Stalled) = (true, isStalled, isStalled);
+        world.World.Driver.OnContact(new Base.StoreId(3), isSilent);
         world.Run(15);
 
-        Assert.Contains("store-stalled", Reasons());
-        Assert.DoesNotContain("store-silent", Reasons());
+        Assert.Single(Reasons(), "store-stalled");
+        Assert.Empty(Reasons().Intersect(["store-silent", "store-well"]));
+        Assert.Equal(["stalled"], Troubles());
 
         world.Kill(3);
         world.Run(5);
         Assert.Contains("store-silent", Reasons());
+        Assert.Empty(Reasons().Intersect(["store-stalled", "store-stopping"]));
+        Assert.Empty(Troubles());
     }
 
     /// <summary>Store 1 leads the first half of the regions, and store 2 the second.</summary>

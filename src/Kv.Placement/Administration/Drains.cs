@@ -2,6 +2,7 @@ using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
 using Kv.Placement.Driver;
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Administration;
@@ -12,11 +13,20 @@ internal sealed class Drains(Leadership lead)
     public const string UnknownRegions =
         "no running store has reported a region for some keys, so this store's replicas are not all known";
 
-    /// <summary>Moving an empty peer takes as long as sending so many bytes.</summary>
-    private const long BytesPerPeer = 8L << 20;
+    private readonly Dictionary<StoreId, MovePace> _began = [];
 
-    /// <summary>Since when a drain has not been blocked, and how much there was to move: for the time left.</summary>
-    private readonly Dictionary<StoreId, (Instant At, long Work, long Bytes)> _began = [];
+    /// <summary>
+    /// How much of a region's snapshot has arrived. It stays known until the peer that it replaces is removed.
+    /// </summary>
+    private readonly Dictionary<RegionId, uint> _arrivedPerMille = [];
+
+    public void NoteSnapshots(IEnumerable<SnapshotProgress> receiving)
+    {
+        foreach (SnapshotProgress snapshot in receiving)
+        {
+            _arrivedPerMille[new RegionId(snapshot.RegionId)] = Math.Min(snapshot.PerMille, 1_000);
+        }
+    }
 
     /// <summary>The wish to drain the store has changed.</summary>
     public void Forget(StoreId store) => _began.Remove(store);
@@ -27,6 +37,7 @@ internal sealed class Drains(Leadership lead)
     /// <summary>Sums up all repairs. Called in every round, so that their pace is known from their start.</summary>
     public (long BytesLeft, long MsLeft) TrackRepairs()
     {
+        ForgetFinishedSnapshots();
         long bytesLeft = 0;
         long msLeft = 0;
         foreach (StoreEntry store in lead.Stores.All)
@@ -34,7 +45,7 @@ internal sealed class Drains(Leadership lead)
             if (lead.Liveness.IsDown(store))
             {
                 StoreHolding holding = lead.Regions.HoldingOf(store.Id);
-                bytesLeft += Math.Max(0, holding.Bytes);
+                bytesLeft += BytesLeft(holding);
                 msLeft = Math.Max(msLeft, (long)MsLeft(store, holding));
             }
             else if (!store.Record.Draining || WhyBlocked(store) is not null)
@@ -86,7 +97,7 @@ internal sealed class Drains(Leadership lead)
         return new StoreDrain
         {
             PeersLeft = (uint)holding.Held.Count,
-            BytesLeft = (ulong)Math.Max(0, holding.Bytes),
+            BytesLeft = (ulong)BytesLeft(holding),
             MsLeft = MsLeft(store, holding),
             Blocked = WhyBlocked(store)?.Text ?? "",
         };
@@ -119,22 +130,45 @@ internal sealed class Drains(Leadership lead)
             return 0;
         }
 
-        long left = holding.Bytes + (holding.Held.Count * BytesPerPeer);
-        if (!_began.TryGetValue(store.Id, out (Instant At, long Work, long Bytes) began))
+        long bytesLeft = BytesLeft(holding);
+        if (!_began.TryGetValue(store.Id, out MovePace pace))
         {
-            began = (lead.Now, left, holding.Bytes);
-            if (store.Record.Draining || lead.Liveness.IsDown(store))
+            pace = new MovePace(lead.Now, holding.Held.Count, bytesLeft);
+            if (IsLeaving(store))
             {
-                _began.Add(store.Id, began);
+                _began.Add(store.Id, pace);
             }
         }
 
-        // The first peers may have been small: they say nothing of the time that the large ones will take.
-        long gone = began.Work - left;
-        bool isMostlyData = began.Bytes > began.Work / 2;
-        bool isPaceKnown = isMostlyData ? began.Bytes - holding.Bytes > began.Bytes / 20 : gone > began.Work / 20;
-        return left > 0 && gone > 0 && isPaceKnown ? (ulong)(lead.Now.MsSince(began.At) * (double)left / gone) : 0;
+        return (ulong)pace.MsLeft(lead.Now, holding.Held.Count, bytesLeft);
     }
+
+    private bool IsLeaving(StoreEntry store) => store.Record.Draining || lead.Liveness.IsDown(store);
+
+    private long BytesLeft(StoreHolding holding)
+    {
+        long bytes = holding.Bytes;
+        foreach ((RegionId id, uint perMille) in _arrivedPerMille)
+        {
+            if (lead.Regions.Find(id) is { } region && holding.Held.Contains(region))
+            {
+                bytes -= (long)(region.Bytes * (perMille / 1_000.0));
+            }
+        }
+
+        return Math.Max(0, bytes);
+    }
+
+    private void ForgetFinishedSnapshots()
+    {
+        foreach (RegionId id in _arrivedPerMille.Keys.Where(id => !HasLeavingPeer(id)).ToArray())
+        {
+            _arrivedPerMille.Remove(id);
+        }
+    }
+
+    private bool HasLeavingPeer(RegionId id) => lead.Regions.Find(id) is { } region && region.Descriptor.Peers.Any(
+        peer => lead.Stores.TryFind(peer.Store, out StoreEntry? store) && IsLeaving(store));
 
     /// <summary>Peers that the region will have once its open operator is done.</summary>
     private int CountPeersSoon(RegionEntry region) => lead.Views.Of(region) is { Planned: { } planned }

@@ -222,6 +222,11 @@ internal sealed class Explanations(Leadership lead)
             reasons.Add(lead.Drains.Explain(store));
         }
 
+        if (lead.Liveness.ReportsAStall(store) && !reasons.Exists(static one => one.Why.Reason == Reason.StoreStalled))
+        {
+            reasons.Add(new CurrentReason(new Why(Reason.StoreStalled) { Store = id }));
+        }
+
         AddRepairs(store, reasons);
         AddWritePressure([id], reasons);
         if (reasons.Count == 0)

@@ -162,7 +162,8 @@ internal sealed class StatusAnswers(Leadership lead)
             NotReady = lead.Liveness.WhyNotReady(store) ?? "",
             WritePressure = isUp ? store.Load?.WritePressure : null,
         };
-        status.Troubles.AddRange(Troubles(lead.Views.Of(store), isCutOff, lead.Links.CutFrom(store).Count > 0));
+        StoreView shown = lead.Views.Of(store) with { Stalled = lead.Liveness.ReportsAStall(store) };
+        status.Troubles.AddRange(Troubles(shown, isCutOff, lead.Links.CutFrom(store).Count > 0));
         return status;
     }
 

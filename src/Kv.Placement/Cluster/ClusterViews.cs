@@ -45,11 +45,12 @@ internal sealed class ClusterViews(Leadership lead)
         new(StoresSeen, [.. regions.Where(static region => !region.LeaderStore.IsNone).Select(Of)]);
 
     public StoreView Of(StoreEntry store) =>
-        new(store.Id, store.Reported && lead.Liveness.IsUp(store), store.Stopping)
+        new(store.Id, store.Reported && lead.Liveness.IsUp(store),
+            store.Stopping && lead.Liveness.IsReportCurrent(store))
         {
             Draining = store.Record.Draining || lead.Stores.IsLeaving(store),
             Down = lead.Liveness.IsDown(store),
-            Stalled = store.Stalled || lead.Liveness.ReportsAStall(store),
+            Stalled = store.Stalled && lead.Liveness.IsReportCurrent(store),
             Replaced = store.Record.Replaced,
             Lost = store.Record.Lost,
             Crowded = store.Load is { Crowded: true } or { DiskFull: true },

@@ -70,16 +70,12 @@ internal sealed class Liveness(Leadership lead)
         lead.Now.MsSince(LastSign(store)),
         lead.Driver.SilentSince.TryGetValue(store.Id, out Instant since) ? lead.Now.MsSince(since) : 0);
 
-    /// <summary>
-    /// The store runs, and only its disk keeps it silent. It withholds its heartbeats seconds before it calls itself
-    /// stalled, so a report that arrives after they have stopped counts too.
-    /// </summary>
-    public bool ReportsAStall(StoreEntry store)
-    {
-        bool reportsWithoutHeartbeats =
-            lead.Driver.SilentSince.TryGetValue(store.Id, out Instant silentSince) && store.LastSign > silentSince;
-        return (store.Stalled || reportsWithoutHeartbeats) && lead.Now.MsSince(store.LastSign) < StallReportMsMax;
-    }
+    /// <summary>The store runs, and says that its disk hangs.</summary>
+    public bool ReportsAStall(StoreEntry store) =>
+        (store.Stalled || store.Load is { Hangs: true }) && HasJustReported(store);
+
+    /// <summary>Whether its last report still holds. A store that has ended is neither stopping nor stalled.</summary>
+    public bool IsReportCurrent(StoreEntry store) => IsUp(store) || HasJustReported(store);
 
     public Instant LastSign(StoreEntry store) =>
         store.LastSign > lead.TookOver ? store.LastSign : lead.TookOver;
@@ -103,6 +99,8 @@ internal sealed class Liveness(Leadership lead)
 
     /// <summary>Why the peer has stopped though its store is up; null = it has not.</summary>
     public string? WhyStopped(PeerId peer) => _stoppedPeers.GetValueOrDefault(peer);
+
+    private bool HasJustReported(StoreEntry store) => lead.Now.MsSince(store.LastSign) < StallReportMsMax;
 
     /// <summary>Takes the store's stopped peers as it reports them.</summary>
     public void TakeStoppedPeers(StoreEntry store, IReadOnlyList<StoppedPeer> told)

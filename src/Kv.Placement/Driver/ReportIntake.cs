@@ -89,6 +89,7 @@ internal sealed class ReportIntake(Leadership lead)
 
         NoteLife(store);
         TakeRegions(store, report);
+        lead.Drains.NoteSnapshots(report.Receiving);
         if (report.ForgotPeers && lead.Liveness.CheckComplete() && _toTellFirstNew.Add(store.Id))
         {
             // Not before all have told their regions: the counter of ids may have been lost (Finding law).

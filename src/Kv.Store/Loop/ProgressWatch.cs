@@ -17,6 +17,9 @@ internal sealed class ProgressWatch(LoopParts loop)
     /// <summary>The log or the apply loop does not move.</summary>
     public bool IsStalled => _stalled;
 
+    /// <summary>It has been stuck for long enough to offer its leaderships to other stores.</summary>
+    public bool Hangs { get; private set; }
+
     /// <summary>How long the log or the apply loop has had work without finishing any.</summary>
     public long StuckMs => Math.Max(LogStuckMs, ApplyStuckMs);
 
@@ -94,7 +97,8 @@ internal sealed class ProgressWatch(LoopParts loop)
     {
         // A batch that is too large for memory takes as long on the next leader.
         long stuckMs = loop.Inputs.Spills.IsSpilling ? LogStuckMs : StuckMs;
-        if (stuckMs < loop.Options.HandOverMs)
+        Hangs = stuckMs >= loop.Options.HandOverMs;
+        if (!Hangs)
         {
             _handsOver = false;
             loop.Transfers.ForgetOffers();

@@ -49,7 +49,7 @@ internal sealed class Reports(LoopParts loop)
     private ulong _reportSequence;
     private ulong _sweepSince;
     private bool _sweepsSoon = true;
-    private bool _toldReady;
+    private (bool IsReady, bool Hangs) _toldCondition;
 
     /// <summary>
     /// While everything is being told: how many of <see cref="_toReport"/> that still takes. Busy peers that queue up
@@ -78,7 +78,7 @@ internal sealed class Reports(LoopParts loop)
             return;
         }
 
-        bool isUrgent = loop.Orders.HasRefusals || HasToReport || _toldReady != (loop.Readiness.WhyNot is null);
+        bool isUrgent = loop.Orders.HasRefusals || HasToReport || _toldCondition != Condition();
         if (loop.Now.MsSince(_reportAt) < (isUrgent ? ReportSoonMs : loop.Options.ReportIntervalMs))
         {
             return;
@@ -244,13 +244,20 @@ internal sealed class Reports(LoopParts loop)
         }
     }
 
+    private (bool IsReady, bool Hangs) Condition() => (loop.Readiness.WhyNot is null, loop.Progress.Hangs);
+
     private void AddCondition(StoreReport report)
     {
-        _toldReady = loop.Readiness.WhyNot is null;
+        _toldCondition = Condition();
         if (loop.Context.Protocol.Current >= Protocol.ProtocolVersion.FlowControl)
         {
             report.WritePressure = WritePressures.Write(loop.Context.Engine.Backlog);
             report.NotReady = loop.Readiness.WhyNot ?? "";
+            report.Hangs = loop.Progress.Hangs;
+            foreach ((RegionId region, int perMille) in loop.Snapshots!.Receiving)
+            {
+                report.Receiving.Add(new SnapshotProgress { RegionId = region.Value, PerMille = (uint)perMille });
+            }
         }
     }
 

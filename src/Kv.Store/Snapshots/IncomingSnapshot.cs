@@ -23,6 +23,8 @@ internal sealed class IncomingSnapshot(SnapshotFiles files, ReceivedSnapshot sna
 
     public bool IsWhole => Received == Bytes;
 
+    public int PerMille => IsWhole ? 1_000 : (int)(1_000 * Received / Bytes);
+
     public Instant HeardAt { get; set; }
 
     /// <summary>An answer is due at the end of the turn.</summary>

@@ -23,6 +23,9 @@ internal sealed class SnapshotLoop : Pump, IDisposable
     // Read by status pages.
     private volatile SnapshotNumbers _numbers = new(0, 0, 0, 0, 0, 0, 0, 0);
 
+    // Read by the raft loop, for its reports.
+    private volatile (RegionId Region, int PerMille)[] _receiving = [];
+
     // Written by who delivers chunks (up) and this loop (down).
     private long _chunkBytesWaiting;
 
@@ -44,6 +47,9 @@ internal sealed class SnapshotLoop : Pump, IDisposable
     public override Instant NextDue => _nextDue;
 
     public SnapshotNumbers Numbers => _numbers;
+
+    /// <summary>How much of each incoming snapshot has arrived. Any thread may read it.</summary>
+    public IReadOnlyList<(RegionId Region, int PerMille)> Receiving => _receiving;
 
     /// <summary>
     /// Makes the peer anew from a snapshot of this store. Once per peer at a time: a repetition changes nothing.
@@ -123,6 +129,7 @@ internal sealed class SnapshotLoop : Pump, IDisposable
         _numbers = new SnapshotNumbers(
             _sends.Count, _sends.WaitingCount, _receives.Count, _sends.SentCount, _receives.InstalledCount,
             _turn.FailedCount, _sends.SentBytes, _receives.ReceivedBytes);
+        _receiving = _receives.MeasureProgress();
         return worked;
     }
 

@@ -33,6 +33,9 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
     /// <summary>What may wait for this loop; more is dropped, and sent again (Queue law).</summary>
     public long ChunkBytesWaitingMax => turn.Options.SnapshotWindowBytes * (turn.Options.SnapshotReceivesMax + 2);
 
+    public (RegionId Region, int PerMille)[] MeasureProgress() =>
+        _incoming.Count == 0 ? [] : [.. _incoming.Select(static one => (one.Key, one.Value.PerMille))];
+
     public void TakeChunk(StoreId from, SnapshotChunk chunk)
     {
         if (_ends.TryGetValue((from, chunk.SnapshotId), out (SnapshotOutcome Outcome, string Reason) end))

@@ -55,7 +55,8 @@ internal static class ProtocolCheck
         }
 
         bool hasFlowControl = envelope.Heartbeat is { WritePressure: not null } or { StuckMs: > 0 }
-            || envelope.Report is { WritePressure: not null } or { NotReady.Length: > 0 };
+            || envelope.Report is { WritePressure: not null } or { NotReady.Length: > 0 }
+            || envelope.Report is { Hangs: true } or { Receiving.Count: > 0 };
         if (hasFlowControl && program < ProtocolVersion.FlowControl)
         {
             return $"a store's write pressure and readiness need protocol {ProtocolVersion.FlowControl}";

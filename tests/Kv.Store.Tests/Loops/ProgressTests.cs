@@ -150,6 +150,26 @@ public sealed class ProgressTests
         Assert.Equal("v", read.Value);
     }
 
+    [Theory]
+    [InlineData("log")]
+    [InlineData("apply")]
+    public void Store_ItsLoopHangs_ReportsThatWithinTwoSeconds(string loop)
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group[leader].Store!.Protocol.Hear(Kv.Protocol.ProtocolVersion.FlowControl);
+        group[leader].Store!.SendOrders(new StoreId(leader), new PlacementOrders { PlacementTerm = 1 });
+        group[leader].Held.Add(loop);
+        group.Put(leader, "k", "stuck");
+
+        group.Pass(2_000);
+        Assert.True(group[leader].Reports.Last(report => report.StoreId == leader).Hangs);
+
+        group[leader].Held.Clear();
+        group.Pass(500);
+        Assert.False(group[leader].Reports.Last(report => report.StoreId == leader).Hangs);
+    }
+
     [Fact]
     public void ApplyLoopWorksThroughABurstOfSlowEntries_TheStoreIsNotStalled()
     {

@@ -43,6 +43,25 @@ public sealed class SnapshotTransferTests
         Assert.Equal((0, 0), (rig[1].CountFiles(), rig[2].CountFiles()));
     }
 
+    [Fact]
+    public void Receiver_TellsHowMuchHasArrived_UntilItIsInstalled()
+    {
+        using var rig = new SnapshotRig(configure: static options => options with { SnapshotBytesPerSecond = 20_000 });
+        RegionDescriptor region = rig.Region(2, "d", "m");
+        var told = new List<int>();
+
+        rig[1].Send(rig[1].Add(region, index: 900, keys: 2_000), to: 2);
+        rig.PassUntil(() =>
+        {
+            told.AddRange(rig[2].Loop.Receiving.Select(static one => one.PerMille));
+            return rig[1].Sent.Count > 0;
+        });
+
+        Assert.Equal(told.Order(), told);
+        Assert.Contains(told, static perMille => perMille is > 400 and < 600);
+        Assert.Empty(rig[2].Loop.Receiving);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
