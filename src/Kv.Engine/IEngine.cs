@@ -87,7 +87,8 @@ public interface IEngine : IEngineReader, IDisposable
     /// then costs a flush. The end of the process loses what a power cut would.
     /// </summary>
     /// <returns>
-    /// All batches so far are durable once <see cref="FlushedPosition"/> has reached this; null = the log is on.
+    /// All batches so far are durable once <see cref="FlushedPosition"/> has reached this. Null = the caller has to
+    /// sync the log, which also turns it on.
     /// </returns>
     ulong? TrySkipWal(long bytesPerSecond) => null;
 

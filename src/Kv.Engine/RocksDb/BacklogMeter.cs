@@ -25,7 +25,10 @@ internal sealed class BacklogMeter(RocksDbEngineOptions options)
     {
         // Level 0 keeps growing while it is compacted, so some files beyond the trigger are normal.
         int level0Start = shape.Level0Files + ((options.NewTablesMax - shape.Level0Files) / 5);
-        var level0 = EngineBacklog.Of(BacklogCause.Level0, level0Files, level0Start, shape.Level0SlowdownFiles);
+
+        // The lowest rate of flow control still adds files while a compaction runs, which may take minutes.
+        int spareFiles = Math.Max(2, (options.NewTablesMax - 24) / 3);
+        var level0 = EngineBacklog.Of(BacklogCause.Level0, level0Files, level0Start, options.NewTablesMax - spareFiles);
         var debt = EngineBacklog.Of(
             BacklogCause.CompactionDebt, debtBytes, DebtStartInBaseLevels * shape.BaseLevelBytes,
             DebtLimitInBaseLevels * shape.BaseLevelBytes);

@@ -29,6 +29,9 @@ public sealed unsafe class RocksDbEngine : IEngine
     // The WAL is skipped only while writes fill a memtable in so many seconds.
     private const int FlushSecondsMax = 8;
 
+    // From this pressure of level 0 on, the WAL is not skipped.
+    private const int SkipPressureMax = EngineBacklog.PressureMax / 3;
+
     private readonly string _folder;
     private readonly bool _maySkipWal;
     private readonly DatabaseOptions _options;
@@ -253,8 +256,15 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public ulong? TrySkipWal(long bytesPerSecond)
     {
+        // Without the WAL each split costs a flush, and so a file of level 0, which slower writers do not prevent.
+        EngineBacklog backlog = Backlog;
+        if (backlog is { Cause: BacklogCause.Level0, Pressure: >= SkipPressureMax })
+        {
+            return null;
+        }
+
         // What needs the WAL tends to come in series, as splits do. One flush then serves them all.
-        bool isCalm = !Interlocked.Exchange(ref _neededWal, false);
+        bool isCalm = !Interlocked.Exchange(ref _neededWal, false) && backlog.Pressure == 0;
         if (_maySkipWal && !_skipsWal && isCalm && bytesPerSecond * FlushSecondsMax >= Tuner.Shape.MemtableBytes)
         {
             Exclusively(() => _skipsWal = true);

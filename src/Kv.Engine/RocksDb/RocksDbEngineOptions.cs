@@ -103,5 +103,5 @@ public sealed record RocksDbEngineOptions
 
     /// <summary>Level 0 is compacted at this many files at the latest. The next level holds as many bytes.</summary>
     /// <param name="newTablesMax">The engine's <see cref="NewTablesMax"/>.</param>
-    public static int Level0FilesMaxFor(int newTablesMax) => Math.Max(16, newTablesMax * 4 / 9);
+    public static int Level0FilesMaxFor(int newTablesMax) => Math.Max(16, newTablesMax / 3);
 }

@@ -69,7 +69,7 @@ internal static class VolumeSizes
     public static long WriteBuffersBytes(long volumeBytes) => Math.Max(
         Math.Clamp(volumeBytes / 32, 4 * Mebi, 64 * Mebi), EngineSizes.Memtables * MemtableBytesMax(volumeBytes));
 
-    /// <summary>How far a memtable may grow: a compaction of level 0 needs free space for up to a hundred.</summary>
+    /// <summary>How far a memtable may grow: a compaction of level 0 needs free space for up to 128 of them.</summary>
     public static long MemtableBytesMax(long volumeBytes) => Math.Min(volumeBytes / 2_048, 64 * Mebi);
 
     /// <summary>One table file of the engine.</summary>
@@ -80,7 +80,7 @@ internal static class VolumeSizes
     /// often the lower levels are rewritten.
     /// </summary>
     public static int NewTables(long volumeBytes) =>
-        volumeBytes < 2 * Gibi ? 16 : (int)Math.Clamp(volumeBytes / (3 * Gibi), 36, 72);
+        volumeBytes < 2 * Gibi ? 16 : (int)Math.Clamp(volumeBytes / (2_816 * Mebi), 36, 96);
 
     /// <summary>The engine's write-ahead logs together.</summary>
     public static long WalBytes(long volumeBytes) => Math.Clamp(volumeBytes / 32, 4 * Mebi, 128 * Mebi);

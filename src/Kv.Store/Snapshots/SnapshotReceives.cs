@@ -121,6 +121,13 @@ internal sealed class SnapshotReceives(SnapshotTurn turn) : IDisposable
             return isGivenUp && !other.IsWhole ? null : "another snapshot of the region comes in";
         }
 
+        // Each install adds files to level 0, and flow control slows only writers.
+        if (region != RegionId.System
+            && turn.Context.Engine.Backlog is { Cause: BacklogCause.Level0, Pressure: EngineBacklog.PressureMax })
+        {
+            return "level 0 of its engine is full, and waits for a compaction";
+        }
+
         bool isFull = _incoming.Keys.Count(r => r != RegionId.System) >= turn.Options.SnapshotReceivesMax;
         return region != RegionId.System && (isFull || Buggify.At("store.snapshot.refuse"))
             ? "too many snapshots come in"

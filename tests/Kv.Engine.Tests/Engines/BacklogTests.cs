@@ -12,8 +12,8 @@ public sealed class BacklogTests : IDisposable
 
     [Theory]
     [InlineData(20, 32_768, 128, 0, BacklogCause.None)]
-    [InlineData(27, 0, 0, 500, BacklogCause.Level0)]
-    [InlineData(34, 0, 0, 1_000, BacklogCause.Level0)]
+    [InlineData(26, 0, 0, 500, BacklogCause.Level0)]
+    [InlineData(32, 0, 0, 1_000, BacklogCause.Level0)]
     [InlineData(21, 81_920, 0, 500, BacklogCause.CompactionDebt)]
     [InlineData(27, 0, 176, 750, BacklogCause.Memtables)]
     [InlineData(500, 0, 0, 1_000, BacklogCause.Level0)]
@@ -34,7 +34,7 @@ public sealed class BacklogTests : IDisposable
         using var engine = RocksDbEngine.Open(new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true });
         SetCompactions(engine, areOn: false);
         var pressures = new List<int>();
-        for (int files = 0; files <= 34; files++)
+        for (int files = 0; files <= 32; files++)
         {
             using IEngineBatch batch = engine.NewBatch();
             batch.Put(ColumnFamily.Data, "k"u8, new byte[512 * 1024]);
@@ -43,13 +43,39 @@ public sealed class BacklogTests : IDisposable
             engine.Flush();
         }
 
-        Assert.Equal((0, 47, 1_000), (pressures[13], pressures[14], pressures[34]));
+        Assert.Equal((0, 52, 1_000), (pressures[13], pressures[14], pressures[32]));
         Assert.Equal(BacklogCause.Level0, engine.Backlog.Cause);
 
         SetCompactions(engine, areOn: true);
         await Wait.UntilAsync(() => engine.Property(ColumnFamily.Data, "rocksdb.num-files-at-level0") == "0");
         engine.Tuner.Step(freeBytes: long.MaxValue);
         Assert.Equal(EngineBacklog.None, engine.Backlog);
+    }
+
+    /// <summary>Regions that grow evenly split at the same time, and each split makes the engine durable.</summary>
+    [Fact]
+    public void ManySplitsDuringALongCompaction_DoNotFillLevel0()
+    {
+        using var engine = RocksDbEngine.Open(
+            new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true, MaySkipWal = true });
+        SetCompactions(engine, areOn: false);
+        Assert.NotNull(engine.TrySkipWal(bytesPerSecond: 1L << 40));
+
+        for (int split = 0; split < 50; split++)
+        {
+            using IEngineBatch batch = engine.NewBatch();
+            batch.Put(ColumnFamily.Data, "k"u8, new byte[16]);
+            engine.Write(batch, sync: false);
+            engine.MakeDurable();
+            engine.Tuner.Step(freeBytes: long.MaxValue);
+            if (engine.TrySkipWal(bytesPerSecond: 1L << 40) is null)
+            {
+                engine.SyncWal();
+            }
+        }
+
+        Assert.False(engine.SkipsWal);
+        Assert.InRange(engine.Backlog.Pressure, 333, 500);
     }
 
     private static void SetCompactions(RocksDbEngine engine, bool areOn)

@@ -1,3 +1,4 @@
+using Kv.Engine;
 using Kv.Engine.Files;
 using Kv.Protocol;
 using Kv.Store.Regions;
@@ -57,6 +58,22 @@ public sealed class SnapshotFaultTests
         Assert.False(rig[1].Sent[0].Ok);
         Assert.Equal(0, rig[2].CountFiles());
         Assert.Equal(0, rig[2].Loop.Numbers.ReceivedBytes);
+    }
+
+    [Fact]
+    public void Level0OfTheReceiverIsFull_ItComesAfterTheCompaction()
+    {
+        using var rig = new SnapshotRig();
+        RegionHandle source = rig[1].Add(rig.Region(2, "d", "m"), index: 900, keys: 300);
+        rig[2].EngineDisk.Backlog = new EngineBacklog(EngineBacklog.PressureMax, BacklogCause.Level0);
+        rig[1].Send(source, to: 2);
+        rig.Pass(10_000);
+        Assert.Equal(0, rig[2].Loop.Numbers.ReceivedBytes);
+
+        rig[2].EngineDisk.Backlog = EngineBacklog.None;
+        rig.PassUntil(() => rig[1].Sent.Count > 0);
+
+        Assert.True(rig[1].Sent[0].Ok);
     }
 
     [Fact]
