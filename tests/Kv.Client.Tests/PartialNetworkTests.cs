@@ -54,6 +54,38 @@ public sealed class PartialNetworkTests
             static request => request is { Write: not null, Unreachable.StoreId: 1 });
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OnlyStoreThatAnswersKnowsNoRoute_AStoreThatFailedEarlierIsAskedAgain(bool sendsOwnRoutes)
+    {
+        var rig = new Rig(new KvClientOptions { Seeds = [Messages.Address(1), Messages.Address(2)] })
+        {
+            AnswersRoutes = false,
+        };
+        rig.Get("a");
+        int askedCount = 0;
+        for (int i = 0; i < 40 && askedCount < 2; i++)
+        {
+            (string address, Request lookup) = rig.ExpectAnySoon();
+            if (address == Messages.Address(2))
+            {
+                askedCount++;
+                rig.Refuse(address, lookup);
+            }
+            else if (sendsOwnRoutes && lookup.Routes.FromStore)
+            {
+                rig.Reply(1, new Response { Id = lookup.Id, Routes = new RoutesResponse { FromStore = true } });
+            }
+            else
+            {
+                rig.ReplyError(1, lookup, new RegionError { NotPlacementLeader = new NotPlacementLeader() });
+            }
+        }
+
+        Assert.Equal(2, askedCount);
+    }
+
     [Fact]
     public void PlacementIsUnreachable_ANewClientTakesTheRoutesOfAStore()
     {

@@ -142,11 +142,13 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
 
     private StoreLane? NextLane()
     {
+        // The stores that answer may all be cut off from placement. After a round of them, the others get turns too.
+        bool triesAll = Rotation >= pump.Lanes.Count;
         StoreLane? spare = null;
         for (int i = 0; i < pump.Lanes.Count; i++)
         {
             StoreLane lane = pump.Lanes[(Rotation + i) % pump.Lanes.Count];
-            if (!lane.IsDown)
+            if (!lane.IsDown || (triesAll && lane.MayProbe(pump.Now)))
             {
                 return lane;
             }
