@@ -282,6 +282,22 @@ public class AdministrationTests
     }
 
     [Fact]
+    public void RegionList_OfANewPlacement_WaitsUntilTheStoresHaveReported()
+    {
+        var world = new DriverWorld();
+        world.TakeOver(term: 1);
+        RegionListResponse? list = null;
+
+        world.Driver.Ask(new RegionListRequest(), answer => list = answer.Value);
+        world.AdvanceMs(100);
+        Assert.Null(list);
+
+        world.ReportAll(DriverWorld.Region(10, "", "", leaderStore: 1));
+        world.AdvanceMs(1_000);
+        Assert.Equal(10UL, Assert.Single(list!.Regions).Region.Id);
+    }
+
+    [Fact]
     public void RegionList_GoesPageByPage_AndNamesEachOnce()
     {
         var world = new ObedientWorld(3);

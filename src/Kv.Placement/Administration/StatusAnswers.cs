@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
 using Kv.Placement.Driver;
@@ -37,7 +38,27 @@ internal sealed class StatusAnswers(Leadership lead)
         done(new Answer<ClusterStatusResponse>(response));
     }
 
-    public void Ask(RegionListRequest request, Action<Answer<RegionListResponse>> done)
+    public void Ask(RegionListRequest request, Action<Answer<RegionListResponse>> done) =>
+        WhenRegionsAreKnown(lead.Wishes.Until, done, () => List(request, done));
+
+    public void Ask(HotRegionsRequest request, Action<Answer<HotRegionsResponse>> done) =>
+        WhenRegionsAreKnown(lead.Wishes.Until, done, () => ListHot(request, done));
+
+    /// <summary>A placement that has just taken over knows only the regions that were reported to it so far.</summary>
+    private void WhenRegionsAreKnown<T>(Instant until, Action<Answer<T>> done, Action answer)
+        where T : class
+    {
+        if (!lead.IsOver && (lead.Liveness.CheckComplete() || !lead.Regions.HasGap()))
+        {
+            answer();
+        }
+        else if (!lead.Wishes.TryWait(until, () => WhenRegionsAreKnown(until, done, answer)))
+        {
+            done(lead.IsOver ? default : Answer<T>.No("not all stores have reported their regions yet, try again"));
+        }
+    }
+
+    private void List(RegionListRequest request, Action<Answer<RegionListResponse>> done)
     {
         int limit = request.Limit == 0 || request.Limit > lead.Options.RoutesPerAnswerMax
             ? lead.Options.RoutesPerAnswerMax
@@ -61,7 +82,7 @@ internal sealed class StatusAnswers(Leadership lead)
         done(new Answer<RegionListResponse>(response));
     }
 
-    public void Ask(HotRegionsRequest request, Action<Answer<HotRegionsResponse>> done)
+    private void ListHot(HotRegionsRequest request, Action<Answer<HotRegionsResponse>> done)
     {
         int limit = request.Limit == 0
             ? HotRegionsDefault
