@@ -7,6 +7,15 @@ public sealed record Limits
 {
     public static readonly Limits Default = new();
 
+    /// <summary>The highest limits of requests that a store's settings accept.</summary>
+    public static readonly Limits Ceilings = new()
+    {
+        ValueBytesMax = ValueBytesCeiling,
+        BatchCountMax = 1_000_000,
+        BatchBytesMax = 64 * 1024 * 1024,
+        MultiGetCountMax = 1_000_000,
+    };
+
     public const int KeyBytesCeiling = 8 * 1024;
 
     public const int ValueBytesCeiling = 8 * 1024 * 1024;
@@ -27,6 +36,9 @@ public sealed record Limits
     public int BoundBytesMax => Math.Max(KeyBytesMax, KeyBytesCeiling + 1);
 
     public int ValueBytesMax { get; init; } = 1024 * 1024;
+
+    /// <summary>The longest value with its key, and with that key again for a condition.</summary>
+    public int LargestPutBytes => ValueBytesMax + (2 * KeyBytesMax);
 
     /// <summary>Maximum mutations in one write.</summary>
     public int BatchCountMax { get; init; } = 10_000;
@@ -49,4 +61,13 @@ public sealed record Limits
 
     /// <summary>Largest message accepted on the client port.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
+
+    public V1.StoreLimits ToMessage() => new()
+    {
+        KeyBytesMax = (uint)KeyBytesMax,
+        ValueBytesMax = (uint)ValueBytesMax,
+        BatchCountMax = (uint)BatchCountMax,
+        BatchBytesMax = (uint)BatchBytesMax,
+        MultiGetCountMax = (uint)MultiGetCountMax,
+    };
 }

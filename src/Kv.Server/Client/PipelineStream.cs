@@ -338,7 +338,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
         IServerStreamWriter<PipelineResponse> responses, CancellationToken cancellationToken)
     {
         ChannelReader<Unsent> ready = _ready.Reader;
-        var message = new PipelineResponse();
+        var message = new PipelineResponse { Limits = _call.Admission.Limits.ToMessage() };
         using CancellationTokenRegistration cancellation = cancellationToken.Register(_wake.Set);
         while (!ready.Completion.IsCompleted)
         {
@@ -368,6 +368,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
             await _call.AwaitClientAsync(new ValueTask(responses.WriteAsync(message, CancellationToken.None)));
             int count = message.Responses.Count;
             message.Responses.Clear();
+            message.Limits = null;
             ReleaseSent();
             Interlocked.Add(ref _waitingBytes, -bytes);
             Interlocked.Add(ref _enteredCount, -count);

@@ -66,6 +66,11 @@ internal static partial class OptionsReader
             given.Add(key);
         }
 
+        if (!given.Contains("limits.batchBytesMax"))
+        {
+            options = FitLargestValue(options);
+        }
+
         if (options.Engine != EngineKind.Memory)
         {
             options = VolumeSizes.Fit(options, VolumeSizes.VolumeBytes(options.Data), given);
@@ -74,6 +79,13 @@ internal static partial class OptionsReader
         options = MemoryBudget.Fit(options, given);
         Check(options);
         return options;
+    }
+
+    private static ServerOptions FitLargestValue(ServerOptions options)
+    {
+        Protocol.Limits limits = options.Store.Limits;
+        limits = limits with { BatchBytesMax = Math.Max(limits.BatchBytesMax, limits.LargestPutBytes) };
+        return options with { Store = options.Store with { Limits = limits } };
     }
 
     public static string Help()

@@ -129,18 +129,20 @@ internal static class SettingTable
             static (l, v) => l with { KeyBytesMax = (int)v }),
         Limit("limits.valueBytesMax", "longest value", 1, Protocol.Limits.ValueBytesCeiling,
             static (l, v) => l with { ValueBytesMax = (int)v }),
-        Limit("limits.batchBytesMax", "bytes of one write", 1_024, 64 * Mebi, static (l, v) =>
-            l with { BatchBytesMax = (int)v }),
+        Limit("limits.batchBytesMax", "bytes of one write", 1_024, Protocol.Limits.Ceilings.BatchBytesMax,
+            static (l, v) => l with { BatchBytesMax = (int)v }),
         Size("limits.rewriteBytesMax", "stored values that one write's appends and touches rewrite", 16 * Mebi,
             16 * Gibi, static (s, v) => s with { RewriteBytesMax = v }),
         Limit("limits.scanPageBytesMax", "bytes of one page of a scan or multi-get", 1_024, 3 * Mebi,
             static (l, v) => l with { ScanPageBytesMax = (int)v }),
         Limit("limits.messageBytesMax", "largest message on the client port", 64 << 10, 256 * Mebi,
             static (l, v) => l with { MessageBytesMax = (int)v }),
-        One("limits.batchCountMax", "mutations of one write", (o, v) =>
-            WithLimits(o, l => l with { BatchCountMax = (int)SettingText.Count(v, 1, 1_000_000) })),
-        One("limits.multiGetCountMax", "keys of one multi-get", (o, v) =>
-            WithLimits(o, l => l with { MultiGetCountMax = (int)SettingText.Count(v, 1, 1_000_000) })),
+        One("limits.batchCountMax", "mutations of one write", (o, v) => WithLimits(
+            o, l => l with { BatchCountMax = (int)SettingText.Count(v, 1, Protocol.Limits.Ceilings.BatchCountMax) })),
+        One("limits.multiGetCountMax", "keys of one multi-get", (o, v) => WithLimits(o, l => l with
+        {
+            MultiGetCountMax = (int)SettingText.Count(v, 1, Protocol.Limits.Ceilings.MultiGetCountMax),
+        })),
         One("limits.scanPageRowsMax", "rows of one scan page", (o, v) =>
             WithLimits(o, l => l with { ScanPageRowsMax = (int)SettingText.Count(v, 1, 1_000_000) })),
         One("limits.pipelineCountMax", "requests in one message of a pipeline", (o, v) =>

@@ -274,12 +274,14 @@ class PipelineRequest(_message.Message):
     def __init__(self, requests: _Optional[_Iterable[_Union[Request, _Mapping]]] = ..., token: _Optional[str] = ...) -> None: ...
 
 class PipelineResponse(_message.Message):
-    __slots__ = ["cluster_id", "responses"]
+    __slots__ = ["cluster_id", "limits", "responses"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    LIMITS_FIELD_NUMBER: _ClassVar[int]
     RESPONSES_FIELD_NUMBER: _ClassVar[int]
     cluster_id: int
+    limits: StoreLimits
     responses: _containers.RepeatedCompositeFieldContainer[Response]
-    def __init__(self, responses: _Optional[_Iterable[_Union[Response, _Mapping]]] = ..., cluster_id: _Optional[int] = ...) -> None: ...
+    def __init__(self, responses: _Optional[_Iterable[_Union[Response, _Mapping]]] = ..., cluster_id: _Optional[int] = ..., limits: _Optional[_Union[StoreLimits, _Mapping]] = ...) -> None: ...
 
 class PutRequest(_message.Message):
     __slots__ = ["context", "identity", "key", "value"]
@@ -460,6 +462,20 @@ class ScanResponse(_message.Message):
     region_time: int
     rows: _containers.RepeatedCompositeFieldContainer[KeyValue]
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., rows: _Optional[_Iterable[_Union[KeyValue, _Mapping]]] = ..., more: bool = ..., next_key: _Optional[bytes] = ..., region_time: _Optional[int] = ...) -> None: ...
+
+class StoreLimits(_message.Message):
+    __slots__ = ["batch_bytes_max", "batch_count_max", "key_bytes_max", "multi_get_count_max", "value_bytes_max"]
+    BATCH_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    BATCH_COUNT_MAX_FIELD_NUMBER: _ClassVar[int]
+    KEY_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    MULTI_GET_COUNT_MAX_FIELD_NUMBER: _ClassVar[int]
+    VALUE_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    batch_bytes_max: int
+    batch_count_max: int
+    key_bytes_max: int
+    multi_get_count_max: int
+    value_bytes_max: int
+    def __init__(self, key_bytes_max: _Optional[int] = ..., value_bytes_max: _Optional[int] = ..., batch_count_max: _Optional[int] = ..., batch_bytes_max: _Optional[int] = ..., multi_get_count_max: _Optional[int] = ...) -> None: ...
 
 class TransactRequest(_message.Message):
     __slots__ = ["mutations"]
