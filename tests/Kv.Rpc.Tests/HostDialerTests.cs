@@ -26,6 +26,14 @@ public sealed class HostDialerTests
     }
 
     [Fact]
+    public void Machine_IsTheSameHoweverDnsOrdersItsAnswer_AndTheOthersFollow()
+    {
+        IPAddress[] addresses = [.. new[] { "10.0.0.3", "10.0.0.1", "::1", "10.0.0.2" }.Select(IPAddress.Parse)];
+
+        Assert.Equal("10.0.0.2 10.0.0.3 10.0.0.1 ::1", string.Join(' ', HostDialer.Order(addresses, machine: 1)));
+    }
+
+    [Fact]
     public async Task EveryAddressRefuses_TheErrorSaysSo()
     {
         using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);

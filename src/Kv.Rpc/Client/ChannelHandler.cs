@@ -89,7 +89,8 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
     {
         try
         {
-            return await HostDialer.ConnectAsync(address.IdnHost, address.Port, timeout).ConfigureAwait(false);
+            return await HostDialer.ConnectAsync(address.IdnHost, address.Port, options.Machine, timeout)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ArgumentException)
         {
@@ -107,7 +108,7 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         // Not the call's authority, which may be the name in the server's certificate.
-        Socket socket = await HostDialer.ConnectAsync(address.IdnHost, address.Port, cancellationToken)
+        Socket socket = await HostDialer.ConnectAsync(address.IdnHost, address.Port, options.Machine, cancellationToken)
             .ConfigureAwait(false);
         Stream stream = await OpenAsync(socket, context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
         _newest = stream as TlsConnection;

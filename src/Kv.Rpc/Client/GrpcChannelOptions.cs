@@ -42,6 +42,11 @@ public sealed record GrpcChannelOptions
     /// <summary>What may be under way of one call's responses without being read; 64 KiB to 16 MiB.</summary>
     public int StreamWindowBytes { get; init; } = 4 * 1024 * 1024;
 
+    /// <summary>
+    /// Of a name with several addresses, the one to try first, from 0. The others follow if it does not accept.
+    /// </summary>
+    public int Machine { get; init; }
+
     /// <summary>For https addresses; null is the system's defaults.</summary>
     public GrpcChannelTls? Tls { get; init; }
 }

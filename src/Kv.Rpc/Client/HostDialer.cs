@@ -7,19 +7,59 @@ namespace Kv.Rpc.Client;
 /// Connects to the first address of a host that answers. The attempts overlap, as in RFC 8305, so an address that drops
 /// packets delays the next one only briefly.
 /// </summary>
-internal static class HostDialer
+public static class HostDialer
 {
     private static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
-    public static async Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellationToken)
+    /// <summary>
+    /// The machines that a name stands for. One machine may have an address of each family, so this counts the
+    /// addresses of the family that has most. A name that cannot be resolved counts as one.
+    /// </summary>
+    public static async Task<int> CountMachinesAsync(string host, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IPAddress[] addresses = await ResolveAsync(host, cancellationToken).WaitAsync(timeout, cancellationToken)
+                .ConfigureAwait(false);
+            return addresses.Distinct().CountBy(static one => one.AddressFamily)
+                .Select(static family => family.Value).DefaultIfEmpty(1).Max();
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException or TimeoutException
+            or OperationCanceledException)
+        {
+            // The attempt to connect reports it.
+            return 1;
+        }
+    }
+
+    /// <param name="host">A name or an address.</param>
+    /// <param name="port">The port.</param>
+    /// <param name="machine">See <see cref="GrpcChannelOptions.Machine"/>.</param>
+    /// <param name="cancellationToken">Ends all attempts.</param>
+    internal static async Task<Socket> ConnectAsync(
+        string host, int port, int machine, CancellationToken cancellationToken)
     {
         IPAddress[] addresses = await ResolveAsync(host, cancellationToken).ConfigureAwait(false);
-        return await ConnectAsync([.. addresses.Select(address => new IPEndPoint(address, port))], cancellationToken)
-            .ConfigureAwait(false);
+        IPEndPoint[] points = [.. Order(addresses, machine).Select(address => new IPEndPoint(address, port))];
+        return await ConnectAsync(points, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Begins each family at the machine. DNS may shuffle its answers, so they are sorted first.</summary>
+    internal static IEnumerable<IPAddress> Order(IPAddress[] addresses, int machine)
+    {
+        foreach (IEnumerable<IPAddress> family in addresses.Distinct().GroupBy(static one => one.AddressFamily))
+        {
+            IPAddress[] sorted = [.. family.OrderBy(static one => one.ToString(), StringComparer.Ordinal)];
+            for (int i = 0; i < sorted.Length; i++)
+            {
+                yield return sorted[(machine + i) % sorted.Length];
+            }
+        }
     }
 
     /// <summary>Throws the failure of the last attempt if none succeeds.</summary>
-    public static async Task<Socket> ConnectAsync(IReadOnlyList<IPEndPoint> points, CancellationToken cancellationToken)
+    internal static async Task<Socket> ConnectAsync(
+        IReadOnlyList<IPEndPoint> points, CancellationToken cancellationToken)
     {
         using var others = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var attempts = new List<Task<Socket>>();
