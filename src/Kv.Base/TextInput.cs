@@ -82,9 +82,7 @@ public static class TextInput
             }
             catch (DecoderFallbackException cause)
             {
-                throw new InvalidDataException(
-                    string.Create(
-                        CultureInfo.InvariantCulture, $"is not in UTF-8 or UTF-16 (line {lines.Count + 1})"), cause);
+                throw new InvalidDataException(NotUtf8(lines.Count + 1), cause);
             }
 
             int endBytes = end < 0 ? 0 : rest[end..].StartsWith("\r\n"u8) ? 2 : 1;
@@ -93,6 +91,29 @@ public static class TextInput
 
         return lines;
     }
+
+    /// <summary>
+    /// Why a text of <see cref="ReadAll"/> is malformed, in words that follow the file's name; null = it is not. Ask
+    /// when a parser has failed: one that skips comments accepts any bytes in them.
+    /// </summary>
+    public static string? WhyNotUtf8(ReadOnlySpan<byte> text)
+    {
+        int line = 1;
+        foreach (Range part in text.Split((byte)'\n'))
+        {
+            if (!System.Text.Unicode.Utf8.IsValid(text[part]))
+            {
+                return NotUtf8(line);
+            }
+
+            line++;
+        }
+
+        return null;
+    }
+
+    private static string NotUtf8(int line) => string.Create(
+        CultureInfo.InvariantCulture, $"is not in UTF-8 or UTF-16 (line {line})");
 
     private static Stream Open(Stream input, bool isPacked)
     {

@@ -2,6 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Protocol.Access;
@@ -56,6 +57,11 @@ internal static partial class PolicyFile
             return WhyInvalid(policy, at => place = at) is { } why
                 ? throw CtlException.Failure($"{path}: {Line()}{why}")
                 : policy;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException
+            && TextInput.WhyNotUtf8(text) is { } why)
+        {
+            throw CtlException.Usage($"{path} {why}; save it as UTF-8");
         }
         catch (JsonException e)
         {

@@ -42,6 +42,11 @@ internal static class ConfigFile
 
             Flatten(document.RootElement, "", path, settings);
         }
+        catch (Exception e) when (e is JsonException or InvalidOperationException
+            && TextInput.WhyNotUtf8(bytes) is { } why)
+        {
+            throw new StartException(ExitCode.Configuration, $"{path} {why}; save it as UTF-8");
+        }
         catch (JsonException e)
         {
             throw new StartException(

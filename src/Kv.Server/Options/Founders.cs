@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Placement;
 using Kv.Placement.Founding;
 using Kv.Protocol.Access;
@@ -66,12 +67,15 @@ internal static class Founders
 
     private static string ReadToken(string path)
     {
-        char[] start = new char[2 * TokenCharsMax];
         string token;
         try
         {
-            using var file = new StreamReader(path);
-            token = new string(start, 0, file.ReadBlock(start)).Trim();
+            using FileStream file = File.OpenRead(path);
+            token = string.Join('\n', TextInput.ReadLines(file, 16 * TokenCharsMax)).Trim();
+        }
+        catch (InvalidDataException e)
+        {
+            throw Invalid($"cluster.adminTokenFile {path} {e.Message}, so it holds no token");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
