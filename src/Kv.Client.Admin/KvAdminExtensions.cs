@@ -39,7 +39,7 @@ public static class KvAdminExtensions
                     return status;
                 }
             }
-            catch (KvException e) when (e is KvUnavailableException or KvTimeoutException
+            catch (KvException e) when (e is KvUnavailableException { IsClosed: false } or KvTimeoutException
                 || e.InnerException is RpcException { StatusCode: StatusCode.FailedPrecondition })
             {
                 // It is starting, or none of its stores runs yet, or the store that answers has yet to hear that the
@@ -63,7 +63,7 @@ public static class KvAdminExtensions
         this KvAdmin admin, KvBytes key, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(admin);
-        var first = ByteString.CopyFrom(key.Span);
+        var first = ByteString.CopyFrom(key.ThrowIfNull(nameof(key)).Span);
         ulong term = (await admin.ClusterStatusAsync(cancellationToken).ConfigureAwait(false)).PlacementTerm;
         for (int moves = 0; ; moves++)
         {

@@ -18,6 +18,8 @@ public static class KvApplicationExtensions
     public static IConfigurationBuilder AddKv(this IConfigurationBuilder builder, IKvClient client, string prefix)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(prefix);
         bool endsInName = prefix is [.., var last] && char.IsLetterOrDigit(last);
         return builder.Add(new MirroredConfiguration.Source(client, endsInName ? prefix + "/" : prefix));
     }
@@ -32,6 +34,7 @@ public static class KvApplicationExtensions
     public static IServiceCollection AddKvServiceDiscovery(this IServiceCollection services, string prefix = "svc/")
     {
         ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(prefix);
 
         // First, because the fallback to DNS applies only while no provider has found an instance.
         services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(

@@ -8,7 +8,7 @@ namespace Kv.Client;
 /// must not be empty; text is stored as UTF-8. <see cref="KvClientExtensions"/> adds overloads, and decorators derive
 /// from <see cref="DelegatingKvClient"/>. Another implementation needs only the methods without a default body.
 /// </summary>
-public interface IKvClient
+public partial interface IKvClient
 {
     /// <summary>
     /// Reads the value of a key. By default the read is linearizable: it sees every write acknowledged before the call.
@@ -311,6 +311,7 @@ public interface IKvClient
     /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The result of the run that committed.</returns>
+    /// <exception cref="InvalidOperationException">The function did not await its work.</exception>
     /// <exception cref="KvTimeoutException">Every run conflicted until the timeout; nothing was written.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>

@@ -5,7 +5,7 @@ namespace Kv.Client;
 
 /// <summary>
 /// A key or value, given as bytes or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. Bytes are not copied.
-/// Null is an open bound of a range, and is rejected as a key or value.
+/// Null is rejected as a key, value or prefix. It is an open bound of a range that is read.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
@@ -90,6 +90,8 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Decodes the bytes as UTF-8. Invalid bytes become U+FFFD.</summary>
     /// <returns>The text.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
+
+    internal bool IsNull => _isNull;
 
     internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => _isNull ? throw new ArgumentNullException(name) : Memory;
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Kv.Client.Core;
+using Kv.Protocol;
 
 namespace Kv.Client;
 
@@ -23,7 +24,18 @@ public sealed partial class KvClient
     internal static KvClient? Inside(IKvClient client) =>
         client is DelegatingKvClient decorator ? Inside(decorator.Inner) : client as KvClient;
 
+    /// <inheritdoc cref="ClusterLimits.Current"/>
+    internal Limits Limits => _pump.Limits.Current;
+
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
+    {
+        RequireUsable(cancellationToken);
+        return _pump.Limits.MayBeTooLowFor(operation)
+            ? LearnLimitsAndRunAsync(operation, cancellationToken)
+            : SubmitAsync(operation, cancellationToken);
+    }
+
+    internal void RequireUsable(CancellationToken cancellationToken)
     {
         if (_closing is not null)
         {
@@ -34,7 +46,27 @@ public sealed partial class KvClient
         {
             throw NothingDone(cancellationToken);
         }
+    }
 
+    /// <summary>Any response brings its store's limits, which a restart may have raised.</summary>
+    private async ValueTask LearnLimitsAndRunAsync(ClientOperation operation, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var lookup = new RoutesOperation { StoresOnly = true, AcceptsStoreRoutes = true };
+            await SubmitAsync(lookup, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvTimeoutException) when (_pump.Limits.AreKnown)
+        {
+            // The limits that were reported last decide.
+        }
+
+        RequireUsable(cancellationToken);
+        await SubmitAsync(operation, cancellationToken).ConfigureAwait(false);
+    }
+
+    private ValueTask SubmitAsync(ClientOperation operation, CancellationToken cancellationToken)
+    {
         if (ClientMetrics.Activities.HasListeners())
         {
             return RunTracedAsync(operation, cancellationToken);

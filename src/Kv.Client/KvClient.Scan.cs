@@ -18,6 +18,8 @@ public sealed partial class KvClient
         ReadOnlyMemory<byte> end = default,
         CancellationToken cancellationToken = default)
     {
+        // The caller's bytes may change once this has returned its task.
+        (start, end) = (start.ToArray(), end.ToArray());
         var regions = new List<KvRegionInfo>();
         while (true)
         {

@@ -87,12 +87,12 @@ public static partial class KvClientExtensions
     /// <param name="range">The key range.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The number of regions in which the range was deleted.</returns>
-    /// <exception cref="ArgumentNullException">The range was built from a null prefix.</exception>
+    /// <exception cref="ArgumentNullException">A bound of the range is null.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvRange range, CancellationToken cancellationToken = default) =>
-        client.DeleteRangeAsync(range.End.IsEmpty ? range.Start.NotNull() : range.Start, range.End, cancellationToken);
+        client.DeleteRangeAsync(range.Start.NotNull(), range.End.NotNull(), cancellationToken);
 
     /// <inheritdoc cref="IKvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]

@@ -1,3 +1,6 @@
+// A null array converts to empty memory. So the overloads with such a value or prefix have a lower priority than those
+// with KvBytes, which reject null.
+using System.Runtime.CompilerServices;
 using Kv.Client.Core;
 
 namespace Kv.Client;
@@ -53,11 +56,13 @@ public static partial class KvClientExtensions
         client.MultiGetAsync(keys, options: null, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
     public static ValueTask<WriteReceipt> PutAsync(
         this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         client.PutAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
     public static ValueTask<ConditionalReceipt> PutIfAbsentAsync(
         this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         client.PutIfAbsentAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
@@ -65,6 +70,7 @@ public static partial class KvClientExtensions
     /// <inheritdoc
     ///     cref="IKvClient.CompareAndPutAsync(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte},
     ///     CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
     public static ValueTask<ConditionalReceipt> CompareAndPutAsync(
         this IKvClient client,
         string key,
@@ -74,6 +80,7 @@ public static partial class KvClientExtensions
         client.CompareAndPutAsync(TextBytes.Of(key, nameof(key)), expected, value, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
     public static ValueTask<ValueWithRevision?> GetAndPutAsync(
         this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         client.GetAndPutAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
@@ -89,6 +96,7 @@ public static partial class KvClientExtensions
         client.NextSequenceAsync(key, count: 1, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.ScanPrefixAsync"/>
+    [OverloadResolutionPriority(-2)]
     public static IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(
         this IKvClient client, ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken = default) =>
         client.ScanAsync(new ScanOptions { Prefix = prefix }, cancellationToken);
@@ -121,50 +129,4 @@ public static partial class KvClientExtensions
         this IKvClient client, string key, KvExpectation expected, TimeSpan timeToLive,
         CancellationToken cancellationToken = default) =>
         client.TouchAsync(TextBytes.Of(key, nameof(key)), expected, timeToLive, cancellationToken);
-
-    /// <summary>
-    /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
-    /// again after a conflict, so it must have no side effects. If it throws, nothing is written.
-    /// </summary>
-    /// <param name="client">The client.</param>
-    /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    public static Task TransactAsync(
-        this IKvClient client, Func<KvTransaction, Task> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        ArgumentNullException.ThrowIfNull(work);
-        return client.TransactAsync(
-            async transaction =>
-            {
-                await work(transaction).ConfigureAwait(false);
-                return true;
-            },
-            cancellationToken);
-    }
-
-    /// <summary>
-    /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
-    /// again after a conflict, so it must have no side effects. If it throws, nothing is written.
-    /// </summary>
-    /// <param name="client">The client.</param>
-    /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    public static Task TransactAsync(
-        this IKvClient client, Action<KvTransaction> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        ArgumentNullException.ThrowIfNull(work);
-        return client.TransactAsync(
-            transaction =>
-            {
-                work(transaction);
-                return Task.FromResult(true);
-            },
-            cancellationToken);
-    }
 }

@@ -107,7 +107,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
     }
 
     /// <summary>
-    /// Gets or sets the size limits that the client checks before sending. They must not exceed the cluster's limits.
+    /// Gets or sets the size limits that the client checks before sending. By default it learns them from the cluster.
     /// </summary>
     public new Limits Limits
     {

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -41,6 +42,11 @@ public readonly struct KvExpectation : IEquatable<KvExpectation>
     /// <param name="value">The expected value, which may be empty.</param>
     /// <returns>The condition.</returns>
     public static KvExpectation Value(string value) => Value(TextBytes.Of(value, nameof(value)));
+
+    /// <inheritdoc cref="Value(ReadOnlyMemory{byte})"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvExpectation Value<TByte>(TByte[]? value)
+        where TByte : unmanaged, IEquatable<byte> => Value(ArrayBytes.Of(value));
 
     /// <summary>
     /// Creates the condition that the key exists and has a revision. Unlike a value, a revision never repeats, which

@@ -65,7 +65,7 @@ public static partial class KvJsonExtensions
     public static ValueTask<WriteReceipt> PutJsonAsync<T>(
         this IKvClient client, KvBytes key, T value, JsonTypeInfo<T> type, PutOptions options,
         CancellationToken cancellationToken = default) =>
-        client.PutAsync(key.NotNull(), JsonSerializer.SerializeToUtf8Bytes(value, type), options, cancellationToken);
+        client.PutAsync(key.NotNull(), Write(value, type), options, cancellationToken);
 
     /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
@@ -200,7 +200,7 @@ public static partial class KvJsonExtensions
     /// <param name="options">Sets or keeps the TTL.</param>
     public static void PutJson<T>(
         this KvTransaction transaction, KvBytes key, T value, JsonTypeInfo<T> type, PutOptions? options = null) =>
-        transaction.Put(key, JsonSerializer.SerializeToUtf8Bytes(value, type), options);
+        transaction.Put(key, Write(value, type), options);
 
     /// <inheritdoc cref="PutJson{T}(KvTransaction, KvBytes, T, JsonTypeInfo{T}, PutOptions?)"/>
     [RequiresUnreferencedCode(Reflects)]

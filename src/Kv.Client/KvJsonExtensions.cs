@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Kv.Client.Core;
 
 namespace Kv.Client;
 
@@ -54,7 +55,7 @@ public static partial class KvJsonExtensions
         this IKvClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return client.PutAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, type), cancellationToken);
+        return client.PutAsync(key, Write(value, type), cancellationToken);
     }
 
     /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, string, T, JsonTypeInfo{T}, CancellationToken)"/>
@@ -115,14 +116,23 @@ public static partial class KvJsonExtensions
         T changed = default!;
         await client.UpdateAsync(
             key,
-            held => JsonSerializer.SerializeToUtf8Bytes(changed = change(Read(held, type)), type),
+            held => Write(changed = change(Read(held, type)), type),
             options,
             cancellationToken).ConfigureAwait(false);
         return changed;
     }
 
-    private static T? Read<T>(byte[]? value, JsonTypeInfo<T> type) =>
-        value is null ? default : JsonSerializer.Deserialize(value, type);
+    /// <summary>The JSON of a task would replace the value with the task's properties.</summary>
+    private static byte[] Write<T>(T value, JsonTypeInfo<T> type) => PendingWork.HasAwaitable(value)
+        ? throw new ArgumentException(
+            $"the value is or holds a task ({PendingWork.NameOf(value!.GetType())}); await it first", nameof(value))
+        : JsonSerializer.SerializeToUtf8Bytes(value, type);
+
+    private static T? Read<T>(byte[]? value, JsonTypeInfo<T> type)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        return value is null ? default : JsonSerializer.Deserialize(value, type);
+    }
 
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]

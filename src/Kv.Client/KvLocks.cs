@@ -127,7 +127,7 @@ public static class KvLocks
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
                 try
                 {
-                    await lead(leadership, ending.Token).ConfigureAwait(false);
+                    await TransactionFunction.WaitAsync(lead(leadership, ending.Token)).ConfigureAwait(false);
                     if (!leadership.Lost.IsCancellationRequested)
                     {
                         return;

@@ -1,24 +1,33 @@
 using Kv.Base;
+using Kv.Client.Core;
 
 namespace Kv.Client;
 
 /// <summary>A key range, given as bytes or text. Its bytes must not change while it is in use.</summary>
 /// <param name="Start">The first key, inclusive; empty = no lower bound.</param>
 /// <param name="End">The end key, exclusive; empty = no upper bound.</param>
+/// <exception cref="ArgumentNullException">Both bounds are null.</exception>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
+    /// <summary>Gets the first key, inclusive; empty = no lower bound.</summary>
+    public KvBytes Start { get; init; } = Start.IsNull && End.IsNull
+        ? throw new ArgumentNullException(nameof(Start), "both bounds are null; for all keys, use KvRange.All")
+        : Start;
+
     /// <summary>Gets the range of all keys.</summary>
     public static KvRange All => default;
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
     /// <param name="prefix">The key prefix.</param>
     /// <returns>The range.</returns>
-    public static KvRange Prefix(KvBytes prefix) => new(prefix, KeyOrder.PrefixEnd(prefix.Span));
+    /// <exception cref="ArgumentNullException">The prefix is null.</exception>
+    public static KvRange Prefix(KvBytes prefix) => new(prefix.NotNull(), KeyOrder.PrefixEnd(prefix.Span) ?? []);
 
     /// <summary>Creates the range of a single key.</summary>
     /// <param name="key">The key.</param>
     /// <returns>The range.</returns>
-    public static KvRange Key(KvBytes key) => new(key, (byte[])[.. key.Span, 0]);
+    /// <exception cref="ArgumentNullException">The key is null.</exception>
+    public static KvRange Key(KvBytes key) => new(key.NotNull(), (byte[])[.. key.Span, 0]);
 
     /// <summary>Checks whether a key is in the range.</summary>
     /// <param name="key">The key.</param>

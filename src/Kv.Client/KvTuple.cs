@@ -23,7 +23,7 @@ public static class KvTuple
     /// The values. Bytes are a byte array. An integer is a <see cref="long"/>, or above that a <see cref="ulong"/>.
     /// </returns>
     /// <exception cref="FormatException">The key is not a tuple of the supported types.</exception>
-    public static IReadOnlyList<object?> Unpack(KvBytes key) => new TupleReader(key.Span).ReadAll();
+    public static IReadOnlyList<object?> Unpack(KvBytes key) => new TupleReader(key.NotNull().Span).ReadAll();
 
     /// <summary>
     /// Creates the range of all longer tuples that begin with these values. A plain prefix would also match tuples

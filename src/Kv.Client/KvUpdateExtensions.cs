@@ -133,6 +133,7 @@ public static class KvUpdateExtensions
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(options);
         byte[] own = key.ToArray();
         ValueWithRevision? held =
             await client.GetWithRevisionAsync(own, options: null, cancellationToken).ConfigureAwait(false);

@@ -95,7 +95,9 @@ public sealed class KvView : IAsyncDisposable
         await foreach ((ViewPart part, ViewRow row) in ReadAsync(range, sequences: false, cancellationToken)
             .ConfigureAwait(false))
         {
-            ulong leftMs = row.Expiry > 0 ? Math.Max(1, (row.Expiry - part.RegionTime) / 1_000) : row.LeaseMs;
+            // A key that a transaction holds is present although its expiry has passed.
+            ulong leftMicroseconds = row.Expiry - Math.Min(row.Expiry, part.RegionTime);
+            ulong leftMs = row.Expiry > 0 ? Math.Max(1, leftMicroseconds / 1_000) : row.LeaseMs;
             yield return new KeyValueEntry(_prefix.Remove(row.Key.Memory), row.Value.Memory, row.Revision)
             {
                 TimeToLive = Results.ToTimeToLive(leftMs),
@@ -163,6 +165,7 @@ public sealed class KvView : IAsyncDisposable
     private async IAsyncEnumerable<(ViewPart Part, ViewRow Row)> ReadAsync(
         KvRange range, bool sequences, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed) == 1, this);
         foreach (ViewPart part in _parts)
         {
             if (new KvRange(part.Start, part.End).And(_prefix.Add(range)) is not { } keys)

@@ -1,3 +1,5 @@
+using Kv.Client.Core;
+
 namespace Kv.Client;
 
 /// <summary>Provides mirrors and the service registry.</summary>
@@ -14,7 +16,8 @@ public static class KvWatchExtensions
         this IKvClient client, KvBytes prefix, long bytesMax = 256 << 20, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return await KvMirror.OpenAsync(client, prefix, bytesMax, "mirror", cancellationToken).ConfigureAwait(false);
+        return await KvMirror.OpenAsync(client, prefix.NotNull(), bytesMax, "mirror", cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -46,6 +49,6 @@ public static class KvWatchExtensions
             await client.DeleteAsync(key, cancellationToken).ConfigureAwait(false);
         }
 
-        return new KvRegistration(client, lease, options, Core.ServiceNames.WhyNotDiscoverable(service, address!));
+        return new KvRegistration(client, lease, options, ServiceNames.WhyNotDiscoverable(service, address!));
     }
 }

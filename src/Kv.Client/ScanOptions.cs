@@ -23,10 +23,11 @@ public sealed record ScanOptions : ScanOptionsBase
     }
 
     /// <summary>Gets the prefix of the keys to return; empty = all keys.</summary>
+    /// <exception cref="ArgumentNullException">The prefix is set to null.</exception>
     public new KvBytes Prefix
     {
         get => base.Prefix;
-        init => base.Prefix = value;
+        init => base.Prefix = value.ThrowIfNull(nameof(Prefix));
     }
 
     /// <summary>Gets the maximum number of rows, 0 or more; null = no limit.</summary>

@@ -1,3 +1,5 @@
+// A null array converts to empty memory. So the overloads with such a value have a lower priority than those with
+// KvBytes, which reject null.
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Kv.Client.Core;
@@ -31,6 +33,7 @@ public sealed class WriteBatch
     internal IReadOnlyList<Mutation> Mutations => _mutations;
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
+    [OverloadResolutionPriority(-3)]
     public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.Put, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
 
@@ -39,7 +42,7 @@ public sealed class WriteBatch
         Add(MutationKind.Put, OfKey(key), OfValue(value));
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    [OverloadResolutionPriority(-1)]
+    [OverloadResolutionPriority(-3)]
     public WriteBatch Put(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.Put, OfKey(key), ByteString.CopyFrom(value.Span));
 
@@ -48,31 +51,27 @@ public sealed class WriteBatch
     /// <param name="value">The value, which may be empty.</param>
     /// <param name="options">Sets or keeps the TTL.</param>
     /// <returns>This batch, for chaining.</returns>
-    public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        Add(MutationKind.Put, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
-        TimeToLive.Set(_mutations[^1], options);
-        return this;
-    }
+    [OverloadResolutionPriority(-3)]
+    public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options) =>
+        AddPut(ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span), options);
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    public WriteBatch Put(string key, string value, PutOptions options) =>
-        Put(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), options);
+    public WriteBatch Put(string key, string value, PutOptions options) => AddPut(OfKey(key), OfValue(value), options);
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
     [OverloadResolutionPriority(-2)]
     public WriteBatch Put(KvBytes key, KvBytes value, PutOptions? options = null) =>
-        Put(key.NotNull(), value.NotNull(), options ?? PutOptions.Default);
+        AddPut(Copy(key.NotNull()), Copy(value.NotNull()), options ?? PutOptions.Default);
 
     /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-2)]
-    public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) => PutIfAbsent(key.NotNull(), value.NotNull());
+    public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) =>
+        Add(MutationKind.PutIfAbsent, Copy(key.NotNull()), Copy(value.NotNull()));
 
     /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
     [OverloadResolutionPriority(-2)]
     public WriteBatch CompareAndPut(KvBytes key, KvExpectation expected, KvBytes value) =>
-        CompareAndPut(key.NotNull(), expected, value.NotNull());
+        Add(MutationKind.CompareAndPut, Copy(key.NotNull()), Copy(value.NotNull()), expected.ToMessage());
 
     /// <summary>Adds a delete. A missing key is not an error.</summary>
     /// <param name="key">The key.</param>
@@ -90,6 +89,7 @@ public sealed class WriteBatch
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <returns>This batch, for chaining.</returns>
+    [OverloadResolutionPriority(-3)]
     public WriteBatch PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.PutIfAbsent, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
 
@@ -98,7 +98,7 @@ public sealed class WriteBatch
         Add(MutationKind.PutIfAbsent, OfKey(key), OfValue(value));
 
     /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-1)]
+    [OverloadResolutionPriority(-3)]
     public WriteBatch PutIfAbsent(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.PutIfAbsent, OfKey(key), ByteString.CopyFrom(value.Span));
 
@@ -110,6 +110,7 @@ public sealed class WriteBatch
     /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <returns>This batch, for chaining.</returns>
+    [OverloadResolutionPriority(-3)]
     public WriteBatch CompareAndPut(
         ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
         Add(
@@ -127,7 +128,7 @@ public sealed class WriteBatch
             expected.ToMessage());
 
     /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-1)]
+    [OverloadResolutionPriority(-3)]
     public WriteBatch CompareAndPut(string key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
         Add(
             MutationKind.CompareAndPut,
@@ -216,6 +217,19 @@ public sealed class WriteBatch
     private static ByteString OfKey(string key) => TextBytes.ToByteString(key, nameof(key));
 
     private static ByteString OfValue(string value) => TextBytes.ToByteString(value, nameof(value));
+
+    private static ByteString Copy(ReadOnlyMemory<byte> bytes) => ByteString.CopyFrom(bytes.Span);
+
+    /// <summary>A put whose options are invalid is not added.</summary>
+    private WriteBatch AddPut(ByteString key, ByteString value, PutOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var put = new Mutation { Key = key, Value = value };
+        TimeToLive.Set(put, options);
+        _mutations.Add(put);
+        Bytes += key.Length + value.Length;
+        return this;
+    }
 
     private WriteBatch Add(MutationKind kind, ByteString key, ByteString value, Expectation? expected = null)
     {

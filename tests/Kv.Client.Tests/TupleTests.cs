@@ -12,6 +12,13 @@ public sealed class TupleTests
     }
 
     [Fact]
+    public void Unpack_ReadsTheLargestIntegerOfFoundationDbForPython()
+    {
+        Assert.Equal([ulong.MaxValue, 0L], KvTuple.Unpack(Convert.FromHexString("1d08ffffffffffffffff14")));
+        Assert.Throws<FormatException>(() => KvTuple.Unpack(Convert.FromHexString("1d09ffffffffffffffffff")));
+    }
+
+    [Fact]
     public void Pack_TakesEveryIntegerAlike_AndOneNull()
     {
         Assert.Equal(KvTuple.Pack(7L, 7L, 7L, -7L), KvTuple.Pack((byte)7, 7u, 7UL, (short)-7));

@@ -3,6 +3,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Google.Protobuf;
+using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Rpc;
 using Kv.Rpc.Client;
@@ -40,6 +41,8 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
     private static readonly TimeSpan SearchTimeoutMax = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
+    private readonly SeedMachines _machines = new(seeds, clock);
+    private volatile bool _isClosed;
 
     public Func<string>? Token { get; init; }
 
@@ -49,16 +52,21 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         AdminRoute route,
         CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
-        where TResponse : class, IMessage<TResponse> => route switch
+        where TResponse : class, IMessage<TResponse>
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return route switch
         {
             AdminRoute.Repeated => CallRepeatedlyAsync(method, request, callTimeout, cancellationToken),
             AdminRoute.Once => CallOnceAsync(method, request, cancellationToken),
             AdminRoute.Seeds => CallSeedsAsync(method, request, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(route), route, null),
         };
+    }
 
     public ValueTask DisposeAsync()
     {
+        _isClosed = true;
         foreach (GrpcChannel channel in _channels.Values)
         {
             channel.Dispose();
@@ -206,9 +214,11 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         where TResponse : class, IMessage<TResponse>
     {
         long start = clock.GetTimestamp();
-        for (int i = 0; i < seeds.Length; i++)
+        IReadOnlyList<string> machines = await _machines.ListAsync(timeout / 4, cancellationToken)
+            .ConfigureAwait(false);
+        for (int i = 0; i < machines.Count; i++)
         {
-            string? address = seeds[i];
+            string? address = machines[i];
             for (int redirects = 0; address is not null && redirects <= RedirectsMax; redirects++)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -219,7 +229,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 }
 
                 // What is left is shared out, so that one silent store leaves time for the others.
-                TimeSpan share = left / (seeds.Length - i);
+                TimeSpan share = left / (machines.Count - i);
                 TimeSpan attempt = share > AttemptTimeoutMin || left < AttemptTimeoutMin ? share : AttemptTimeoutMin;
                 try
                 {
@@ -232,6 +242,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 catch (RpcException cause)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
+                    RequireOpen();
                     string? next = WhereNext(cause);
                     Note(new AdminFailure(address, cause, IsRedirect: next is not null), failures);
                     address = next;
@@ -321,20 +332,31 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
 
     private CallOptions Within(TimeSpan timeout) => new() { Timeout = timeout, Token = Token?.Invoke() };
 
+    private void RequireOpen()
+    {
+        if (_isClosed)
+        {
+            throw KvUnavailableException.Closed();
+        }
+    }
+
     private GrpcChannel ChannelTo(string address)
     {
+        RequireOpen();
         if (_channels.TryGetValue(address, out GrpcChannel? channel))
         {
             return channel;
         }
 
-        if (_channels.Count >= ChannelsMax || !TryParseAddress(address, out _))
+        var machine = SeedMachine.Parse(address);
+        if (_channels.Count >= ChannelsMax || !TryParseAddress(machine.Address, out _))
         {
             throw new KvException($"a store redirected the call to '{address}', which is not a valid address");
         }
 
-        channel = GrpcChannel.To(address, new GrpcChannelOptions
+        channel = GrpcChannel.To(machine.Address, new GrpcChannelOptions
         {
+            Machine = machine.Index,
             ConnectTimeout = ConnectTimeout,
             ReceiveMessageBytesMax = AnswerBytesMax,
             Tls = tls,

@@ -30,6 +30,9 @@ public sealed partial class ClientPump
     public void OnDisconnected(string address, string reason) =>
         _mailbox.Post(new Mail(MailKind.Disconnected, reason, address, reason));
 
+    void IClientTransportSink.OnSeedResolved(string seed, int machineCount) =>
+        Post(() => _stores.AddMachines(seed, machineCount));
+
     internal void Post(Action action) => _mailbox.Post(new Mail(MailKind.Action, action));
 
     internal void OnCancelled(ClientOperation operation) => _mailbox.Post(new Mail(MailKind.Cancel, operation));
@@ -133,6 +136,7 @@ public sealed partial class ClientPump
         }
 
         OnHeard(lane);
+        Limits.OnResponse(lane, message.Limits);
 
         // By index: the list's enumerator would be allocated.
         for (int i = 0; i < message.Responses.Count; i++)

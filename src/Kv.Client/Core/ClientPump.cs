@@ -57,6 +57,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         _mailbox = new Mailbox<Mail>(this, options.OperationsMax);
         _stores = new StoreBook(options.Seeds);
         _window = new SendWindow(options, _stores);
+        Limits = new ClusterLimits(options.Limits);
         Session = new WriteSession(session);
         Finder = new RouteFinder(this, _cache);
         Regions = new RegionCalls(this, _cache, _stores, Finder);
@@ -98,6 +99,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal KvClientOptions Options => _options;
 
+    internal ClusterLimits Limits { get; }
+
     internal WriteSession Session { get; }
 
     internal RouteFinder Finder { get; }
@@ -134,7 +137,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     public void Submit(ClientOperation operation)
     {
         operation.AttachTo(this);
-        if (operation.Check(_options.Limits) is { } invalid)
+        if (operation.CheckOnce(Limits.Current) is { } invalid)
         {
             operation.Complete(invalid);
             return;

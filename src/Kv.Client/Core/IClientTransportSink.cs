@@ -21,4 +21,9 @@ public interface IClientTransportSink
     /// doubt: it may have been executed, or may still be.
     /// </summary>
     void OnDisconnected(string address, string reason);
+
+    /// <summary>The name of a seed stands for so many machines. Each may be sent to as a seed of its own.</summary>
+    void OnSeedResolved(string seed, int machineCount)
+    {
+    }
 }

@@ -78,7 +78,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
         ulong seconds = survey.Answers.Max(answer => answer.SilentMs.GetValueOrDefault(store.Id)) / 1_000;
         string text = $"store {store.Id} is unreachable{(seconds > 0 ? $" for {seconds} s" : "")}";
         string next = $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}";
-        if (survey.Answers.FirstOrDefault(answer => answer.Store.Replaces(store)) is { } successor)
+        if (survey.Answers.FirstOrDefault(answer => answer.Store.HasAddressOf(store)) is { } successor)
         {
             text = $"store {store.Id} was replaced by store {successor.Store.Id}";
             next = "wait until its replicas are re-created";

@@ -28,6 +28,7 @@ internal sealed class StoreConnection : IAsyncDisposable
     private readonly IClientTransportSink _sink;
     private readonly ILogger? _log;
     private readonly Task _running;
+    private Task _resolving = Task.CompletedTask;
 
     public StoreConnection(
         string address, KvClientOptions options, GrpcChannelTls? tls, IClientTransportSink sink, ILogger? log)
@@ -58,7 +59,8 @@ internal sealed class StoreConnection : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        if (!Uri.TryCreate($"http://{_address}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/")
+        var machine = SeedMachine.Parse(_address);
+        if (!Uri.TryCreate($"http://{machine.Address}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/")
         {
             await RefuseAllAsync($"'{_address}' is not an address of the form host:port").ConfigureAwait(false);
             return;
@@ -67,13 +69,28 @@ internal sealed class StoreConnection : IAsyncDisposable
         using var channel = GrpcChannel.To(uri.Authority, new GrpcChannelOptions
         {
             Tls = _tls,
+            Machine = machine.Index,
             ReceiveMessageBytesMax = ResponseBytesMax,
             ConnectTimeout = _options.AttemptTimeout,
             FramedSilenceMax = SilenceMax + _options.AttemptTimeout,
         });
         while (await HasMoreAsync().ConfigureAwait(false))
         {
+            _resolving = _resolving.IsCompleted ? ResolveSeedAsync(uri.IdnHost) : _resolving;
             await RunStreamAsync(channel).ConfigureAwait(false);
+        }
+
+        await _resolving.ConfigureAwait(false);
+    }
+
+    /// <summary>With each connection, since the machines of a name change.</summary>
+    private async Task ResolveSeedAsync(string host)
+    {
+        if (_options.Seeds.Contains(_address))
+        {
+            int count = await HostDialer.CountMachinesAsync(host, _options.OperationTimeout, _stop.Token)
+                .ConfigureAwait(false);
+            _sink.OnSeedResolved(_address, count);
         }
     }
 

@@ -1,14 +1,11 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
-using Kv.Protocol;
 
 namespace Kv.Ctl.Data;
 
 /// <summary>The data of a real cluster.</summary>
 internal sealed class ClientData : IKvData
 {
-    private static readonly Limits Limits = Limits.Default;
-
     private static readonly KvViewOptions PerRegion = new() { PerRegion = true };
 
     private readonly KvClient _client;
@@ -18,15 +15,13 @@ internal sealed class ClientData : IKvData
 
     private ClientData(KvClient client) => _client = client;
 
-    public int ValueBytesMax => Limits.ValueBytesMax;
+    public int ValueBytesMax => _client.Limits.ValueBytesMax;
 
     public IKvClient Client => _client;
 
     public static async ValueTask<IKvData> OpenAsync(
         ConnectionSettings settings, CancellationToken cancellationToken) =>
-        new ClientData(await KvClient.ConnectAsync(
-            settings.ToOptions() with { Limits = Limits },
-            cancellationToken));
+        new ClientData(await KvClient.ConnectAsync(settings.ToOptions(), cancellationToken));
 
     public async ValueTask<ReadOnlyMemory<byte>?> GetAsync(
         ReadOnlyMemory<byte> key, CancellationToken cancellationToken)

@@ -29,7 +29,9 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
     {
         Seeds = [options.ClientAddress],
         TokenSource = token,
-        Limits = options.Store.Limits,
+
+        // A copy, since the default object would stand for the limits of the other stores.
+        Limits = options.Store.Limits with { },
         Tls = options.Tls is null ? null : new KvTlsOptions
         {
             CaFile = options.TlsAuthorities,

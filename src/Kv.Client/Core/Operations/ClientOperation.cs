@@ -19,6 +19,7 @@ public abstract class ClientOperation : IValueTaskSource
     private ManualResetValueTaskSourceCore<bool> _source = new() { RunContinuationsAsynchronously = true };
     private volatile bool _isCompleted;
     private ClientPump? _pump;
+    private Protocol.Limits? _passed;
 
     private protected ClientOperation()
     {
@@ -96,6 +97,14 @@ public abstract class ClientOperation : IValueTaskSource
 
     /// <summary>Checks arguments against limits before anything is queued. Null = fine.</summary>
     internal abstract KvInvalidRequestException? Check(Protocol.Limits limits);
+
+    /// <summary>The same, without repeating a check that has passed.</summary>
+    internal KvInvalidRequestException? CheckOnce(Protocol.Limits limits)
+    {
+        KvInvalidRequestException? invalid = ReferenceEquals(limits, _passed) ? null : Check(limits);
+        _passed = invalid is null ? limits : null;
+        return invalid;
+    }
 
     /// <summary>Begins work; the pump's turn.</summary>
     internal abstract void Begin(ClientPump pump);

@@ -26,7 +26,7 @@ internal readonly struct KeyPrefix(ReadOnlyMemory<byte> bytes)
     /// <summary>The stored range. It leaves out the prefix itself, which stands for no key.</summary>
     public KvRange Add(KvRange range) => bytes.IsEmpty ? range : new(
         Add(range.Start.IsEmpty ? new byte[1] : range.Start.Memory),
-        range.End.IsEmpty ? KeyOrder.PrefixEnd(bytes.Span) : Add(range.End.Memory));
+        range.End.IsEmpty ? KeyOrder.PrefixEnd(bytes.Span) ?? [] : Add(range.End.Memory));
 
     /// <summary>The caller's key. A key outside the prefix, such as a lock of another client, stays whole.</summary>
     public ReadOnlyMemory<byte> Remove(ReadOnlyMemory<byte> key) =>

@@ -16,8 +16,11 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     public override ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> keys,
         GetOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        Inner.MultiGetAsync([.. keys.Select(key => prefix.Add(key).AsMemory())], options, cancellationToken);
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        return Inner.MultiGetAsync([.. keys.Select(key => prefix.Add(key).AsMemory())], options, cancellationToken);
+    }
 
     public override ValueTask<WriteReceipt> PutAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,

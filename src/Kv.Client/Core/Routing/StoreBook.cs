@@ -37,6 +37,14 @@ internal sealed class StoreBook
 
     public StoreLane? FindLane(string address) => _byAddress.GetValueOrDefault(address);
 
+    public void AddMachines(string seed, int count)
+    {
+        for (int index = 1; index < Math.Min(count, SeedMachine.CountMax); index++)
+        {
+            LaneAt(new SeedMachine(seed, index).ToString());
+        }
+    }
+
     public void Learn(StoreInfo info)
     {
         if (info.Id == 0 || info.ClientAddress.Length == 0)

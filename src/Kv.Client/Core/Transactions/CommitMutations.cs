@@ -19,6 +19,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 
     // With ranges: the mutations of an attempt, and behind them the rests of the calls that were cut.
     private List<Mutation>? _cut;
+    private int _bytesMax = CommitOperation.BytesMax;
 
     /// <summary>Null = it checks no range. Valid after <see cref="Check"/>.</summary>
     public CheckedRanges? Ranges { get; private set; }
@@ -46,6 +47,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
     /// <param name="expiring">Rows of its ranges that are known to have a TTL.</param>
     public KvInvalidRequestException? Check(Limits limits, IEnumerable<ByteString> expiring)
     {
+        _bytesMax = Math.Max(CommitOperation.BytesMax, limits.LargestPutBytes);
         bool hasRange = false;
         foreach (Mutation mutation in _given)
         {
@@ -91,7 +93,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 
         string note = Ranges is null ? "" : "; rows of ranges count if they have a TTL or a check by value";
         string? exceeded = keys > CommitOperation.KeysMax ? $"{keys} keys, the limit is {CommitOperation.KeysMax}"
-            : bytes > CommitOperation.BytesMax ? $"{bytes} key and value bytes, the limit is {CommitOperation.BytesMax}"
+            : bytes > _bytesMax ? $"{bytes} key and value bytes, the limit is {_bytesMax}"
             : null;
         return exceeded is null ? null : new KvInvalidRequestException("transaction", $"transaction: {exceeded}{note}");
     }

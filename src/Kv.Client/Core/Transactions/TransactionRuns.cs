@@ -37,6 +37,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     public async Task<T> RunAsync<T>(Func<KvTransaction, Task<T>> work)
     {
         ArgumentNullException.ThrowIfNull(work);
+        client.RequireUsable(cancellationToken);
         using Activity? activity = ClientTraces.Source.StartActivity("transaction");
         ReservedKey[] keys = [];
         int run = 0;
@@ -45,16 +46,19 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
             try
             {
                 await ReserveAsync(keys).ConfigureAwait(false);
-                var state = new TransactionState(ReadAsync, ReadPageAsync);
+                var state = new TransactionState(
+                    ReadAsync, ReadPageAsync, late => TransactionFunction.LogLate(client.Options, late));
                 T result;
                 try
                 {
-                    result = await work(new KvTransaction(state, prefix: default)).ConfigureAwait(false);
+                    result = await TransactionFunction.RunAsync(work, state, client.Options, cancellationToken)
+                        .ConfigureAwait(false);
                 }
-                catch (Exception e) when (MayComeFromStaleReads(e))
+                catch (Exception e)
                 {
-                    keys = state.Abandon().KeysToReserve();
-                    if (await AreReadsValidAsync(state.Abandon()).ConfigureAwait(false))
+                    TransactionDraft abandoned = state.Abandon();
+                    keys = abandoned.KeysToReserve();
+                    if (!MayComeFromStaleReads(e) || await AreReadsValidAsync(abandoned).ConfigureAwait(false))
                     {
                         throw;
                     }
@@ -70,16 +74,25 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 
                 keys = draft.KeysToReserve();
             }
+            catch (KvTimeoutException last) when (run > 1)
+            {
+                throw new KvTimeoutException($"{DescribeConflicts(run - 1)}. Its next run ended: {last.Message}")
+                {
+                    IsClusterReplaced = last.IsClusterReplaced,
+                };
+            }
             finally
             {
                 await ReleaseAsync().ConfigureAwait(false);
             }
         }
 
-        throw new KvTimeoutException(
-            $"the transaction ran {run - 1} times in {_budgetMs} ms, and each run conflicted with other writes; "
-                + "nothing was written");
+        throw new KvTimeoutException(DescribeConflicts(run - 1));
     }
+
+    private string DescribeConflicts(int runCount) =>
+        $"the transaction ran {runCount} times in {_budgetMs} ms, and each run conflicted with other writes; "
+            + "nothing was written";
 
     /// <summary>A read that has failed for want of a response says nothing about the values of the others.</summary>
     private bool MayComeFromStaleReads(Exception thrown) => !cancellationToken.IsCancellationRequested

@@ -4,14 +4,19 @@ using Kv.Protocol.V1;
 namespace Kv.Client.Core;
 
 /// <summary>The values that one run of a transaction has read and written. Safe for use from several threads.</summary>
+/// <param name="read">Reads a key from its store.</param>
+/// <param name="readPage">Reads the next page of a scan.</param>
+/// <param name="onLateUse">Gets the error of a call that comes after the function has returned normally.</param>
 internal sealed class TransactionState(
-    Func<ByteString, ValueTask<ValueWithRevision?>> read, Func<TransactionScan, ValueTask> readPage)
+    Func<ByteString, ValueTask<ValueWithRevision?>> read, Func<TransactionScan, ValueTask> readPage,
+    Action<Exception> onLateUse)
 {
     private readonly Lock _lock = new();
     private readonly TransactionDraft _draft = new();
     private readonly Dictionary<ByteString, byte[]?> _read = [];
     private readonly Dictionary<ByteString, List<Mutation>> _written = [];
     private bool _isOver;
+    private bool _isAbandoned;
     private int _reading;
 
     public async ValueTask<byte[]?> GetAsync(ByteString key)
@@ -26,7 +31,7 @@ internal sealed class TransactionState(
             ValueWithRevision? held = await read(key).ConfigureAwait(false);
             lock (_lock)
             {
-                ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+                RequireOpen();
                 _draft.NoteRead(key.Span, held?.Revision ?? 0);
                 _read.TryAdd(key, held?.Value);
                 return WithWrites(key, _read[key]);
@@ -43,7 +48,7 @@ internal sealed class TransactionState(
         TransactionScan scan;
         lock (_lock)
         {
-            ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+            RequireOpen();
             scan = _draft.BeginScan(shape);
             Interlocked.Increment(ref _reading);
         }
@@ -57,7 +62,7 @@ internal sealed class TransactionState(
 
             lock (_lock)
             {
-                ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+                RequireOpen();
                 _draft.NoteScan(scan);
                 foreach (KeyValue row in scan.KeysOnly ? [] : scan.Stored)
                 {
@@ -73,13 +78,29 @@ internal sealed class TransactionState(
         }
     }
 
-    public async ValueTask<byte[]?> PeekAsync(ByteString key) => (await read(key).ConfigureAwait(false))?.Value;
+    public async ValueTask<byte[]?> PeekAsync(ByteString key)
+    {
+        lock (_lock)
+        {
+            RequireOpen();
+            Interlocked.Increment(ref _reading);
+        }
+
+        try
+        {
+            return (await read(key).ConfigureAwait(false))?.Value;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _reading);
+        }
+    }
 
     public void Require(ByteString key, ulong revision)
     {
         lock (_lock)
         {
-            ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+            RequireOpen();
             _draft.Require(key.Span, revision);
         }
     }
@@ -88,7 +109,7 @@ internal sealed class TransactionState(
     {
         lock (_lock)
         {
-            ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+            RequireOpen();
             _draft.Write(mutation);
             if (!_written.TryGetValue(mutation.Key, out List<Mutation>? writes))
             {
@@ -106,7 +127,8 @@ internal sealed class TransactionState(
         lock (_lock)
         {
             _isOver = true;
-            return Volatile.Read(ref _reading) == 0
+            _isAbandoned = Volatile.Read(ref _reading) > 0;
+            return !_isAbandoned
                 ? _draft
                 : throw new InvalidOperationException(
                     "the transaction's function returned before its reads completed: await them");
@@ -119,6 +141,7 @@ internal sealed class TransactionState(
         lock (_lock)
         {
             _isOver = true;
+            _isAbandoned = true;
             return _draft;
         }
     }
@@ -128,7 +151,7 @@ internal sealed class TransactionState(
     {
         lock (_lock)
         {
-            ObjectDisposedException.ThrowIf(_isOver, typeof(KvTransaction));
+            RequireOpen();
             value = null;
             bool isRead = _read.TryGetValue(key, out byte[]? held);
             bool isReplaced = _written.TryGetValue(key, out List<Mutation>? writes)
@@ -144,6 +167,26 @@ internal sealed class TransactionState(
         }
     }
 
+    private void RequireOpen()
+    {
+        if (!_isOver)
+        {
+            return;
+        }
+
+        var error = new ObjectDisposedException(
+            nameof(KvTransaction), "the transaction has ended: await all work that uses it inside its function");
+        if (!_isAbandoned)
+        {
+            onLateUse(error);
+        }
+
+        throw error;
+    }
+
+    /// <summary>Returns a new array, which the caller may change.</summary>
     private byte[]? WithWrites(ByteString key, byte[]? held) =>
-        _written.TryGetValue(key, out List<Mutation>? writes) ? writes.Aggregate(held, OwnWrites.Change) : held;
+        _written.TryGetValue(key, out List<Mutation>? writes)
+            ? writes.Aggregate(held, OwnWrites.Change)
+            : held?.AsSpan().ToArray();
 }

@@ -30,6 +30,9 @@ internal ref struct TupleReader(ReadOnlySpan<byte> key)
             ? Encoding.UTF8.GetString(text)
             : throw Error("is not valid UTF-8"),
         >= TupleCode.Zero - 8 and <= TupleCode.Zero + 8 => ReadInteger(code - TupleCode.Zero),
+
+        // FoundationDB's Python library writes 2^64 - 1 in this form, which names its length.
+        TupleCode.Zero + 9 => Take(1)[0] == 8 ? ReadInteger(8) : throw Error("is an integer above 2^64 - 1"),
         TupleCode.Double => ReadDouble(),
         TupleCode.False => false,
         TupleCode.True => true,
