@@ -1,6 +1,7 @@
 """The blocking client, which runs the coroutines of the asyncio client without an event loop."""
 
 import math
+import sys
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from typing import Self, TypeVar
@@ -102,16 +103,19 @@ class Client:
 
     def transact(self, function: Callable[[Transaction], T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
+        self._connection.check_open()
         conflicts = Conflicts(self._connection)
         while True:
             transaction = Transaction(self._connection)
+            references = sys.getrefcount(transaction)
             try:
                 result = function(transaction)
             except Exception as error:
                 if run_blocking(transaction._abort(error)):
                     raise
             else:
-                if run_blocking(transaction._commit(result)):
+                is_shared = sys.getrefcount(transaction) > references
+                if run_blocking(transaction._commit(result, is_shared=is_shared)):
                     return result
             finally:
                 transaction._end()

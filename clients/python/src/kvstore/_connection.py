@@ -17,6 +17,7 @@ from ._failure import Failure
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._seed import Seed
+from ._seed_list import SeedList
 from ._waiting import Signal, back_off
 
 R = TypeVar("R", bound=Message)
@@ -29,25 +30,34 @@ class Connection:
     def __init__(self, seeds: Sequence[str], timeout: float, tls: Tls | None, token: TokenSource) -> None:
         if not seeds or not all(re.fullmatch(r"[^/\s]+:\d{1,5}", seed) for seed in seeds):
             raise InvalidRequestError(f"seeds are addresses such as 10.0.0.1:7400, not {seeds}")
-        self._pem_files = None if tls is None else read_pem_files(tls)
         self.timeout = timeout
         self.token = token
         self.closed = Signal()
-        self.seeds = [Seed(address, self._pem_files) for address in seeds]
+        self._seeds = SeedList(seeds, None if tls is None else read_pem_files(tls))
         self.current = self.seeds[random.randrange(len(seeds))]
         self._clock_offset_ms = 0
 
+    @property
+    def seeds(self) -> list[Seed]:
+        return self._seeds.all()
+
+    def move_past(self, failed: Seed) -> None:
+        self.current = self._seeds.after(failed)
+
+    def check_open(self) -> None:
+        if self.closed.is_set:
+            raise UnavailableError("the client is closed")
+
     def close(self) -> None:
         self.closed.set()
-        for seed in self.seeds:
-            seed.close()
+        self._seeds.close()
 
     def reopened(self) -> "Connection":
         """Returns another connection to the same stores."""
         other = copy.copy(self)
         other.closed = Signal()
-        other.seeds = [Seed(seed.address, self._pem_files) for seed in self.seeds]
-        other.current = other.seeds[self.seeds.index(self.current)]
+        other._seeds = self._seeds.copy()
+        other.current = next((seed for seed in other.seeds if str(seed) == str(self.current)), other.seeds[0])
         return other
 
     async def read(self, key: bytes) -> pb.GetResponse:
@@ -114,12 +124,11 @@ class Retries:
     def record(self, seed: Seed, failure: Failure) -> None:
         """Moves the connection to the next seed, unless the request itself is at fault."""
         self.count += 1
-        self._failures[seed.address] = failure
+        self._failures[str(seed)] = failure
         if failure.kind == "unreachable":
             seed.reconnect()
         if not failure.is_final:
-            seeds = self._connection.seeds
-            self._connection.current = seeds[(seeds.index(seed) + 1) % len(seeds)]
+            self._connection.move_past(seed)
 
     def raise_if_final(self, failure: Failure, credentials: Headers) -> None:
         """A denial is retried if the token has changed, and until the deadline while the token cannot be read."""

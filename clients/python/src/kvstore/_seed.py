@@ -34,13 +34,19 @@ NO_RESPONSE = Failure("in_doubt", "no response in time")
 
 
 class Seed:
-    def __init__(self, address: str, pem_files: PemFiles | None) -> None:
+    """`machine` is one of the IP addresses that the name in `address` stands for; None = gRPC chooses."""
+
+    def __init__(self, address: str, pem_files: PemFiles | None, machine: str | None = None) -> None:
         self.address = address
+        self.machine = machine
         self._pem_files = pem_files
         self._channel: grpc.Channel | None = None
         self._channels_in_use = WeakSet[grpc.Channel]()
         self._opened = 0.0
         self._is_closed = False
+
+    def __str__(self) -> str:
+        return self.address if self.machine is None else f"{self.address} at {self.machine}"
 
     def close(self) -> None:
         self._is_closed = True
@@ -89,9 +95,16 @@ class Seed:
         return channel
 
     def _create_channel(self) -> grpc.Channel:
+        target = self.address
+        options: list[tuple[str, int | str]] = list(_OPTIONS)
+        if self.machine is not None:
+            port = self.address.rpartition(":")[2]
+            target = f"ipv6:[{self.machine}]:{port}" if ":" in self.machine else f"ipv4:{self.machine}:{port}"
+            # The store's certificate is checked against the name.
+            options += [("grpc.default_authority", self.address), ("grpc.ssl_target_name_override", self.address)]
         if self._pem_files is None:
-            return grpc.insecure_channel(self.address, _OPTIONS)
-        return grpc.secure_channel(self.address, grpc.ssl_channel_credentials(*self._pem_files), _OPTIONS)
+            return grpc.insecure_channel(target, options)
+        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._pem_files), options)
 
 
 async def _result_of(call: grpc.Future, seconds: float) -> bytes | Failure:

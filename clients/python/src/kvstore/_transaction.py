@@ -1,12 +1,15 @@
 """Optimistic transactions, and their retries."""
 
+import asyncio
 import inspect
 import os
 import time
-from collections.abc import Iterable
+from collections.abc import Coroutine
+from typing import TypeVar
 
 from ._connection import Connection
 from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
+from ._leftovers import current_task, is_running, returned_work, running_work
 from ._lock import Lock
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
@@ -14,6 +17,8 @@ from ._read_set import ReadSet
 from ._transaction_scan import TransactionScan
 from ._values import Data, Duration, Entry, KeyRange, put_of, to_bytes, to_range
 from ._waiting import back_off, run_blocking
+
+T = TypeVar("T")
 
 # A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
 _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the right unknown")
@@ -28,6 +33,8 @@ class BaseTransaction:
         self._read_set = ReadSet()
         self._writes: dict[bytes, pb.Mutation] = {}
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
+        self._users = set[asyncio.Task[object]]()
+        self._reads_to_await: list[Coroutine[object, None, object]] = []
         self._pid = os.getpid()
         self._has_ended = False
 
@@ -50,7 +57,7 @@ class BaseTransaction:
 
     async def _scan(self, bounds: KeyRange, *, reverse: bool, limit: int | None, keys_only: bool) -> list[Entry]:
         self._check_open()
-        scan = TransactionScan(bounds, reverse=reverse, limit=limit, keys_only=keys_only)
+        scan = TransactionScan(bounds, reverse=bool(reverse), limit=limit, keys_only=keys_only)
         if scan.is_empty:
             return []
         rows = await scan.read(self._connection, self._writes)
@@ -59,7 +66,7 @@ class BaseTransaction:
 
     async def _require(self, lock: Lock) -> None:
         self._check_open()
-        read = await self._read(lock.name)
+        read = await self._read(checked_lock(lock).name)
         if read.revision != lock.token or read.value != lock._lease.value:
             raise LockLostError(f"the lock {lock.name!r} has expired or was released: {lock._lease.cause_of_loss}")
 
@@ -74,24 +81,46 @@ class BaseTransaction:
         check_not_forked(self._pid, "transaction")
         if self._has_ended:
             raise InvalidRequestError("the transaction has ended: use it only until its function returns")
+        if (task := current_task()) is not None:
+            self._users.add(task)
+
+    def _to_await(self, read: Coroutine[object, None, T]) -> Coroutine[object, None, T]:
+        self._reads_to_await.append(read)
+        return read
 
     def _end(self) -> None:
         self._has_ended = True
 
-    async def _commit(self, result: object) -> bool:
-        """False = a conflict."""
+    async def _commit(self, result: object, *, is_shared: bool) -> bool:
+        """False = a conflict. `is_shared` = something that the function has made still refers to the transaction."""
         self._check_open()
+        self._check_finished(result, is_shared=is_shared)
         for lock in self._required:
             await self._require(lock)
         self._end()
-        for deferred in filter(self._is_deferred_work, _parts_of(result)):
-            if inspect.iscoroutine(deferred):
-                deferred.close()
+        return await self._send()
+
+    def _check_finished(self, result: object, *, is_shared: bool) -> None:
+        """All of the function commits, or nothing."""
+        returned = list(returned_work(result, self))
+        unstarted = [read for read in self._reads_to_await if inspect.getcoroutinestate(read) == inspect.CORO_CREATED]
+        running = running_work(self) if is_shared else None
+        if any(map(is_running, self._users)):
+            running = "a task"
+        if running:
+            raise InvalidRequestError(
+                f"the transaction's function returned while {running} still uses the transaction: wait for it in the "
+                "function. Nothing was written"
+            )
+        for coroutine in filter(inspect.iscoroutine, returned + unstarted):
+            coroutine.close()
+        if returned:
             raise TypeError(
-                f"the transaction's function returned a {type(deferred).__name__}, which would not run before the "
+                f"the transaction's function returned a {type(returned[0]).__name__}, which would not run before the "
                 "commit: use a plain function, or await all work in a transaction of kvstore.aio"
             )
-        return await self._send()
+        if unstarted:
+            raise TypeError("the transaction's function did not await a get or a scan. Nothing was written")
 
     async def _abort(self, error: Exception) -> bool:
         """False = a conflict: the function may have failed on reads from different moments."""
@@ -101,13 +130,6 @@ class BaseTransaction:
             return isinstance(error, KvError) or await self._send()
         except InvalidRequestError:
             return True  # No run could be validated, and the function's own exception says more.
-
-    def _is_deferred_work(self, result: object) -> bool:
-        if inspect.isgenerator(result):
-            # A generator expression that does not refer to the transaction is an ordinary result.
-            variables = inspect.getgeneratorlocals(result).values()
-            return result.__name__ != "<genexpr>" or any(variable is self for variable in variables)
-        return inspect.isawaitable(result) or inspect.isasyncgen(result)
 
     async def _send(self) -> bool:
         if self._read_set.is_stale or (not self._writes and self._read_set.is_one_get):
@@ -122,10 +144,10 @@ class BaseTransaction:
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
 
-def _parts_of(result: object) -> Iterable[object]:
-    if isinstance(result, dict):
-        return result.values()
-    return result if isinstance(result, list | tuple | set) else [result]
+def checked_lock(lock: Lock) -> Lock:
+    if not isinstance(lock, Lock):
+        raise TypeError(f"require takes the lock of a `with` block, not {type(lock).__name__}")
+    return lock
 
 
 class Transaction(BaseTransaction):

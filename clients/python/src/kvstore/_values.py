@@ -1,9 +1,10 @@
 """Results, and the conversion of arguments to messages."""
 
 import math
+import operator
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, SupportsFloat
 
 from ._errors import InvalidRequestError
 from ._proto import kv_pb2 as pb
@@ -57,11 +58,25 @@ class Batch:
 def to_bytes(data: Data) -> bytes:
     if not isinstance(data, str | bytes | bytearray | memoryview):
         raise TypeError(f"keys and values are str or bytes, not {type(data).__name__}")
-    return data.encode() if isinstance(data, str) else bytes(data)
+    try:
+        return data.encode() if isinstance(data, str) else bytes(data)
+    except UnicodeEncodeError as error:
+        raise InvalidRequestError(f"the text has no UTF-8 form: {error}; pass bytes to store binary data") from error
+
+
+def to_number(number: int) -> int:
+    """A message would take None as 0."""
+    if not -(2**63) <= operator.index(number) < 2**63:
+        raise InvalidRequestError(f"{number} is not a 64-bit integer")
+    return number
 
 
 def to_seconds(duration: Duration) -> float:
-    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if isinstance(duration, timedelta):
+        return duration.total_seconds()
+    if not isinstance(duration, SupportsFloat):
+        raise TypeError(f"a duration is seconds or a timedelta, not {type(duration).__name__}")
+    return duration
 
 
 def to_ttl_ms(ttl: Duration | None) -> int:
@@ -71,12 +86,15 @@ def to_ttl_ms(ttl: Duration | None) -> int:
 
 
 def to_range(prefix: Data | KeyRange, start: Data, end: Data) -> KeyRange:
-    if not prefix:
-        return KeyRange(to_bytes(start), to_bytes(end))
+    """A prefix that is None by mistake must not stand for all keys."""
     if start or end:
-        raise InvalidRequestError("give either prefix, or start and end")
+        if prefix:
+            raise InvalidRequestError("give either prefix, or start and end")
+        return KeyRange(to_bytes(start), to_bytes(end))
     if isinstance(prefix, KeyRange):
-        return prefix
+        return KeyRange(to_bytes(prefix.start), to_bytes(prefix.end))
+    if not to_bytes(prefix):
+        return KeyRange(to_bytes(start), to_bytes(end))
     stem = to_bytes(prefix).rstrip(b"\xff")
     return KeyRange(to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1]))
 

@@ -27,6 +27,7 @@ class Watch:
         self._ends = time.monotonic() + duration
         self._pid = os.getpid()
         self._retries = Retries(connection, connection.timeout)
+        self._is_closed = False
         self._has_response = False
         self._is_following = False  # The current stream has responded.
         self._seed = connection.current
@@ -39,28 +40,37 @@ class Watch:
         return self._retries.reasons()
 
     def close(self) -> None:
+        """Also ends a `next` that is waiting, within the pause between two attempts."""
+        self._is_closed = True
+        self._end_stream()
+
+    def _end_stream(self) -> None:
         self._is_following = False
         if self._stream is not None:
             self._stream.close()
             self._stream = None
 
     async def next(self) -> Batch | None:
-        """None = the duration has passed, or the client is closed."""
-        while time.monotonic() < self._deadline() and not self._connection.closed.is_set:
+        """None = the duration has passed, or the watch or its client is closed."""
+        while time.monotonic() < self._deadline() and not self._has_ended():
             check_not_forked(self._pid, "watch")
             was_following = self._is_following
             outcome = await self._read()
             if isinstance(outcome, bytes):
                 return self._accept(pb.WatchResponse.FromString(outcome))
-            self.close()
-            if outcome is NO_RESPONSE and self._has_response and time.monotonic() >= self._ends:
+            self._end_stream()
+            is_over = outcome is NO_RESPONSE and self._has_response and time.monotonic() >= self._ends
+            if is_over or self._has_ended():
                 break
             if was_following:
                 self._retries = Retries(self._connection, self._connection.timeout)
             await self._recover(outcome)
-        if self._retries.count and not self._has_response and not self._connection.closed.is_set:
+        if self._retries.count and not self._has_response and not self._has_ended():
             raise self._retries.to_error("no store served the watch in time")
         return None
+
+    def _has_ended(self) -> bool:
+        return self._is_closed or self._connection.closed.is_set
 
     def _deadline(self) -> float:
         return min(self._ends, math.inf if self._request.cursor else self._retries.deadline)

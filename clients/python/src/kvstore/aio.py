@@ -2,7 +2,8 @@
 
 import inspect
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Self, TypeVar
 
@@ -11,7 +12,7 @@ from ._credentials import Tls, TokenSource
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import KEYS_PER_CALL, Scan
-from ._transaction import BaseTransaction, Conflicts
+from ._transaction import BaseTransaction, Conflicts, checked_lock
 from ._values import (
     Batch,
     Data,
@@ -22,6 +23,7 @@ from ._values import (
     put_of,
     to_bytes,
     to_entry,
+    to_number,
     to_range,
     to_seconds,
     to_ttl_ms,
@@ -36,11 +38,11 @@ T = TypeVar("T")
 class Transaction(BaseTransaction):
     """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` buffer a write."""
 
-    async def get(self, key: Data) -> bytes | None:
+    def get(self, key: Data) -> Coroutine[object, None, bytes | None]:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
-        return await self._get(key)
+        return self._to_await(self._get(key))
 
-    async def scan(
+    def scan(
         self,
         prefix: Data | KeyRange = b"",
         *,
@@ -49,13 +51,14 @@ class Transaction(BaseTransaction):
         reverse: bool = False,
         limit: int | None = None,
         keys_only: bool = False,
-    ) -> list[Entry]:
+    ) -> Coroutine[object, None, list[Entry]]:
         """Returns the rows of a range, with this transaction's own writes. It commits only if they are still all."""
-        return await self._scan(to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
+        bounds = to_range(prefix, start, end)
+        return self._to_await(self._scan(bounds, reverse=reverse, limit=limit, keys_only=keys_only))
 
     def require(self, lock: Lock) -> Awaitable[None]:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
-        self._required.append(lock)
+        self._required.append(checked_lock(lock))
         return self._require(lock)
 
 
@@ -101,6 +104,8 @@ class Client:
         tls: Tls | None = None,
         token: str | Callable[[], str] | None = None,
     ) -> None:
+        if seeds is None:
+            raise TypeError("seeds are addresses such as 10.0.0.1:7400, not None")
         addresses = seeds.replace(",", " ").split() if isinstance(seeds, str) else list(seeds)
         self._connection = Connection(addresses, to_seconds(timeout), tls, TokenSource(token))
 
@@ -156,14 +161,14 @@ class Client:
 
     async def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""
-        add = pb.Mutation(kind=pb.MUTATION_KIND_ADD, key=to_bytes(key), number=by, ttl_ms=to_ttl_ms(ttl))
+        add = pb.Mutation(kind=pb.MUTATION_KIND_ADD, key=to_bytes(key), number=to_number(by), ttl_ms=to_ttl_ms(ttl))
         response = await self._connection.write(add)
         return int(response.results[0].value)
 
     async def next_sequence(self, key: Data, count: int = 1) -> range:
         """Allocates the next numbers of the key's sequence, which starts at 0."""
         taken = await self._connection.write(
-            pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE, key=to_bytes(key), number=count)
+            pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE, key=to_bytes(key), number=to_number(count))
         )
         return range(taken.results[0].start, taken.results[0].start + count)
 
@@ -185,9 +190,11 @@ class Client:
 
     async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
+        self._connection.check_open()
         conflicts = Conflicts(self._connection)
         while True:
             transaction = Transaction(self._connection)
+            references = sys.getrefcount(transaction)
             try:
                 returned = function(transaction)
                 result: T = await returned if inspect.isawaitable(returned) else returned
@@ -195,7 +202,8 @@ class Client:
                 if await transaction._abort(error):
                     raise
             else:
-                if await transaction._commit(result):
+                is_shared = sys.getrefcount(transaction) > references
+                if await transaction._commit(result, is_shared=is_shared):
                     return result
             finally:
                 transaction._end()
@@ -237,4 +245,5 @@ class Client:
         """
         request = pb.WatchRequest(cursor=cursor, from_now=from_now, keys_only=keys_only)
         request.start_key, request.end_key = to_range(prefix, start, end)
-        return Batches(lambda: Watch(self._connection, request, to_seconds(duration)))
+        seconds = to_seconds(duration)
+        return Batches(lambda: Watch(self._connection, request, seconds))

@@ -93,6 +93,9 @@ def _decode(key: bytes, position: int) -> tuple[Value, int]:
         length = abs(code - _ZERO)
         number = int.from_bytes(_take(key, start, length), "big")
         return _checked(number if code >= _ZERO else number + 1 - (1 << 8 * length)), start + length
+    if code == _ZERO + 9 and _take(key, start, 1) == b"\x08":
+        # FoundationDB's Python library writes 2**64 - 1 in this form, which names its length.
+        return int.from_bytes(_take(key, start + 1, 8), "big"), start + 9
     if code == _DOUBLE:
         bits = int.from_bytes(_take(key, start, 8), "big")
         bits ^= _ALL_BITS if bits < _SIGN_BIT else _SIGN_BIT

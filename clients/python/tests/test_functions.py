@@ -1,0 +1,145 @@
+"""A transaction commits all of its function or nothing, whatever the function returns or leaves running."""
+
+import asyncio
+import socket
+import threading
+import unittest
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from unittest import mock
+
+from support import PATIENCE, SEEDS
+
+import kvstore
+from kvstore import tuples
+
+
+class Functions(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        self.kv = self.enterContext(kvstore.Client(SEEDS, timeout=PATIENCE))
+        self.aio = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
+        self.prefix = f"functions/{uuid.uuid4()}/"
+        self.may_go_on = threading.Event()
+        self.addCleanup(self.may_go_on.set)
+
+    def written(self):
+        return len(list(self.kv.scan(self.prefix)))
+
+    def move(self, tx):
+        tx.put(self.prefix + "from", "")
+        self.may_go_on.wait()
+        with suppress(kvstore.InvalidRequestError):
+            tx.put(self.prefix + "to", "")
+
+    async def move_async(self, tx):
+        tx.put(self.prefix + "from", "")
+        await asyncio.to_thread(self.may_go_on.wait)
+        with suppress(kvstore.InvalidRequestError):
+            tx.put(self.prefix + "to", "")
+
+    def test_a_thread_or_future_that_is_left_writes_nothing(self):
+        started = threading.Event()
+
+        def with_thread(tx):
+            threading.Thread(target=lambda: (started.set(), self.move(tx))).start()
+            started.wait()
+
+        with ThreadPoolExecutor() as pool:
+            for function in (with_thread, lambda tx: {"parts": [pool.submit(self.move, tx)]}):
+                with self.assertRaises((kvstore.InvalidRequestError, TypeError)):
+                    self.kv.transact(function)
+            self.may_go_on.set()
+        self.assertEqual(0, self.written())
+
+    def test_work_that_was_waited_for_commits(self):
+        self.may_go_on.set()
+        kept = []
+        with ThreadPoolExecutor() as pool:
+            self.kv.transact(lambda tx: (kept.append(tx), pool.submit(self.move, tx).result()))
+        self.assertEqual(2, self.written())
+
+    async def test_a_task_that_is_left_writes_nothing(self):
+        tasks = []
+
+        class Holder:
+            def __init__(holder, tx):
+                holder.tx = tx
+
+            async def run(holder):
+                holder.tx.put(self.prefix + "from", "")
+                await asyncio.to_thread(self.may_go_on.wait)
+
+        async def unstarted(tx):
+            tx.put(self.prefix + "first", "")
+            tasks.append(asyncio.create_task(self.move_async(tx)))
+
+        async def suspended(tx):
+            tasks.append(asyncio.create_task(self.move_async(tx)))
+            await asyncio.sleep(0)
+
+        async def indirect(tx):
+            tasks.append(asyncio.create_task(Holder(tx).run()))
+            await asyncio.sleep(0)
+
+        for function in (unstarted, suspended, indirect):
+            with self.subTest(function.__name__), self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+                await self.aio.transact(function)
+        self.may_go_on.set()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        self.assertEqual(0, self.written())
+
+    async def test_a_read_that_was_not_awaited_writes_nothing(self):
+        async def forgetful(tx):
+            if tx.get(self.prefix + "absent"):
+                tx.put(self.prefix + "found", "")
+
+        with self.assertRaisesRegex(TypeError, "did not await"):
+            await self.aio.transact(forgetful)
+        self.assertEqual(0, self.written())
+
+    async def test_tasks_that_were_awaited_or_cancelled_commit(self):
+        self.may_go_on.set()
+        kept = None
+
+        async def gathering(tx):
+            nonlocal kept
+            kept = tx
+            spare = asyncio.create_task(tx.get(self.prefix + "spare"))
+            await asyncio.gather(self.move_async(tx), tx.get(self.prefix + "absent"))
+            spare.cancel()
+
+        await asyncio.create_task(self.aio.transact(gathering))
+        self.assertEqual(2, self.written())
+
+    def test_the_largest_integer_of_foundationdb_is_read(self):
+        self.assertEqual((2**64 - 1, 0), tuples.unpack(b"\x1d\x08" + b"\xff" * 8 + b"\x14"))
+        self.assertRaises(ValueError, tuples.unpack, b"\x1d\x09" + b"\xff" * 9)
+
+    def test_a_seed_name_stands_for_all_its_addresses(self):
+        """gRPC takes localhost for 127.0.0.1, which hangs. Only the name's other address forwards to the store."""
+        host, port = SEEDS.split(",")[0].rsplit(":", 1)
+        with socket.create_server(("127.0.0.1", 0)) as hanging:
+            own_port = hanging.getsockname()[1]
+            serving = self.enterContext(socket.create_server(("127.0.0.2", own_port)))
+            threading.Thread(target=forward, args=(serving, (host, int(port))), daemon=True).start()
+            found = [(socket.AF_INET, 0, 0, "", (f"127.0.0.{number}", 0)) for number in (1, 2)]
+            with (
+                mock.patch("socket.getaddrinfo", return_value=found),
+                kvstore.Client(f"localhost:{own_port}", timeout=PATIENCE) as kv,
+            ):
+                self.assertIsNone(kv.get(self.prefix))
+
+
+def forward(listener, target):
+    def copy(source, destination):
+        with source, suppress(OSError):
+            while data := source.recv(65536):
+                destination.sendall(data)
+
+    with suppress(OSError):
+        caller, _ = listener.accept()
+        store = socket.socket()
+        store.connect(target)
+        threading.Thread(target=copy, args=(store, caller), daemon=True).start()
+        copy(caller, store)
