@@ -26,8 +26,9 @@ internal sealed class DiskRoom
 
     public DiskPicture Picture => Volatile.Read(ref _picture);
 
-    /// <summary>Whether a mutation makes what is stored less, in the end.</summary>
-    public static bool FreesSpace(MutationKind kind) => Protocol.MutationKinds.Find(kind)?.Deletes == true;
+    /// <summary>Whether a mutation only deletes or checks, so that a full disk accepts it.</summary>
+    public static bool AddsNoData(MutationKind kind) =>
+        Protocol.MutationKinds.Find(kind) is { Deletes: true } or { Right: AccessRight.Read };
 
     /// <summary>
     /// Takes in what is free now, what all data takes, and what others tell. True = the own state has changed.

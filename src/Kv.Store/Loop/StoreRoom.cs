@@ -115,7 +115,7 @@ internal sealed class StoreRoom(LoopParts loop)
             {
                 while (command.TryRead(out CommandMutation mutation))
                 {
-                    if (!DiskRoom.FreesSpace(mutation.Kind))
+                    if (!DiskRoom.AddsNoData(mutation.Kind))
                     {
                         return true;
                     }

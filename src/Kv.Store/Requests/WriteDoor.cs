@@ -365,12 +365,12 @@ internal sealed class WriteDoor(
             : null;
     }
 
-    /// <summary>Writes that free space pass a full disk.</summary>
+    /// <summary>Deletes, and the checks of a transaction, pass a full disk.</summary>
     private RegionError? CheckDisk(RegionHandle region, IReadOnlyList<Mutation> mutations)
     {
         DiskPicture disk = Disk;
         bool isClear = disk.IsClear && disk.FreeBytes - (DiskRoom.WrittenTimes * credits.Bytes) >= disk.TightBytes;
-        if (isClear || FreesSpace(mutations))
+        if (isClear || AddsNoData(mutations))
         {
             return null;
         }
@@ -379,11 +379,11 @@ internal sealed class WriteDoor(
             ?? (disk.IsClear ? Errors.Busy("the disk has too little free space for more concurrent writes", 50) : null);
     }
 
-    private static bool FreesSpace(IReadOnlyList<Mutation> mutations)
+    private static bool AddsNoData(IReadOnlyList<Mutation> mutations)
     {
         for (int i = 0; i < mutations.Count; i++)
         {
-            if (!DiskRoom.FreesSpace(mutations[i].Kind))
+            if (!DiskRoom.AddsNoData(mutations[i].Kind))
             {
                 return false;
             }
