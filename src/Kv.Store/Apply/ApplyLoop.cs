@@ -213,6 +213,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             if (needs == EntryNeeds.Stop)
             {
                 _reports.Add(new ApplyDone(applier, applier.State.Index, applier.State.Term, 0, applier.StoppedBy));
+                FailFrom(work, nextProposal);
                 break;
             }
 
@@ -223,6 +224,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 RegionDescriptor region = applier.Handle.Descriptor;
                 var leaving = new LeavingChange { Before = region, Region = region, Change = removal };
                 _done(new ApplyDone(applier, applier.State.Index, applier.State.Term, 0, null, leaving));
+                FailFrom(work, nextProposal);
                 return;
             }
 
