@@ -56,7 +56,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _apply = NewApplyLoops(pace, flushes);
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
-        var surveys = new SurveyPump(context.Engine);
+        var sizes = new SizeEstimates(context.Engine, _table, context.Clock);
+        var surveys = new SurveyPump(context.Engine, sizes, region => _raft!.PostSized(region));
         _marks = StoreMarks.Load(context.Engine);
         _raft = new RaftLoop(new LoopInputs
         {
@@ -86,8 +87,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         var durable = new DurabilityPump(
             context.Engine, context.Log, context.Clock, options, () => _apply.Sum(static loop => loop.UnsyncedBytes),
             () => _apply.ForEach(static loop => loop.TakeUnsyncedBytes()),
-            _table, _stores, _marks, context.Protocol, (region, countsKeys) => OnSized(surveys, region, countsKeys),
-            _raft.PostDurable, _raft.PostTick);
+            _table, _stores, _marks, context.Protocol, surveys.EstimateSizes, _raft.PostDurable, _raft.PostTick);
         _snapshots = new SnapshotLoop(context, _table, Parts.Installs);
         Parts.SetSnapshots(_snapshots);
         Pumps = [_raft, writer, .. _apply.All, .. _reads.Pumps, durable, surveys, _snapshots, _content, expiry];
@@ -112,18 +112,6 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         }
 
         return new ApplyLoops(loops, action => _raft.PostControl(action), _context.Engine, flushes.AfterFlush);
-    }
-
-    private void OnSized(SurveyPump surveys, RegionHandle region, bool countsKeys)
-    {
-        if (countsKeys)
-        {
-            surveys.CountKeys(region, _raft.PostSized);
-        }
-        else
-        {
-            _raft.PostSized(region);
-        }
     }
 
     /// <summary>

@@ -21,6 +21,9 @@ public sealed class RepositoryTests
             File.ReadAllText(Path.Combine(Tree.Root, "KvStore.sln")), Tree.Projects));
 
     [Fact]
+    public void LoopParts_GetNoNewUser() => AssertNone(Tree.CSharp.SelectMany(LoopPartsRule.Check));
+
+    [Fact]
     public void Files_AreSmallEnough() => AssertNone(Tree.CSharp.SelectMany(SizeRule.CheckFile));
 
     [Fact]

@@ -324,6 +324,15 @@ public sealed class RuleTests
     }
 
     [Fact]
+    public void LoopParts_InANewPartOrBehindTheLoop_AreFound()
+    {
+        const string Text = "class A(LoopParts loop);\nvar peers = _raft.Parts.Peers;\nvar all = content.Parts;\n";
+
+        Assert.Equal([1, 2], LoopPartsRule.Check(new("src/Kv.Store/A.cs", Text)).Select(finding => finding.Line));
+        Assert.Empty(LoopPartsRule.Check(new("src/Kv.Store/Loop/Inbox.cs", Text)));
+    }
+
+    [Fact]
     public void PlantedBugs_InTheProduct_AreFound()
     {
         var file = new SourceFile("src/A.cs", "#if DEBUG\n#endif\n#if DEBUG || PLANT_" + "A1\n#endif\n");

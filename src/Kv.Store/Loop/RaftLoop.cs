@@ -7,6 +7,7 @@
 // turn; one log write is under way at a time; completions have room by construction (Queue law).
 using Kv.Base;
 using Kv.Protocol.Raft.V1;
+using Kv.Protocol.V1;
 
 namespace Kv.Store.Loop;
 
@@ -88,7 +89,22 @@ internal sealed class RaftLoop : Pump
     }
 
     /// <summary>Bounded as the reads are: false = too many wait.</summary>
-    public bool TryPostForward(Action<Instant> forward) => _forwardMail.TryPost(forward);
+    public bool TryPostForward(Request request, IResponseSink sink, RegionHandle region) =>
+        _forwardMail.TryPost(now => Parts.Forwarding.Take(request, sink, region, now));
+
+    /// <summary>
+    /// Asks whether this store leads the region, hears all its stores, and has confirmed that within the time. The
+    /// callback runs inside the loop. Bounded as the reads are: false = too many wait.
+    /// </summary>
+    public bool TryPostIsFresh(RegionHandle region, long staleMsMax, Action<bool> then) => _forwardMail.TryPost(
+        now => then(
+            Parts.Peers.Find(region.Id) is { Core.IsLeader: true, MayRead: true }
+            && region.FreshAsOf is { } asOf && now.MsSince(asOf) < staleMsMax
+            && region.Descriptor.Peers.All(peer => Parts.Contacts.Hears(peer.Store))));
+
+    public void PostEndView(ulong viewId) => PostControl(_ => Parts.Views.End(viewId));
+
+    public void PostConfirmView(ReadRequest read, ViewStep step) => PostControl(_ => Parts.Views.Confirm(read, step));
 
     public void PostLogDone(LogWork work) => _logDoneMail.Post(work);
 

@@ -210,6 +210,9 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         set => Volatile.Write(ref _estimatedBytes, (long)value);
     }
 
+    /// <summary>Only the survey loop uses it.</summary>
+    public SizeNote SizeNote { get; set; }
+
     /// <summary>Rough number of the region's keys.</summary>
     public ulong EstimatedKeys
     {

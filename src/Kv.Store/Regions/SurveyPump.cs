@@ -8,13 +8,20 @@ namespace Kv.Store.Regions;
 internal sealed class SurveyPump : Pump
 {
     private readonly IEngine _engine;
+    private readonly SizeEstimates _sizes;
+    private readonly Action<RegionHandle> _sized;
     private readonly Mailbox<Action> _mailbox;
 
-    public SurveyPump(IEngine engine)
+    // Set by the durability loop, cleared by this one.
+    private bool _isEstimateDue;
+
+    public SurveyPump(IEngine engine, SizeEstimates sizes, Action<RegionHandle> sized)
     {
         _engine = engine;
+        _sizes = sizes;
+        _sized = sized;
 
-        // One per order of placement, and those are few; and one per change of size that is noticed.
+        // One per order of placement, and those are few; and one for the sizes.
         _mailbox = new(this, int.MaxValue);
     }
 
@@ -26,13 +33,29 @@ internal sealed class SurveyPump : Pump
     public void FindSplitKeys(RegionDescriptor region, int count, Action<IReadOnlyList<byte[]>> done) =>
         _mailbox.Post(() => done(Unless<IReadOnlyList<byte[]>>(() => SplitKeyFinder.Find(_engine, region, count), [])));
 
-    /// <summary>Estimates the region's keys anew, after its bytes.</summary>
-    public void CountKeys(RegionHandle region, Action<RegionHandle> done) => _mailbox.Post(() =>
+    /// <summary>Estimates the sizes of the next regions. Calls that come before that has begun count as one.</summary>
+    public void EstimateSizes()
     {
-        region.EstimatedKeys = Unless(
-            () => KeyEstimate.Of(_engine, region.Descriptor, region.EstimatedBytes), region.EstimatedKeys);
-        done(region);
-    });
+        if (!Interlocked.Exchange(ref _isEstimateDue, true))
+        {
+            _mailbox.Post(() =>
+            {
+                Volatile.Write(ref _isEstimateDue, false);
+                _sizes.Step(OnSized);
+            });
+        }
+    }
+
+    private void OnSized(RegionHandle region, bool countsKeys)
+    {
+        if (countsKeys)
+        {
+            region.EstimatedKeys = Unless(
+                () => KeyEstimate.Of(_engine, region.Descriptor, region.EstimatedBytes), region.EstimatedKeys);
+        }
+
+        _sized(region);
+    }
 
     /// <summary>What there is to say of damaged data; the raft loop hears of it from the engine.</summary>
     private static T Unless<T>(Func<T> ask, T damaged)

@@ -72,5 +72,5 @@ internal sealed class Door : IRequestDoor
     private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
         leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region
         && region.Leader.Store == leader
-        && _raft.TryPostForward(now => _raft.Parts.Forwarding.Take(request, sink, region, now));
+        && _raft.TryPostForward(request, sink, region);
 }

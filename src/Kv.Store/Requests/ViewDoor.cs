@@ -52,7 +52,7 @@ internal sealed class ViewDoor(
 
             if (step.Kind == ViewStepKind.Close)
             {
-                raft.PostControl(_ => raft.Parts.Views.End(step.ViewId));
+                raft.PostEndView(step.ViewId);
             }
 
             sink.OnResponse(new Response { Id = request.Id, View = new ViewStepResult() });
@@ -139,7 +139,7 @@ internal sealed class ViewDoor(
         ViewStep step = request.View;
         return views.WhyNotOpen() is { } full
             ? Errors.Busy(full, 1_000)
-            : views.Owners.Open(step.ViewId, TenantOf(sink), Instant.Now(context.Clock))
+            : views.BeginOpening(step.ViewId, TenantOf(sink))
             ?? Order(region, request, new RegionCommand
             {
                 OpenView = new OpenView
@@ -153,7 +153,7 @@ internal sealed class ViewDoor(
     private RegionError? Confirm(RegionHandle region, Request request, IResponseSink sink)
     {
         ReadRequest read = NewRound(region, request, sink);
-        raft.PostControl(_ => raft.Parts.Views.Confirm(read, request.View));
+        raft.PostConfirmView(read, request.View);
         return null;
     }
 

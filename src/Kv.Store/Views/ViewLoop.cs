@@ -122,6 +122,16 @@ internal sealed class ViewLoop : Pump, IDisposable
         return any;
     }
 
+    /// <summary>Counts a view against its tenant before a leader opens it. Null = it may be opened.</summary>
+    public RegionError? BeginOpening(ulong view, Tenant tenant)
+    {
+        RegionError? error = Owners.Open(view, tenant, Instant.Now(_clock));
+
+        // The loop returns the share if the opening fails.
+        Wake();
+        return error;
+    }
+
     /// <summary>After the last turn: gives everything back.</summary>
     public void Dispose()
     {
@@ -215,6 +225,7 @@ internal sealed class ViewLoop : Pump, IDisposable
 
     private void EndOld(Instant now)
     {
+        Owners.EndFailed(now);
         bool isFull = IsDiskFull;
         foreach ((ulong id, KeptView view) in _views.ToArray())
         {
@@ -239,7 +250,7 @@ internal sealed class ViewLoop : Pump, IDisposable
     private void Note(Instant now)
     {
         _count = _views.Count;
-        _next = _count == 0 ? Instant.Never : now < _next && _next != Instant.Never ? _next : now.PlusMs(LookMs);
+        _next = !Owners.HasViews ? Instant.Never : now < _next && _next != Instant.Never ? _next : now.PlusMs(LookMs);
         Volatile.Write(
             ref _oldest, _count == 0 ? 0 : _views.Values.Min(static view => view.OpenedAt.Nanoseconds));
     }

@@ -13,6 +13,9 @@ internal sealed class ViewOwners(Shares shares)
     private readonly Lock _lock = new();
     private readonly Dictionary<ulong, Owner> _owners = [];
 
+    /// <summary>True while a view is kept or is being opened.</summary>
+    public bool HasViews => shares.Views.Used > 0;
+
     /// <summary>Null = the tenant may open a further view.</summary>
     public RegionError? WhyNoRoom(Tenant tenant, Instant now)
     {
@@ -76,13 +79,21 @@ internal sealed class ViewOwners(Shares shares)
         }
     }
 
+    /// <summary>Returns the shares of the openings that have failed.</summary>
+    public void EndFailed(Instant now)
+    {
+        lock (_lock)
+        {
+            foreach (ulong view in _owners.Where(one => one.Value.Until <= now).Select(static one => one.Key).ToArray())
+            {
+                End(view);
+            }
+        }
+    }
+
     private RegionError? TakeShare(Tenant tenant, Instant now)
     {
-        foreach (ulong failed in _owners.Where(one => one.Value.Until <= now).Select(static one => one.Key).ToArray())
-        {
-            End(failed);
-        }
-
+        EndFailed(now);
         return shares.Views.TryTake(tenant, 1) ? null : shares.Views.Reject(tenant);
     }
 

@@ -6,7 +6,7 @@ namespace Kv.Store.Watching;
 /// What apply tells the watch loop about a region: after the engine's write, and before the new range, the intents or
 /// the applied index become visible (Change law).
 /// </summary>
-internal sealed class FeedUpdate(RegionApplier applier)
+internal sealed class FeedUpdate(RegionApplier applier) : WatchMail
 {
     public RegionHandle Region { get; } = applier.Handle;
 

@@ -1,5 +1,6 @@
 // Owns the recent changes of one region, and the polls that wait for the next. Used inside the watch loop.
 // Invariant: no key of a parked poll has changed between that poll's revisions and Revision (Change law).
+using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Watching;
@@ -23,6 +24,9 @@ internal sealed class RegionFeed
     /// <summary>Responds to the parked polls that the update concerns, or might concern.</summary>
     public void Apply(FeedUpdate update)
     {
+        // Blocks come in the order of apply, and each ends at its update's revision (Change law).
+        Invariant.Require(update.Block is not { } next || (next.From <= next.To && next.To == update.Revision));
+        Invariant.Require(update.Block is null || _blocks.Count == 0 || _blocks[^1].To <= update.Block.To);
         var woken = new List<ChangePoll>();
         if (update.Version != Version || (update.Block?.From ?? update.Revision) != Revision)
         {

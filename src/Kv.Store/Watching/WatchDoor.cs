@@ -57,7 +57,7 @@ internal sealed class WatchDoor(
         {
             Confirmed();
         }
-        else if (!raft.TryPostForward(InRaftLoop))
+        else if (!raft.TryPostIsFresh(poll.Region, StaleMsMax, InRaftLoop))
         {
             poll.Fail(Errors.Busy("too many requests wait", 50));
         }
@@ -68,9 +68,9 @@ internal sealed class WatchDoor(
             loop.Post(poll);
         }
 
-        void InRaftLoop(Instant now)
+        void InRaftLoop(bool isFresh)
         {
-            if (mayBeStale && IsFresh(poll.Region, now))
+            if (mayBeStale && isFresh)
             {
                 loop.Post(poll);
             }
@@ -94,11 +94,6 @@ internal sealed class WatchDoor(
             write.Fail(Errors.Busy("too many requests wait", 50));
         }
     }
-
-    private bool IsFresh(RegionHandle region, Instant now) =>
-        raft.Parts.Peers.Find(region.Id) is { Core.IsLeader: true, MayRead: true }
-        && region.FreshAsOf is { } asOf && now.MsSince(asOf) < StaleMsMax
-        && region.Descriptor.Peers.All(peer => raft.Parts.Contacts.Hears(peer.Store));
 
     private RegionError? Check(ChangesRequest asked)
     {

@@ -25,7 +25,7 @@ internal sealed class WatchLoop : Pump
     private readonly StoreContext _context;
     private readonly RegionClock _regionClock;
     private readonly Func<WatchDoor> _door;
-    private readonly Mailbox<object> _mailbox;
+    private readonly Mailbox<WatchMail> _mailbox;
     private readonly FairMailbox<ChangePoll> _polls;
     private readonly Action<ChangePoll> _takeAfterMail;
     private readonly Queue<ChangeBlock> _ring = new();
@@ -49,7 +49,7 @@ internal sealed class WatchLoop : Pump
     public WatchLoop(StoreContext context, RegionClock regionClock, Func<WatchDoor> door)
     {
         (_context, _regionClock, _door) = (context, regionClock, door);
-        _mailbox = new Mailbox<object>(this, PollsMax);
+        _mailbox = new Mailbox<WatchMail>(this, PollsMax);
         _polls = new FairMailbox<ChangePoll>(PollsMax, Wake);
         _takeAfterMail = poll =>
         {
@@ -108,16 +108,19 @@ internal sealed class WatchLoop : Pump
 
     private bool TakeMail()
     {
-        List<object> mail = _mailbox.Drain();
-        foreach (object item in mail)
+        List<WatchMail> mail = _mailbox.Drain();
+        foreach (WatchMail item in mail)
         {
-            if (item is FeedUpdate update)
+            switch (item)
             {
-                Apply(update);
-            }
-            else
-            {
-                ((Action)item)();
+                case FeedUpdate update:
+                    Apply(update);
+                    break;
+                case FeedRenewed renewed:
+                    EndRenewal(renewed);
+                    break;
+                default:
+                    throw Invariant.Unreachable(item);
             }
         }
 
@@ -214,12 +217,14 @@ internal sealed class WatchLoop : Pump
         feed.Renewing.Add(first);
         if (feed.Renewing.Count == 1)
         {
-            _door().Keep(first.Region, error => _mailbox.Post(() =>
-            {
-                feed.Renewing.ForEach(error is null ? Post : poll => poll.Fail(error));
-                feed.Renewing.Clear();
-            }));
+            _door().Keep(first.Region, error => _mailbox.Post(new FeedRenewed(feed, error)));
         }
+    }
+
+    private void EndRenewal(FeedRenewed renewed)
+    {
+        renewed.Feed.Renewing.ForEach(renewed.Error is { } error ? poll => poll.Fail(error) : Post);
+        renewed.Feed.Renewing.Clear();
     }
 
     private void Serve(RegionFeed feed, ChangePoll poll)

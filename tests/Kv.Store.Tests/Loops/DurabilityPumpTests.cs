@@ -37,6 +37,7 @@ public sealed class DurabilityPumpTests : IDisposable
         _engine = MemoryEngine.Open(new MemoryEngineDisk(_files));
         _log = SharedLog.Open(_files, "/log", new SharedLogOptions { LogId = 1 });
         _regions.Add([_region]);
+        var sizes = new Kv.Store.Regions.SizeEstimates(_engine, _regions, _clock);
         _pump = new DurabilityPump(
             _engine,
             _log,
@@ -48,7 +49,7 @@ public sealed class DurabilityPumpTests : IDisposable
             new KnownStores(new StoreInfo { Id = 1 }, static _ => { }),
             new StoreMarks(),
             _protocol,
-            OnSized,
+            () => sizes.Step(OnSized),
             _durable.AddRange,
             _ticks.Add);
     }
