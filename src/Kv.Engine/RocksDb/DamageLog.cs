@@ -8,7 +8,7 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Engine.RocksDb;
 
-internal sealed unsafe class DamageLog(string folder, BlobFiles blobs)
+internal sealed unsafe class DamageLog(string folder, BlobFiles blobs, Maintenance maintenance)
 {
     /// <summary>The operation that every read names when it fails.</summary>
     internal const string Read = "read";
@@ -182,7 +182,7 @@ internal sealed unsafe class DamageLog(string folder, BlobFiles blobs)
         _lookUp.Start();
     }
 
-    private void LookUpAll()
+    private void LookUpAll() => maintenance.TryRun("locate_corruption", () =>
     {
         try
         {
@@ -190,11 +190,11 @@ internal sealed unsafe class DamageLog(string folder, BlobFiles blobs)
             {
             }
         }
-        catch (Exception e) when (e is EngineException or ObjectDisposedException)
+        catch (ObjectDisposedException)
         {
-            // Writes and reads meet the same failure and tell it to those who can do something about it.
+            // The engine was closed.
         }
-    }
+    });
 
     private bool LookUp(DatabaseHandle database)
     {

@@ -42,23 +42,25 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
 
     internal DatabaseOptions Options => _native.Options;
 
-    internal DamageLog Damage => _native.Options.Damage;
+    internal EngineState State => _native.State;
 
-    internal static DatabaseHandle Open(string folder, DatabaseOptions options)
+    internal DamageLog Damage => _native.State.Damage;
+
+    internal static DatabaseHandle Open(string folder, DatabaseOptions options, EngineState state)
     {
         try
         {
             List<string> names = FamilyNames.Plan(FamilyNames.Read(options.Database.Pointer, folder), folder);
             var families = new nint[names.Count];
             nint pointer = Open(folder, options, names, families);
-            using var native = new NativeDatabase(pointer, folder, options);
+            using var native = new NativeDatabase(pointer, folder, options) { State = state };
             var database = new DatabaseHandle(
                 native, [.. names.Take(FamilyNames.Count)], families[..FamilyNames.Count]);
             try
             {
                 TableDrop.Clean(folder);
                 DropFamilies(pointer, families.AsSpan(FamilyNames.Count), folder);
-                options.Damage.Attach(database);
+                state.Damage.Attach(database);
                 return database;
             }
             catch

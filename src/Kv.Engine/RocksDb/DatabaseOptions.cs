@@ -28,25 +28,23 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     private const ulong DebtSlowdownBytes = 512UL << 30;
     private const ulong DebtStopBytes = 1UL << 40;
 
+    private readonly LongKeys _longKeys;
     private readonly NativeObject _cache;
     private readonly NativeObject[] _families;
     private readonly NativeObject _sentTables;
     private readonly NativeObject _sentLongKeyTables;
 
-    internal DatabaseOptions(RocksDbEngineOptions options)
+    internal DatabaseOptions(RocksDbEngineOptions options, EngineState state)
     {
-        Blobs = new BlobFiles(options);
-        DeletedKeys = new DeletedKeys(options.ReclaimBytesMin);
-        Damage = new DamageLog(options.Folder, Blobs);
+        _longKeys = state.LongKeys;
         CacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
         OpenedTableBytes = TableBytesIn(options.Folder);
         _cache = NewCache(CacheBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
-        ErrorListener.Add(Database.Pointer, Damage, Flushed);
+        ErrorListener.Add(Database.Pointer, state.Damage, state.Flushed);
 
-        LongKeys = new LongKeys(options.Folder);
-        TableLayout data = LongKeys.AreMany ? TableLayout.ForLongKeys : TableLayout.Default;
+        TableLayout data = _longKeys.AreMany ? TableLayout.ForLongKeys : TableLayout.Default;
 
         // Every RocksDB has a column family named "default"; ours stays empty. In aux, the outcomes of idempotency
         // keys repeat the written key.
@@ -91,18 +89,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     /// <summary>The size of all tables when the engine was opened.</summary>
     internal long OpenedTableBytes { get; }
 
-    internal DamageLog Damage { get; }
-
     /// <summary>The shape that the data family opens with. A smaller one would compact level 0 at each start.</summary>
     internal LevelShape DataShape { get; }
-
-    internal BlobFiles Blobs { get; }
-
-    internal DeletedKeys DeletedKeys { get; }
-
-    internal LongKeys LongKeys { get; }
-
-    internal EngineLoad Load { get; } = new();
 
     internal NativeObject Database { get; }
 
@@ -115,8 +103,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     internal NativeObject WriteWithoutWal { get; }
 
-    internal FlushedPosition Flushed { get; } = new();
-
     internal NativeObject WriteSynced { get; }
 
     internal NativeObject Flush { get; }
@@ -124,7 +110,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     internal NativeObject Compact { get; }
 
     /// <summary>Options of the tables that are written outside the database.</summary>
-    internal nint SentTablePointer => (LongKeys.AreMany ? _sentLongKeyTables : _sentTables).Pointer;
+    internal nint SentTablePointer => (_longKeys.AreMany ? _sentLongKeyTables : _sentTables).Pointer;
 
     internal ulong CacheUsage => Native.CacheUsage(_cache.Pointer);
 

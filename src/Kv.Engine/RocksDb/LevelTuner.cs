@@ -1,6 +1,7 @@
 // Owns the options that change while the engine is open: the data family's shape and the indexes follow the size, and
 // level 0 is compacted early when reads dominate or a large store comes to rest (decision 0027).
-// Invariant: only speed depends on it, so a step that fails is simply tried again.
+// Its thread also measures the backlog, and collects blob files and deleted keys.
+// Invariant: speed and free space depend on it, but no data does. A step that fails is reported and tried again.
 using Kv.Engine.Files;
 
 namespace Kv.Engine.RocksDb;
@@ -76,21 +77,26 @@ internal sealed class LevelTuner : IDisposable
     /// <summary>Adapts to the load since the last step.</summary>
     internal void Step(long freeBytes)
     {
+        Run("measure_backlog", use => _backlog.Measure(use, Shape));
+        Run("shape_levels", use => ShapeLevels(use, freeBytes));
+        Run("partition_indexes", _indexes.Step);
+        Run("collect_blobs", use => _database.State.Blobs.Step(use, freeBytes, _reclaimer));
+        Run("find_deleted_keys", use => _database.State.DeletedKeys.Step(use, _reclaimer));
+    }
+
+    private void Run(string name, Action<DatabaseHandle.Use> step) => _options.Maintenance.TryRun(name, () =>
+    {
         if (!_hasFailed())
         {
             using DatabaseHandle.Use use = _database.Enter();
-            _backlog.Measure(use, Shape);
-            ShapeLevels(use, freeBytes);
-            _indexes.Step(use);
-            _database.Options.Blobs.Step(use, freeBytes, _reclaimer);
-            _database.Options.DeletedKeys.Step(use, _reclaimer);
+            step(use);
         }
-    }
+    });
 
     private void ShapeLevels(DatabaseHandle.Use use, long freeBytes)
     {
         (long reads, long writes) = _counted;
-        _counted = (_database.Options.Load.Reads, _database.Options.Load.Writes);
+        _counted = (_database.State.Load.Reads, _database.State.Load.Writes);
         (reads, writes) = (_counted.Reads - reads, _counted.Writes - writes);
         bool rests = IsResting();
         if (reads == 0 && writes == 0 && !_compacts && !rests)
@@ -120,7 +126,7 @@ internal sealed class LevelTuner : IDisposable
     /// <summary>Beyond memory, each file of level 0 costs every scan a read from the disk.</summary>
     private bool IsResting()
     {
-        long writtenBytes = _database.Options.Load.WrittenBytes - _countedBytes;
+        long writtenBytes = _database.State.Load.WrittenBytes - _countedBytes;
         _countedBytes += writtenBytes;
         _quietSteps = writtenBytes < Shape.MemtableBytes / 100 ? Math.Min(_quietSteps + 1, RestingSteps) : 0;
         return _quietSteps == RestingSteps && ExceedsMemory;
@@ -131,15 +137,10 @@ internal sealed class LevelTuner : IDisposable
         var files = new PosixFileSystem();
         while (!_closed.Wait(_options.TuneInterval))
         {
-            try
-            {
-                Step(files.FreeBytes(_database.Folder));
-            }
-            catch (Exception e) when (e is EngineException or StorageException or IOException
-                or UnauthorizedAccessException)
-            {
-                // Writes and reads meet the same failure and report it.
-            }
+            // Without the free space, no step starts work that needs some.
+            long freeBytes = 0;
+            _options.Maintenance.TryRun("measure_free_space", () => freeBytes = files.FreeBytes(_database.Folder));
+            Step(freeBytes);
         }
     }
 

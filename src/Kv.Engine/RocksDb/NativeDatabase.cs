@@ -25,6 +25,8 @@ internal sealed class NativeDatabase : SafeHandle
 
     internal DatabaseOptions Options { get; }
 
+    internal required EngineState State { get; init; }
+
     /// <summary>Column families that live as long as the database: those of its last generation.</summary>
     internal nint[] Families { get; set; } = [];
 

@@ -55,7 +55,7 @@ internal static unsafe class ReadView
         ReadOnlySpanAction<byte, TState> read)
     {
         using DatabaseHandle.Use use = database.Enter();
-        use.Database.Options.Load.AddGet(family);
+        use.Database.State.Load.AddGet(family);
         byte* error = null;
         nint slice;
         fixed (byte* k = key)
@@ -97,7 +97,7 @@ internal static unsafe class ReadView
 
     private static nint Pin(DatabaseHandle.Use use, nint readOptions, ColumnFamily family, ReadOnlySpan<byte> key)
     {
-        use.Database.Options.Load.AddGet(family);
+        use.Database.State.Load.AddGet(family);
         byte* error = null;
         fixed (byte* k = key)
         {

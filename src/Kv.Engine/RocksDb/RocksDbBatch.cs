@@ -17,7 +17,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     internal RocksDbBatch(DatabaseHandle database)
     {
         _handle = new NativeBatch(database);
-        _blobBytesMin = database.Options.Blobs.ValueBytesMin;
+        _blobBytesMin = database.State.Blobs.ValueBytesMin;
         ByteCount = HeaderBytes;
     }
 
@@ -85,7 +85,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         if (family == ColumnFamily.Data)
         {
             TombstoneCount++;
-            Database.Options.DeletedKeys.Add(key);
+            Database.State.DeletedKeys.Add(key);
         }
 
         CountKey(family, key.Length);

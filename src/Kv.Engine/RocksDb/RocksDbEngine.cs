@@ -60,8 +60,10 @@ public sealed unsafe class RocksDbEngine : IEngine
         _maySkipWal = options.MaySkipWal;
         _database = database;
         _options = database.Options;
+        State = database.State;
         _drop = new TableDrop(CheckWrite);
-        _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.TombstoneFlushDelay);
+        _reclaimer = new SpaceReclaimer(
+            database, options.ReclaimBytesMin, options.TombstoneFlushDelay, options.Maintenance);
         _backlog = new BacklogMeter(options);
         Tuner = new LevelTuner(database, options, _reclaimer, _backlog, () => Volatile.Read(ref _failure) is not null);
     }
@@ -86,6 +88,8 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private DatabaseOptions Options => _options;
 
+    private EngineState State { get; }
+
     /// <summary>
     /// Opens the folder and replays its write-ahead log; what was replayed is durable on return. Throws
     /// <see cref="EngineException"/> with one line when librocksdb cannot be loaded, the folder is absent and not to be
@@ -100,10 +104,10 @@ public sealed unsafe class RocksDbEngine : IEngine
         DirectoryChecks.PrepareFolder(folder, options.CreateIfMissing);
         DirectoryChecks.RequireRoom(folder);
         EngineManifest found = ManifestFile.Find(folder);
+        options = options with { Folder = folder };
+        var state = new EngineState(options);
         return new RocksDbEngine(
-            folder,
-            DatabaseHandle.Open(folder, new DatabaseOptions(options with { Folder = folder })),
-            options)
+            folder, DatabaseHandle.Open(folder, new DatabaseOptions(options, state), state), options)
         {
             FoundManifest = found,
         };
@@ -183,9 +187,9 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
 
         _reclaimer.AddTombstones(batch.TombstoneCount);
-        Options.Load.AddWrites(batch.Count, batch.ByteCount);
-        Options.Blobs.CountWrite(batch.ByteCount, batch.LargeValueBytes);
-        Options.LongKeys.Add(turn.Use, batch.LongKeyBytes);
+        State.Load.AddWrites(batch.Count, batch.ByteCount);
+        State.Blobs.CountWrite(batch.ByteCount, batch.LargeValueBytes);
+        State.LongKeys.Add(turn.Use, batch.LongKeyBytes);
         if (_backlog.IsDueAfter(batch.ByteCount))
         {
             _backlog.Measure(turn.Use, Tuner.Shape);
@@ -246,7 +250,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         CheckWrite(use.TryFlush(), "flush");
     }
 
-    public ulong FlushedPosition => Options.Flushed.Sequence;
+    public ulong FlushedPosition => State.Flushed.Sequence;
 
     public bool SkipsWal => _skipsWal;
 
@@ -295,7 +299,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         ulong tableBytes = SpaceReclaimer.TableBytes(use, family, start, end);
         return tableBytes
             + (tableBytes < TablesOnlyBytesMin ? EstimateMemoryTables(use, family, start, endOrEmpty) : 0)
-            + (family == ColumnFamily.Data ? Options.Blobs.LiveBytes(use.Database, start, end) : 0);
+            + (family == ColumnFamily.Data ? State.Blobs.LiveBytes(use.Database, start, end) : 0);
     }
 
     public ulong? EstimateKeys(byte[] start, byte[] end)
@@ -308,7 +312,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.Keys);
 
     /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
-    public void AllowBlobFiles(Func<bool> when) => Options.Blobs.AreAllowed = when;
+    public void AllowBlobFiles(Func<bool> when) => State.Blobs.AreAllowed = when;
 
     public void Checkpoint(string folder)
     {
@@ -358,14 +362,14 @@ public sealed unsafe class RocksDbEngine : IEngine
 
         if (family == ColumnFamily.Data && new FileInfo(path) is { Exists: true } table)
         {
-            Options.LongKeys.OnIngested(turn.Use, table.Length);
+            State.LongKeys.OnIngested(turn.Use, table.Length);
         }
 
         return null;
     }
 
     public IReadOnlyList<TableDamage> DamagedTables =>
-        [.. Options.Damage.Tables(Database), .. Options.Damage.Values.All];
+        [.. State.Damage.Tables(Database), .. State.Damage.Values.All];
 
     /// <remarks>
     /// A table of the youngest level, or one that shares a key with its neighbour, costs a new family (see
@@ -412,7 +416,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         {
             _reclaimer.Dispose();
             Tuner.Dispose();
-            Options.Damage.Close();
+            State.Damage.Close();
             _database.Dispose();
         }
     }

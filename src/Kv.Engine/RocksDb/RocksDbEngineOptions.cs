@@ -88,6 +88,9 @@ public sealed record RocksDbEngineOptions
     /// <summary>Whether heavy writes may skip the write-ahead log (decision 0039).</summary>
     public bool MaySkipWal { get; init; } = true;
 
+    /// <summary>Runs the steps of the engine's background threads, and hears of their errors.</summary>
+    public Maintenance Maintenance { get; init; } = Maintenance.Unreported;
+
     /// <summary>Many tombstones stay in the memory tables for this long at most.</summary>
     public TimeSpan TombstoneFlushDelay { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -37,7 +37,7 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         _handle = new IteratorHandle(database, family, snapshot, start, end, kind);
         if (kind == WalkKind.Short)
         {
-            database.Options.Load.AddScan(family);
+            database.State.Load.AddScan(family);
         }
     }
 

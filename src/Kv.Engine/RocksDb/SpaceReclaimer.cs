@@ -22,6 +22,7 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private const int WaitingMax = 10_000;
 
     private readonly DatabaseHandle _database;
+    private readonly Maintenance _maintenance;
     private readonly ulong _bytesMin;
     private readonly Queue<DeletedRange> _waiting = new();
     private readonly Thread _thread;
@@ -32,8 +33,9 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private long _flushAt = long.MaxValue;
     private bool _closed;
 
-    public SpaceReclaimer(DatabaseHandle database, long bytesMin, TimeSpan flushDelay)
+    public SpaceReclaimer(DatabaseHandle database, long bytesMin, TimeSpan flushDelay, Maintenance maintenance)
     {
+        _maintenance = maintenance;
         _flushDelay = flushDelay;
         _database = database;
         _bytesMin = (ulong)bytesMin;
@@ -116,28 +118,33 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     {
         while (TryTake(out DeletedRange? next))
         {
-            try
+            _maintenance.TryRun("reclaim_space", () => Reclaim(next));
+        }
+    }
+
+    private void Reclaim(DeletedRange? next)
+    {
+        try
+        {
+            using DatabaseHandle.Use use = _database.Enter();
+            if (next is not { } range)
             {
-                using DatabaseHandle.Use use = _database.Enter();
-                if (next is not { } range)
-                {
-                    use.Flush();
-                }
-                else if (range.IsMeasured
-                    || TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
-                {
-                    Compact(use, range);
-                }
+                use.Flush();
             }
-            catch (EngineException)
+            else if (range.IsMeasured
+                || TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
             {
-                // The disk below fails: writes and reads tell it to those who can do something about it.
+                Compact(use, range);
             }
+        }
+        catch (EngineException) when (Volatile.Read(ref _closed))
+        {
+            // Dispose has cut it short.
         }
     }
 
     private ulong BlobBytes(DeletedRange range) =>
-        range.Family == ColumnFamily.Data ? _database.Options.Blobs.StoredBytes(range.Start, range.End) : 0;
+        range.Family == ColumnFamily.Data ? _database.State.Blobs.StoredBytes(range.Start, range.End) : 0;
 
     /// <summary>Waits for a range to compact, or for null, which asks for a flush. False = closed.</summary>
     private bool TryTake(out DeletedRange? range)

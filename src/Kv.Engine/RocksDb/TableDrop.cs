@@ -44,9 +44,9 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         live = LiveOf(database, table);
         if (live.Count > 0)
         {
-            lock (database.Options.Blobs.Beginning)
+            lock (database.State.Blobs.Beginning)
             {
-                bool keepsNothing = table.Family == ColumnFamily.Data && database.Options.Blobs.MayExist;
+                bool keepsNothing = table.Family == ColumnFamily.Data && database.State.Blobs.MayExist;
                 if (keepsNothing && !table.LastKey.SequenceEqual(KeyBounds.AfterLast))
                 {
                     throw new EngineDamagedException(

@@ -1,0 +1,26 @@
+// Owns what one open database learns while it runs. It lives as long as the database's options, because RocksDB's
+// callbacks use it until the database is closed.
+namespace Kv.Engine.RocksDb;
+
+internal sealed class EngineState
+{
+    public EngineState(RocksDbEngineOptions options)
+    {
+        Blobs = new BlobFiles(options);
+        DeletedKeys = new DeletedKeys(options.ReclaimBytesMin);
+        Damage = new DamageLog(options.Folder, Blobs, options.Maintenance);
+        LongKeys = new LongKeys(options.Folder);
+    }
+
+    public BlobFiles Blobs { get; }
+
+    public DeletedKeys DeletedKeys { get; }
+
+    public DamageLog Damage { get; }
+
+    public LongKeys LongKeys { get; }
+
+    public EngineLoad Load { get; } = new();
+
+    public FlushedPosition Flushed { get; } = new();
+}
