@@ -33,6 +33,9 @@ internal sealed class StoreProcess : IDisposable
     private TaskCompletionSource<string>? _question;
     private bool _isInputClosed;
 
+    // Set whenever the store says so, and cleared by the stop.
+    private bool _waitsForQuorum;
+
     private StoreProcess(Process process) => _process = process;
 
     public int Id => _process.Id;
@@ -101,11 +104,19 @@ internal sealed class StoreProcess : IDisposable
         }
     }
 
-    /// <summary>Lets the store hand its leaderships over and stop. Kills it if that takes too long.</summary>
+    /// <summary>
+    /// Lets the store hand its leaderships over and stop. Kills it if that takes too long, not counting the time for
+    /// which it waits for its quorum.
+    /// </summary>
     public async Task StopAsync(TimeSpan patience)
     {
         CloseInput();
-        await ((Task)Exited).WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        do
+        {
+            await ((Task)Exited).WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!Exited.IsCompleted && Interlocked.Exchange(ref _waitsForQuorum, false));
+
         if (!Exited.IsCompleted)
         {
             _process.Kill();
@@ -156,6 +167,10 @@ internal sealed class StoreProcess : IDisposable
             {
                 _started.TrySetResult();
             }
+            else if (line == "waiting")
+            {
+                Volatile.Write(ref _waitsForQuorum, true);
+            }
             else
             {
                 Respond(line);
@@ -183,7 +198,7 @@ internal sealed class StoreProcess : IDisposable
             {
                 log.Write(line);
             }
-            catch (Exception e) when (e is AggregateException or ObjectDisposedException)
+            catch (Exception e) when (e is not OutOfMemoryException)
             {
                 // A failing or disposed logger must not end the application from this thread.
             }

@@ -104,7 +104,14 @@ internal static partial class Program
         var stop = new CancellationTokenSource();
         StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
         Action<PosixSignalContext> onSignal = context => OnSignal(context, stop, limit);
-        options = options with { OnState = SystemdState.Report, Reload = reload };
+        StopOnUnhandledErrors(loggers.CreateLogger("server"), output);
+        options = options with
+        {
+            OnState = SystemdState.Report,
+            OnStopDelayed = limit.Extend + (Action)SystemdState.ExtendStop,
+            DroppedLogLines = () => output.DroppedCount,
+            Reload = reload,
+        };
         if (options.IsSupervised)
         {
             // Ctrl-C and systemd signal the application too, which needs its store until it has stopped.
@@ -114,10 +121,17 @@ internal static partial class Program
 
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, onSignal);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, onSignal);
+        return await ServeAsync(options, loggers, limit, stop.Token);
+    }
+
+    /// <summary>Runs the store until it ends, and returns the exit code.</summary>
+    private static async Task<int> ServeAsync(
+        ServerOptions options, ILoggerFactory loggers, StopLimit limit, CancellationToken stop)
+    {
         try
         {
             IDisposable? traces = TraceExport.Start(options, loggers.CreateLogger("server"));
-            int code = await ServerProcess.RunAsync(options, loggers, limit.Note, stop.Token);
+            int code = await ServerProcess.RunAsync(options, loggers, limit.Note, stop);
             if (code == ExitCode.Stopped)
             {
                 // A store that has failed must not wait for a collector.
@@ -144,13 +158,26 @@ internal static partial class Program
         }
     }
 
+    /// <summary>For threads and timers that have no handler of their own.</summary>
+    private static void StopOnUnhandledErrors(ILogger log, LogOutput output)
+    {
+        AppDomain.CurrentDomain.UnhandledException += (_, unhandled) =>
+        {
+            var error = unhandled.ExceptionObject as Exception;
+            log.LogCritical(
+                error, "stopped by a defect in thread {Thread}: {Reason}", Thread.CurrentThread.Name, error?.Message);
+            output.Dispose();
+            EndNow(ExitCode.Defect);
+        };
+    }
+
     private static StopLimit LimitStop(ServerOptions options, ILogger log, LogOutput output)
     {
-        TimeSpan time = TimeSpan.FromMilliseconds(options.QuorumWaitMs + options.DrainTimeoutMs) + StopLimit.Closing;
+        TimeSpan time = TimeSpan.FromMilliseconds(options.DrainTimeoutMs) + StopLimit.Closing;
         return new StopLimit(time, step =>
         {
             log.LogError(
-                "stopped by force: {Seconds:0} s after the signal it is still {Step}; acknowledged writes are safe",
+                "stopped by force: after {Seconds:0} s it is still {Step}; acknowledged writes are safe",
                 time.TotalSeconds,
                 step);
             output.Dispose();

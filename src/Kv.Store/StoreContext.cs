@@ -44,8 +44,11 @@ public sealed record StoreContext
     /// </summary>
     public Action<string?>? OnReadiness { get; init; }
 
-    /// <summary>It has joined its cluster, so it is not ready before placement has said what it replaces.</summary>
-    public bool MayBeReplacement { get; init; }
+    /// <summary>
+    /// Whether the store is ready only once placement has said that no other store has left replicas at its address.
+    /// The store itself cannot know: an empty store may have run there while its directory was not mounted.
+    /// </summary>
+    public bool WaitsForPlacement { get; init; }
 
     /// <summary>Receives, from the raft loop, a traced entry that is now durable here, and when it arrived.</summary>
     public Action<Protocol.Raft.V1.EntryTrace, Instant>? OnTracedAppend { get; init; }

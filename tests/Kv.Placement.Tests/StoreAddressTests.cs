@@ -90,8 +90,10 @@ public class StoreAddressTests
             world.Kill(fresh);
         }
 
+        // Its first report makes placement give up the store at its address, and its second is heard.
         Restart(world, 3, address);
-        world.Run(1);
+        world.Run(2);
+        Assert.Equal(isBack && address == ThirdAddress, Status(world, fresh)!.Troubles.Contains("replaced"));
         for (ulong term = 8; term < 10; term++)
         {
             StoreStatus old = Status(world, 3)!;

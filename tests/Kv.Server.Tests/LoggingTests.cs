@@ -46,6 +46,29 @@ public class LoggingTests
     }
 
     [Fact]
+    public async Task Output_OnAFullDisk_CountsItsLines_AndSaysSoLater()
+    {
+        var writer = new FillingWriter { IsFull = true };
+        using (var output = new LogOutput(writer, Patience))
+        {
+            output.Write("lost\n");
+            await Wait.UntilAsync(() => output.DroppedCount == 1);
+            writer.IsFull = false;
+            output.Write("kept\n");
+        }
+
+        Assert.Equal(["", "1 log lines were dropped", "kept"], writer.ToString().Split('\n').Order());
+    }
+
+    private sealed class FillingWriter : StringWriter
+    {
+        public volatile bool IsFull;
+
+        public override void Write(string? value) =>
+            base.Write(IsFull ? throw new IOException("No space left on device") : value);
+    }
+
+    [Fact]
     public void Provider_KeepsTheLevel_AndQuietsTheFramework()
     {
         var writer = new StringWriter();

@@ -14,9 +14,10 @@ public sealed class StoreHistoryTests
         requests.Record(RequestKind.Get, new Response { Error = new() { NotLeader = new() } }, 3_000_000, []);
         requests.Record(RequestKind.Put, new Response { Error = new() { LogFull = new() } }, long.MaxValue, []);
 
-        StoreSample sample = StoreHistory.Parse(await requests.RenderAsync(), unixMs: 0);
+        StoreSample sample = requests.Sample(unixMs: 0);
 
         Assert.Equal((2UL, 1UL, 1UL, 1UL), (sample.Reads, sample.Writes, sample.Rerouted, sample.Failed));
         Assert.Equal(MetricsCollector.Bounds.Select(bound => bound < 0.003 ? 1UL : 2), sample.Buckets);
+        Assert.Equal(sample, Dashboard.MetricsText.Parse(await requests.RenderAsync(), unixMs: 0));
     }
 }

@@ -250,6 +250,7 @@ public sealed class SimStore
             Logger = _logger,
             SystemListener = listener,
             OnReadiness = _options.ChecksReadiness ? why => WhyNotReady = why : null,
+            WaitsForPlacement = true,
             TransactionLeft = ender.Pump.EndTransaction,
         };
         if (context.Protocol.Current > Program)
@@ -309,8 +310,7 @@ public sealed class SimStore
 
     private void AddPumps(LocalStore store, StoreEnder ender)
     {
-        foreach (Pump pump in store.Pumps.Where(
-            one => (one.Name != "watch" || Effects is not null) && (one.Name != "access" || Access is not null)))
+        foreach (Pump pump in store.Pumps.Where(one => one.Name != "access" || Access is not null))
         {
             bool usesDisk = pump.Name is "log" or "durable" or "flush" or "snapshot" or "access";
             bool reads = pump.Name.StartsWith("read", StringComparison.Ordinal);
@@ -621,12 +621,7 @@ public sealed class SimStore
             return;
         }
 
-        if (Access?.OnRequest(this, token, request) is not { } check)
-        {
-            _store.Door.Submit(request, new Sink(answer));
-            return;
-        }
-
+        Action<Response>? check = Access?.OnRequest(this, token, request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
         var sink = new Sink(_callers[token].Filter + check + answer) { Memory = memory };

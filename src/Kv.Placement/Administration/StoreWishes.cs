@@ -176,7 +176,7 @@ internal sealed class StoreWishes(Leadership lead)
 
         if (record.Replaced && !store.Record.Replaced)
         {
-            lead.Log($"store {store.Id} counts as lost, because a new store with an empty directory is at its address "
+            lead.Log($"store {store.Id} counts as lost, because another store is at its address "
                 + store.Info.PeerAddress);
         }
 

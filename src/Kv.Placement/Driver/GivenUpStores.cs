@@ -7,9 +7,9 @@ using Kv.Protocol.V1;
 namespace Kv.Placement.Driver;
 
 /// <summary>
-/// Stores that placement does not wait for: those whose address a new store with an empty folder has taken, and those
-/// that unsafe recovery went on without. Their peers are re-created at once. That is safe even if such a store lives,
-/// since regions change their peers by majority only.
+/// Stores that placement does not wait for: those whose address another store has taken, and those that unsafe
+/// recovery went on without. Their peers are re-created at once. That is safe even if such a store lives, since regions
+/// change their peers by majority only.
 /// </summary>
 internal sealed class GivenUpStores(Leadership lead)
 {
@@ -47,17 +47,32 @@ internal sealed class GivenUpStores(Leadership lead)
     }
 
     /// <summary>
-    /// Whether a replaced store lives after all: its heartbeats are heard, too, and no other store answers at its
-    /// address.
+    /// Whether a replaced store lives after all: its heartbeats are heard, too, and no other store has its address.
+    /// A store that had taken the address and is unreachable now is given up first, so that its replicas are
+    /// re-created, and are counted in the first response to the store that is back.
     /// </summary>
-    public bool IsBack(StoreEntry store, StoreReport report) =>
-        !lead.Driver.SilentSince.ContainsKey(store.Id)
-        && PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is { } address
-        && !lead.Stores.At(address).Any(lead.Liveness.IsUp);
+    public bool TryTakeBack(StoreEntry store, StoreReport report)
+    {
+        if (lead.Driver.SilentSince.ContainsKey(store.Id)
+            || PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is not { } address)
+        {
+            return false;
+        }
+
+        StoreEntry[] there = [.. lead.Stores.At(address)];
+        foreach (StoreEntry successor in there.Where(other => !lead.Liveness.IsUp(other) && !IsBeingRecorded(other)))
+        {
+            StoreRecord record = successor.Record.Clone();
+            record.Replaced = true;
+            lead.StoreWishes.Record(successor, record, static _ => { });
+        }
+
+        return there.Length == 0;
+    }
 
     /// <summary>The given-up stores whose address this store has.</summary>
     public IEnumerable<StoreEntry> PredecessorsOf(StoreEntry store) =>
-        lead.Stores.All.Where(old => old.IsGivenUp && store.Info.Replaces(old.Info));
+        lead.Stores.All.Where(old => old.IsGivenUp && store.Info.HasAddressOf(old.Info));
 
     /// <summary>
     /// The peers that the store's predecessors have, or have lost in an unsafe recovery. While not all regions are

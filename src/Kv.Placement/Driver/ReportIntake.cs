@@ -70,7 +70,7 @@ internal sealed class ReportIntake(Leadership lead)
             return;
         }
 
-        if (store.IsOutdated(report) || (store.Record.Replaced && !lead.GivenUp.IsBack(store, report)))
+        if (store.IsOutdated(report) || (store.Record.Replaced && !lead.GivenUp.TryTakeBack(store, report)))
         {
             return;
         }

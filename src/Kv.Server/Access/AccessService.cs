@@ -65,7 +65,8 @@ internal sealed class AccessService(AdminService admin, bool asksForCertificates
     private IEnumerable<ulong> OthersOf(LocalStore store)
     {
         StoreInfo[] others = [.. store.OtherStores().Where(other => !store.IsLost(new StoreId(other.Id)))];
-        StoreInfo[] all = [admin.Serving().Identity.Self, .. others];
-        return others.Where(other => !all.Any(newer => newer.Replaces(other))).Select(static other => other.Id);
+        StoreInfo self = admin.Serving().Identity.Self;
+        return others.Where(other => !self.HasAddressOf(other) && !others.Any(newer => newer.Replaces(other)))
+            .Select(static other => other.Id);
     }
 }

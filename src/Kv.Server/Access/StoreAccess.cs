@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Engine;
 using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
@@ -16,14 +17,16 @@ internal sealed class StoreAccess : IAsyncDisposable
     private const int LastFlushMs = 3_000;
 
     private readonly string? _tokenPath;
+    private readonly Maintenance _maintenance;
     private readonly ILogger _log;
     private readonly AuditLog? _audit;
     private readonly Task _flushing;
     private bool _isFlushing;
     private volatile bool _isStopping;
 
-    public StoreAccess(ServerOptions options, DataFolder folder, ILogger log)
+    public StoreAccess(ServerOptions options, DataFolder folder, Maintenance maintenance, ILogger log)
     {
+        _maintenance = maintenance;
         _log = log;
         _tokenPath = folder.IsOnDisk ? Path.Combine(options.Data, Tokens.StoreFile) : null;
         string? auditPath = options.AuditFile ?? (folder.IsOnDisk ? Path.Combine(options.Data, "audit.log") : null);
@@ -90,11 +93,11 @@ internal sealed class StoreAccess : IAsyncDisposable
     {
         while (!_isStopping)
         {
-            _audit!.Flush(isLast: false);
+            _maintenance.TryRun("write_audit_log", () => _audit!.Flush(isLast: false));
             Thread.Sleep(FlushMs);
         }
 
-        _audit!.Flush(isLast: true);
+        _maintenance.TryRun("write_audit_log", () => _audit!.Flush(isLast: true));
     }
 
     private string? ReadToken() => File.Exists(_tokenPath) ? File.ReadAllText(_tokenPath).Trim() : null;

@@ -19,7 +19,10 @@ internal sealed class MessageGate(string name, MessageShape shape, int messageBy
     /// <summary>A message begins with a compression flag and a big-endian length.</summary>
     public const int PrefixBytes = 5;
 
-    /// <summary>A smaller message is decoded unseen: its call has reserved as much as it can become.</summary>
+    /// <summary>
+    /// A smaller message is decoded unseen. It can grow by <see cref="WorstGrowth"/> to 262 KiB, which is more than its
+    /// call has reserved. That is bounded by the threads that decode: a request is counted before it can wait.
+    /// </summary>
     private const int CountedBytesMin = 2 * 1024;
 
     /// <summary>While memory is ample, reserving the worst case of such a message is cheaper than counting.</summary>

@@ -5,7 +5,6 @@ using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Protocol;
 using Kv.Protocol.V1;
-using Kv.Server.Metrics;
 
 namespace Kv.Server.Dashboard;
 
@@ -158,7 +157,7 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         if (response is { Samples.Count: 0 })
         {
             long unixMs = options.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-            response.Samples.Add(StoreHistory.Parse(response.Metrics, unixMs));
+            response.Samples.Add(MetricsText.Parse(response.Metrics, unixMs));
         }
 
         response?.Metrics = "";

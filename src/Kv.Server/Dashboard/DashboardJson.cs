@@ -94,7 +94,7 @@ internal sealed record StoreRow(
             return answer.NotReady.Length > 0 ? "not ready" : "up";
         }
 
-        return survey.Answers.Any(other => other.Store.Replaces(store)) ? "replaced" : "unreachable";
+        return survey.Answers.Any(other => other.Store.HasAddressOf(store)) ? "replaced" : "unreachable";
     }
 }
 

@@ -43,7 +43,7 @@ internal sealed class DataFolder : IDisposable
         _reserve = reserve;
         if (reserve is not null)
         {
-            _reserveThread = new PumpThread(reserve, BootTimeProvider.Instance, static (_, _) => { });
+            _reserveThread = new PumpThread(reserve, BootTimeProvider.Instance, static (_, e) => throw e);
             _reserveThread.Start();
         }
     }
@@ -65,7 +65,7 @@ internal sealed class DataFolder : IDisposable
     public bool IsOnDisk => _reserve is not null;
 
     /// <summary>Opens or makes the folder. Throws <see cref="StartException"/> with one line.</summary>
-    public static DataFolder Open(ServerOptions options, IFileSystem files)
+    public static DataFolder Open(ServerOptions options, IFileSystem files, Maintenance maintenance)
     {
         string path = Path.GetFullPath(options.Data);
         if (options.Engine == EngineKind.Memory)
@@ -89,7 +89,10 @@ internal sealed class DataFolder : IDisposable
             // The first of all: a store that was full needs room to start.
             var reserve = new DiskReserve(
                 path, VolumeSizes.ReserveBytes(options.VolumeBytes), options.Store.DiskTightBytes,
-                () => FreeBytes(files, path), BootTimeProvider.Instance);
+                () => FreeBytes(files, path), BootTimeProvider.Instance)
+            {
+                Maintenance = maintenance,
+            };
             reserve.GiveBackIfTight();
 
             // Once more: until now another process may have made it a store's.
@@ -101,7 +104,8 @@ internal sealed class DataFolder : IDisposable
             }
 
             RocksDbEngineOptions sizes = EngineSizes.For(options, Path.Combine(path, EngineName));
-            IEngine engine = EngineFolder.Open(files, path, sizes with { CreateIfMissing = kind == FolderKind.Empty });
+            IEngine engine = EngineFolder.Open(
+                files, path, sizes with { CreateIfMissing = kind == FolderKind.Empty, Maintenance = maintenance });
             if (kind != FolderKind.Marked)
             {
                 // The mark is last: from now on a folder without its engine is a folder that lost it.

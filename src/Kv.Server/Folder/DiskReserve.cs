@@ -2,6 +2,7 @@
 // left, so that what is under way can end in order and a full store can start, and is made again when there is room.
 // Invariant: its space counts as taken also while it is given back, so that making it again makes no store full.
 using Kv.Base;
+using Kv.Engine;
 
 namespace Kv.Server.Folder;
 
@@ -35,6 +36,8 @@ internal sealed class DiskReserve : Pump
         _clock = clock;
         _isHeld = File.Exists(_path);
     }
+
+    public Maintenance Maintenance { get; init; } = Maintenance.Unreported;
 
     public override string Name => "reserve";
 
@@ -74,24 +77,21 @@ internal sealed class DiskReserve : Pump
     public override bool RunOnce()
     {
         _next = Instant.Now(_clock).PlusMs(IntervalMs);
-        try
-        {
-            long free = _freeBytes();
-            if (_isHeld && IsGone(free))
-            {
-                GiveBack();
-            }
-            else if (!_isHeld && _bytes > 0 && free - _bytes >= _tightBytes + _bytes)
-            {
-                Make();
-            }
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or Engine.Files.StorageException)
-        {
-            // Somebody else was faster, or the volume fails: log and engine tell that by name.
-        }
-
+        Maintenance.TryRun("keep_reserve", Adjust);
         return false;
+    }
+
+    private void Adjust()
+    {
+        long free = _freeBytes();
+        if (_isHeld && IsGone(free))
+        {
+            GiveBack();
+        }
+        else if (!_isHeld && _bytes > 0 && free - _bytes >= _tightBytes + _bytes)
+        {
+            Make();
+        }
     }
 
     private bool IsGone(long freeBytes) => freeBytes < _tightBytes / 4;

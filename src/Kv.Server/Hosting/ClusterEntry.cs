@@ -51,8 +51,8 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         _onWaiting = onWaiting;
         _loggers = loggers;
         _log = loggers.CreateLogger("server");
-        _foundingLoop = new PumpGroup(BootTimeProvider.Instance, onFailure);
-        _joinLoop = new PumpGroup(BootTimeProvider.Instance, onFailure);
+        _foundingLoop = new PumpGroup(BootTimeProvider.Instance, onFailure) { BeforeTurn = options.BeforeTurn };
+        _joinLoop = new PumpGroup(BootTimeProvider.Instance, onFailure) { BeforeTurn = options.BeforeTurn };
         Founding = NewFounding();
     }
 
@@ -235,7 +235,21 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         _mayServe.TrySetResult([.. record.Founders]);
     }
 
+    /// <summary>Nobody awaits it, so its failure stops the store.</summary>
     private async Task FoundAloneAsync(bool again = false)
+    {
+        try
+        {
+            _options.BeforeTurn?.Invoke("bootstrap");
+            await BeginAloneAsync(again);
+        }
+        catch (Exception e)
+        {
+            _failed.TrySetResult(new StartException(ExitCode.Defect, $"the bootstrap failed: {e.Message}"));
+        }
+    }
+
+    private async Task BeginAloneAsync(bool again)
     {
         if (again || _options.Engine != EngineKind.Memory)
         {

@@ -9,7 +9,11 @@ internal sealed class PumpGroup(TimeProvider clock, Action<Pump, Exception> onFa
 
     private readonly List<PumpThread> _threads = [];
 
-    public void Add(Pump pump) => _threads.Add(new PumpThread(pump, clock, onFailure, hostSwitch));
+    /// <inheritdoc cref="PumpThread.BeforeTurn"/>
+    public Action<string>? BeforeTurn { get; init; }
+
+    public void Add(Pump pump) =>
+        _threads.Add(new PumpThread(pump, clock, onFailure, hostSwitch) { BeforeTurn = BeforeTurn });
 
     public void Start()
     {

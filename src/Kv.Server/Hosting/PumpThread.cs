@@ -58,6 +58,9 @@ internal sealed class PumpThread : IThreadPoolWorkItem
         }
     }
 
+    /// <inheritdoc cref="Options.ServerOptions.BeforeTurn"/>
+    public Action<string>? BeforeTurn { get; init; }
+
     public string Name => _pump.Name;
 
     public void Start()
@@ -139,6 +142,7 @@ internal sealed class PumpThread : IThreadPoolWorkItem
     {
         try
         {
+            BeforeTurn?.Invoke(_pump.Name);
             return !_stopping && _pump.RunOnce() && !_pump.Holds;
         }
 #pragma warning disable CA1031 // Whatever a turn throws ends the process; the host decides how.

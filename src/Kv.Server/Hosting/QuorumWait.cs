@@ -15,6 +15,9 @@ internal sealed class QuorumWait(
     private const int RetryMsMin = 500;
     private const int RetryMsMax = 1_500;
 
+    /// <summary>Called before each check, so that those who time the stop do not count the wait.</summary>
+    public Action? OnProgress { get; init; }
+
     public async Task WaitAsync(ulong store)
     {
         long began = clock.GetTimestamp();
@@ -58,6 +61,7 @@ internal sealed class QuorumWait(
 
     private async Task<string?> WhyNotStopAsync(ulong store)
     {
+        OnProgress?.Invoke();
         try
         {
             ClusterSurvey cluster = await survey();

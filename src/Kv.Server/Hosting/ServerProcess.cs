@@ -34,6 +34,7 @@ internal sealed class ServerProcess : IDisposable
     private readonly StoreLoggers _loggers;
     private readonly ILogger _log;
     private readonly DataFolder _folder;
+    private readonly Maintenance _maintenance;
     private readonly StoreInfo _self;
     private readonly Readiness _readiness;
     private readonly PortAdmissions _admissions;
@@ -54,15 +55,17 @@ internal sealed class ServerProcess : IDisposable
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ServingStore? _serving;
 
-    private ServerProcess(ServerOptions options, StoreTls? tls, DataFolder folder, StoreLoggers loggers)
+    private ServerProcess(
+        ServerOptions options, StoreTls? tls, DataFolder folder, Maintenance maintenance, StoreLoggers loggers)
     {
+        _maintenance = maintenance;
         _tls = tls;
         _calls = new FoundingCalls(tls?.Calls);
         _options = options;
         _readiness = new Readiness { OnState = options.OnState };
         options.OnReadiness?.Invoke(_readiness);
         _admissions = new PortAdmissions(options);
-        _access = new StoreAccess(options, folder, loggers.CreateLogger("access"));
+        _access = new StoreAccess(options, folder, maintenance, loggers.CreateLogger("access"));
         _client = new StoreClient(options, loggers, _access.Token);
         _loggers = loggers;
         _log = loggers.CreateLogger("server");
@@ -75,7 +78,7 @@ internal sealed class ServerProcess : IDisposable
             Version = ProductVersion.Current,
         };
         _self.Labels.Add(options.Labels.ToDictionary(static pair => pair.Key, static pair => pair.Value));
-        _upkeep = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed);
+        _upkeep = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed) { BeforeTurn = options.BeforeTurn };
         _entry = new ClusterEntry(options, folder, _self, _calls, Wait, OnPumpFailed, loggers);
         _exchange = new ExchangeService(_entry.OnStranger, loggers.CreateLogger("peers"));
         options.Reload?.Received += Reload;
@@ -105,10 +108,12 @@ internal sealed class ServerProcess : IDisposable
                 return ExitCode.Stopped;
             }
 
+            var errors = new BackgroundErrors(log, TimeProvider.System);
+            var maintenance = new Maintenance(errors.Report) { BeforeStep = options.BeforeTurn };
             DataFolder folder = DataFolder.Open(
-                options, faults is null ? files : new FaultInjectingFileSystem(files, faults));
-            using var process = new ServerProcess(options, tls, folder, own) { OnStopStep = onStopStep };
-            return await process.RunAsync(stop);
+                options, faults is null ? files : new FaultInjectingFileSystem(files, faults), maintenance);
+            using var process = new ServerProcess(options, tls, folder, maintenance, own) { OnStopStep = onStopStep };
+            return await process.RunAsync(errors, stop);
         }
         catch (Exception e) when (e is StorageException or EngineException)
         {
@@ -154,17 +159,19 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
-    private async Task<int> RunAsync(CancellationToken stop)
+    private async Task<int> RunAsync(BackgroundErrors errors, CancellationToken stop)
     {
         using var collector = new MetricsCollector();
         var metrics = new ServerMetrics(collector, () => _serving, _readiness, () => _tls?.ValidUntil);
         metrics.AddMemory(_options.Memory.Bytes, _admissions.Shares.Memory);
         metrics.AddAudit(() => _access.AuditFailure is not null);
+        metrics.AddBackground(() => errors.Count, _options.DroppedLogLines);
         var status = new StatusPage(_options, _folder.Display, _readiness, () => _serving);
         var requests = new RequestMetrics();
         var history = new StoreHistory(requests, _folder.FreeBytes, TimeProvider.System);
-        using var sampling = new PeriodicTimer(StoreHistory.Interval);
-        _ = history.RunAsync(sampling);
+        await using ITimer sampling = TimeProvider.System.CreateTimer(
+            _ => _maintenance.TryRun("sample_history", history.AddSample), null, StoreHistory.Interval,
+            StoreHistory.Interval);
         var diagnostics = new StoreDiagnostics(
             _options, status, metrics, collector, new ShareUsage(_admissions), _loggers, requests, history);
         await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
@@ -176,7 +183,10 @@ internal sealed class ServerProcess : IDisposable
             await ListenAsync(listeners, diagnostics, new DashboardPages(cluster));
             _options.Switch?.OnListening();
             var quorum = new QuorumWait(
-                _options.QuorumWaitMs, _readiness, cluster.SurveyAsync, TimeProvider.System, _log);
+                _options.QuorumWaitMs, _readiness, cluster.SurveyAsync, TimeProvider.System, _log)
+            {
+                OnProgress = _options.OnStopDelayed,
+            };
             code = await RunUntilEndAsync(quorum, stop);
             return code.Value;
         }
@@ -285,7 +295,7 @@ internal sealed class ServerProcess : IDisposable
     private void Reload()
     {
         _log.LogInformation("SIGHUP: reloading any certificates; changed settings need a restart");
-        _tls?.Reload();
+        _maintenance.TryRun("reload_certificates", () => _tls?.Reload());
     }
 
     private static StartException Asked() => new(ExitCode.Stopped, "asked to stop");

@@ -117,7 +117,7 @@ internal sealed class ServingStore
             SystemListener = binding,
             TransactionLeft = client.End,
             OnReadiness = readiness.SetBehind,
-            MayBeReplacement = record.JoinAttempt != 0,
+            WaitsForPlacement = true,
             OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
                 trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
             FreeBytes = folder.IsOnDisk ? () => options.Switch is { IsDiskFull: true } ? 0 : folder.FreeBytes() : null,
@@ -128,16 +128,25 @@ internal sealed class ServingStore
         IntroduceStores(known, store, transport);
 
         // Placement first: when it stops, the loops behind it still answer.
-        var pumps = new PumpGroup(BootTimeProvider.Instance, onFailure, options.Switch);
-        foreach (Pump pump in store.Pumps.Prepend(driver))
+        var seeds = new SeedPump(
+            identity.Cluster, options.Seeds, calls.Inspect, BootTimeProvider.Instance, store.LearnStore);
+        PumpGroup pumps = StartPumps([driver, .. store.Pumps, seeds], options, onFailure);
+        return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"));
+    }
+
+    private static PumpGroup StartPumps(Pump[] pumps, ServerOptions options, Action<Pump, Exception> onFailure)
+    {
+        var group = new PumpGroup(BootTimeProvider.Instance, onFailure, options.Switch)
         {
-            pumps.Add(pump);
+            BeforeTurn = options.BeforeTurn,
+        };
+        foreach (Pump pump in pumps)
+        {
+            group.Add(pump);
         }
 
-        pumps.Add(new SeedPump(
-            identity.Cluster, options.Seeds, calls.Inspect, BootTimeProvider.Instance, store.LearnStore));
-        pumps.Start();
-        return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"));
+        group.Start();
+        return group;
     }
 
     private static void IntroduceStores(IReadOnlyList<StoreInfo> known, LocalStore store, GrpcTransport transport)

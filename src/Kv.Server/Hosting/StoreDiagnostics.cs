@@ -45,7 +45,7 @@ internal sealed class StoreDiagnostics(
             Usage = { usage.Describe() },
             Samples = { hasHistory ? history.Samples : [] },
         };
-        response.Samples.Add(history.SampleOf(response.Metrics));
+        response.Samples.Add(history.SampleNow());
         if (!isBrief)
         {
             response.Status = await StatusAsync();

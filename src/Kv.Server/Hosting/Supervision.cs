@@ -5,7 +5,8 @@ namespace Kv.Server.Hosting;
 /// <summary>
 /// The store's side of <c>--supervised</c>. On its output it writes <c>started</c> once its ports listen and its data
 /// is open. It responds to each line of input with <c>ready</c>, or with why it is not. The end of the input stops the
-/// store: unlike a signal, that also arrives when the supervisor is killed, and never earlier.
+/// store: unlike a signal, that also arrives when the supervisor is killed, and never earlier. While the stop waits for
+/// a quorum, the store writes <c>waiting</c> again and again.
 /// </summary>
 internal sealed class Supervision(TextReader input, TextWriter output, Action stop)
 {
@@ -19,6 +20,7 @@ internal sealed class Supervision(TextReader input, TextWriter output, Action st
         return options with
         {
             OnState = OnState,
+            OnStopDelayed = options.OnStopDelayed + (() => output.WriteLine("waiting")),
             OnReadiness = readiness => _readiness = readiness,
 
             // No cluster can expect a store that has neither founders nor a fixed address.

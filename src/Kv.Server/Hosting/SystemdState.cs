@@ -11,14 +11,21 @@ internal static class SystemdState
     /// </summary>
     public static void Report(string? whyNotServing)
     {
-        if (whyNotServing == Readiness.Starting)
+        if (whyNotServing != Readiness.Starting)
         {
-            return;
+            Notify($"READY=1\nSTATUS={whyNotServing?.ReplaceLineEndings(" ") ?? "serving"}");
         }
+    }
 
+    /// <summary>Without this, systemd kills a store that still waits for its quorum after TimeoutStopSec.</summary>
+    public static void ExtendStop() =>
+        Notify("EXTEND_TIMEOUT_USEC=90000000\nSTATUS=stopping when its regions keep their quorum without it");
+
+    private static void Notify(string state)
+    {
         try
         {
-            Notifier.Notify(new ServiceState($"READY=1\nSTATUS={whyNotServing?.ReplaceLineEndings(" ") ?? "serving"}"));
+            Notifier.Notify(new ServiceState(state));
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {

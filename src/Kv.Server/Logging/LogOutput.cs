@@ -1,5 +1,5 @@
 // Owns the way of log lines to stderr: a bounded queue and one thread, so that a reader of stderr who stops reading
-// never stops a loop. What does not fit is counted, and the count is told when there is room again.
+// never stops a loop. What does not fit, or cannot be written, is counted, and the count is told when that has ended.
 using System.Globalization;
 using System.Threading.Channels;
 
@@ -18,6 +18,7 @@ internal sealed class LogOutput : IDisposable
     private readonly TimeSpan _closePatience;
     private readonly Thread _thread;
     private long _dropped;
+    private long _droppedTold;
     private volatile bool _isClosed;
 
     /// <param name="writer">Written to by one thread only; stays the caller's.</param>
@@ -29,6 +30,9 @@ internal sealed class LogOutput : IDisposable
         _thread = new Thread(Run) { Name = "kv-logging", IsBackground = true };
         _thread.Start();
     }
+
+    /// <summary>All lines that were lost.</summary>
+    public long DroppedCount => Volatile.Read(ref _dropped);
 
     public void Write(string line)
     {
@@ -55,16 +59,34 @@ internal sealed class LogOutput : IDisposable
         {
             while (reader.TryRead(out string? line))
             {
-                _writer.Write(line);
+                if (!TryWrite(line))
+                {
+                    Interlocked.Increment(ref _dropped);
+                }
             }
 
-            long dropped = Interlocked.Exchange(ref _dropped, 0);
-            if (dropped > 0)
+            long untold = DroppedCount - _droppedTold;
+            if (untold > 0
+                && TryWrite(string.Create(CultureInfo.InvariantCulture, $"{untold} log lines were dropped\n")))
             {
-                _writer.Write(string.Create(CultureInfo.InvariantCulture, $"{dropped} log lines were dropped\n"));
+                _droppedTold += untold;
             }
+        }
+    }
 
+    /// <summary>False = the log's disk is full, or the log is closed.</summary>
+    private bool TryWrite(string line)
+    {
+        try
+        {
+            _writer.Write(line);
             _writer.Flush();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
+        {
+            // .NET reports a closed descriptor as a denial, and a file at its size limit as an argument out of range.
+            return false;
         }
     }
 

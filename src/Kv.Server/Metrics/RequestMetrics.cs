@@ -18,6 +18,9 @@ internal sealed class RequestMetrics
     private readonly FrozenDictionary<string, Counter.Child> _errors;
     private readonly Counter _conflicts;
 
+    /// <summary>Requests by the first bound that they meet, since a histogram does not show its buckets.</summary>
+    private readonly ulong[] _buckets = new ulong[MetricsCollector.Bounds.Length];
+
     public RequestMetrics()
     {
         MetricFactory metrics = Prometheus.Metrics.WithCustomRegistry(_registry);
@@ -41,8 +44,33 @@ internal sealed class RequestMetrics
 
     public Task<string> RenderAsync() => MetricsCollector.RenderAsync(_registry);
 
+    /// <summary>The counts of requests and errors since the start.</summary>
+    public StoreSample Sample(long unixMs)
+    {
+        StoreSample sample = SampleCounts.NewSample(unixMs);
+        ulong sum = 0;
+        for (int i = 0; i < _buckets.Length; i++)
+        {
+            sum += Volatile.Read(ref _buckets[i]);
+            sample.Buckets[i] = sum;
+        }
+
+        foreach (RequestKind kind in Enum.GetValues<RequestKind>())
+        {
+            sample.AddRequests(RequestNames.Of(kind), (ulong)_requests[(int)kind].Count);
+        }
+
+        foreach ((string kind, Counter.Child errors) in _errors)
+        {
+            sample.AddErrors(kind, (ulong)errors.Value);
+        }
+
+        return sample;
+    }
+
     public void Record(RequestKind kind, Response response, long nanoseconds, ReadOnlySpan<StageTime> stages)
     {
+        CountInBucket(nanoseconds / 1e9);
         _requests[(int)kind].Observe(nanoseconds / 1e9, Exemplar.None);
         foreach (StageTime stage in stages)
         {
@@ -58,6 +86,18 @@ internal sealed class RequestMetrics
             || response.Write?.Outcome is WriteOutcome.ConditionFailed or WriteOutcome.TransactionAborted))
         {
             _conflicts.Inc(Exemplar.None);
+        }
+    }
+
+    private void CountInBucket(double seconds)
+    {
+        for (int i = 0; i < _buckets.Length; i++)
+        {
+            if (seconds <= MetricsCollector.Bounds[i])
+            {
+                Interlocked.Increment(ref _buckets[i]);
+                return;
+            }
         }
     }
 

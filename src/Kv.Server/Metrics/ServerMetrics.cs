@@ -118,6 +118,14 @@ internal sealed class ServerMetrics
     public void AddAudit(Func<bool> isFailing) => _meter.CreateObservableGauge(
         "kv.audit.failing", () => isFailing() ? 1L : 0L, null, "1 while the audit log cannot be written.");
 
+    public void AddBackground(Func<long> errors, Func<long> droppedLogLines)
+    {
+        _meter.CreateObservableCounter(
+            "kv.background.errors", errors, null, "Errors of background tasks that the store has survived.");
+        _meter.CreateObservableCounter(
+            "kv.logging.dropped", droppedLogLines, null, "Log lines that could not be written.");
+    }
+
     private void AddSnapshots()
     {
         Gauge("kv.snapshots.sending", static s => s.Snapshots.Sending, "Snapshots being created or sent.");

@@ -113,6 +113,15 @@ public sealed record ServerOptions
     /// <inheritdoc cref="Readiness.OnState"/>
     internal Action<string?>? OnState { get; init; }
 
+    /// <summary>Called again and again while a stop waits for a quorum: the stop is slow, but does not hang.</summary>
+    internal Action? OnStopDelayed { get; init; }
+
+    /// <summary>The log lines that the process has lost.</summary>
+    internal Func<long> DroppedLogLines { get; init; } = static () => 0;
+
+    /// <summary>Called with the name of a loop or background task before each turn. Tests throw here.</summary>
+    internal Action<string>? BeforeTurn { get; init; }
+
     /// <summary>First region boundaries in the caller's keys, used by an init that names none.</summary>
     public IReadOnlyList<byte[]> InitialSplitKeys { get; init; } = [];
 

@@ -86,6 +86,11 @@ internal sealed class FoundingCalls(GrpcChannelTls? tls = null) : IFoundingPeer,
             {
                 done(FoundingReply<TResponse>.Failed(e.Detail));
             }
+            catch (Exception e)
+            {
+                // The caller shows the cause, and calls again. Without a reply it would wait permanently.
+                done(FoundingReply<TResponse>.Failed(e.Message));
+            }
         }
     }
 }

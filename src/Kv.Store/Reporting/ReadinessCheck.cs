@@ -26,8 +26,8 @@ internal sealed class ReadinessCheck(
     private (int Voters, Instant ChangedAt) _repair;
     private string? _whyNot = "starting";
 
-    /// <summary>Replicas of the store's predecessors; null = not known. Once it is 0, it stays so.</summary>
-    private uint? _unreplaced = context.MayBeReplacement ? null : 0;
+    /// <summary>Replicas of other stores at its address; null = not known. Once it is 0, it stays so.</summary>
+    private uint? _unreplaced = context.WaitsForPlacement ? null : 0;
 
     /// <summary>Null = the store is ready, or does not check.</summary>
     public string? WhyNot => context.OnReadiness is null ? null : _whyNot;

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Founding;
@@ -31,6 +32,55 @@ public sealed class SelfBootstrapTests
         await cluster.Stores[0].WaitForReadyzAsync();
         await cluster.KillAsync(1);
         await KvctlAsync(cluster, "put", "key", "value");
+    }
+
+    [Fact]
+    public async Task OldDirectory_ThatReturnsAfterItsReplacement_IsReadyOnlyWithThePeers()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3);
+        await BootstrapAsync(cluster);
+        LocalStoreProcess store = cluster.Stores[0];
+        await cluster.KillAsync(0);
+        Directory.Move(store.DataFolder, store.DataFolder + "-old");
+        cluster.Start(0);
+        await store.WaitForReadyzAsync();
+        await KvctlAsync(cluster, "scheduler", "pause", "repair-peers");
+        await KvctlAsync(cluster, "scheduler", "pause", "balance-peers");
+
+        await cluster.KillAsync(0);
+        Directory.Delete(store.DataFolder, recursive: true);
+        Directory.Move(store.DataFolder + "-old", store.DataFolder);
+        cluster.Start(0);
+
+        await WaitForAsync(store, "readyz", "2 replicas of the store that it replaces");
+        await KvctlAsync(cluster, "user", "add", "ann");
+        await KvctlAsync(cluster, "scheduler", "resume", "repair-peers");
+        await store.WaitForReadyzAsync();
+        await cluster.KillAsync(1);
+        await KvctlAsync(cluster, "put", "key", "value");
+    }
+
+    [Fact]
+    public async Task Stop_ThatWaitsForItsQuorum_ExtendsTheTimeoutOfSystemd()
+    {
+        await using var cluster = TestCluster.Prepare(stores: 3, "--set", "stop.quorumWaitMs=10min");
+        using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        string path = Path.Combine(cluster.Cluster.Folder, "notify");
+        systemd.Bind(new UnixDomainSocketEndPoint(path));
+        cluster.Stores[0].Variables["NOTIFY_SOCKET"] = path;
+        await BootstrapAsync(cluster);
+        await cluster.KillAsync(1);
+
+        cluster.Stores[0].Terminate();
+
+        byte[] message = new byte[4096];
+        for (int extensions = 0; extensions < 3;)
+        {
+            int length = await systemd.ReceiveAsync(message, TestContext.Current.CancellationToken);
+            extensions += message.AsSpan(0, length).StartsWith("EXTEND_TIMEOUT_USEC="u8) ? 1 : 0;
+        }
+
+        Assert.True(cluster.Stores[0].IsRunning);
     }
 
     [Fact]
