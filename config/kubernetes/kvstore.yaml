@@ -91,14 +91,17 @@ spec:
             - { name: client, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: https, containerPort: 7402 }
+          # Without grace periods of their own, these probes would give a hung store the pod's hour.
           startupProbe:
             httpGet: { path: /healthz, port: 7402, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /healthz, port: 7402, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: 7402, scheme: HTTPS }
             periodSeconds: 5
