@@ -143,6 +143,7 @@ public sealed partial class SimCluster
         CheckPolicy();
         CheckReadiness();
         CheckDamage();
+        CheckPools();
         StateCheck.Run(_stores, AddProblem);
     }
 

@@ -74,9 +74,9 @@ public sealed class FairPool(Resource resource, long limit, string limitName, Ti
 
     public void Return(Tenant tenant, long amount)
     {
-        Interlocked.Add(ref _used, -amount);
+        long all = Interlocked.Add(ref _used, -amount);
         long left = tenant.Add(resource, -amount);
-        Invariant.Require(left >= 0);
+        Invariant.Require(left >= 0 && all >= 0);
     }
 
     /// <summary>Counts a rejection, and returns its error.</summary>

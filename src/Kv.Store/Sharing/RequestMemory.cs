@@ -1,6 +1,7 @@
 // Owns the memory of one request from its admission to its response (Memory law). Only the request's present owner
 // uses it; after the response the sink may reuse it.
 using System.Diagnostics.CodeAnalysis;
+using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Sharing;
@@ -47,7 +48,8 @@ public sealed class RequestMemory(Shares shares, bool isPaid = false)
             return null;
         }
 
-        return _reservation.TryGrowTo(_requestBytes) ? null : _reservation.Reject();
+        bool fits = !Buggify.At("store.memory.full") && _reservation.TryGrowTo(_requestBytes);
+        return fits ? null : _reservation.Reject();
     }
 
     /// <summary>Reserves a response before it is built. False = see <see cref="Rejection"/>.</summary>

@@ -24,6 +24,7 @@ internal sealed class SimWatcher(
     private WatchOperation? _watch;
     private Action? _checkCurrent;
     private bool _isStalled;
+    private bool _isStopped;
     private bool _hasBeenCurrent;
 
     /// <summary>Stores keep all changes and nothing fails, so after the first rows no put may be missing.</summary>
@@ -45,6 +46,11 @@ internal sealed class SimWatcher(
 
     public void Begin() => events.After(random.Next(1, 4_000) * 1_000_000L, "watcher", () =>
     {
+        if (_isStopped)
+        {
+            return;
+        }
+
         _isStalled = !IsSettling && random.Chance(0.3);
         if (!IsSettling && random.Chance(0.4))
         {
@@ -61,6 +67,13 @@ internal sealed class SimWatcher(
 
         Begin();
     });
+
+    public void Stop()
+    {
+        _isStopped = true;
+        _watch?.Cancel();
+        _watch = null;
+    }
 
     private static string Name(ByteString key) => Convert.ToHexString(key.Span);
 
