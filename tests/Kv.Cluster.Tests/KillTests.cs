@@ -9,13 +9,16 @@ public sealed class KillTests(ITestOutputHelper output)
     /// <summary>Number of kills; <c>eng/soak.sh kills</c> asks for more.</summary>
     private static int Kills => TestVariables.Number("KV_TEST_KILLS", 15);
 
-    [Fact]
+    /// <summary>With more than four processors, no thread runs the turn of another loop.</summary>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(8)]
     [Long]
-    public async Task RandomStores_KilledUnderLoad_NothingAcknowledgedIsLostAndNothingStaleIsRead()
+    public async Task RandomStores_KilledUnderLoad_NothingAcknowledgedIsLostAndNothingStaleIsRead(int processors)
     {
         ulong seed = TestVariables.Seed();
         output.WriteLine($"{Kills} kills (KV_TEST_KILLS)");
-        await using TestCluster cluster = await TestCluster.StartAsync();
+        await using TestCluster cluster = await TestCluster.StartWithProcessorsAsync(processors, regions: 4);
         var faults = new FaultDriver(cluster, new DeterministicRandom(seed));
         await using KvClient client = await cluster.ConnectAsync();
         var load = new VersionedLoad(client, keyCount: 24);

@@ -25,9 +25,23 @@ internal sealed class TestCluster : IAsyncDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Starts and founds a cluster whose user regions are cut evenly by the first byte of keys.</summary>
-    public static async Task<TestCluster> StartAsync(int stores = 3, int regions = 4, params string[] arguments)
+    public static Task<TestCluster> StartAsync(int stores = 3, int regions = 4, params string[] arguments) =>
+        StartAsync(Prepare(stores, arguments), regions);
+
+    /// <summary>Three stores with the thread model of a machine with so many processors.</summary>
+    public static Task<TestCluster> StartWithProcessorsAsync(int processors, int regions, params string[] arguments)
     {
-        TestCluster cluster = Prepare(stores, arguments);
+        TestCluster cluster = Prepare(stores: 3, arguments);
+        foreach (LocalStoreProcess store in cluster.Stores)
+        {
+            store.Variables["DOTNET_PROCESSOR_COUNT"] = $"{processors}";
+        }
+
+        return StartAsync(cluster, regions);
+    }
+
+    private static async Task<TestCluster> StartAsync(TestCluster cluster, int regions)
+    {
         try
         {
             await cluster.FoundAsync(regions);

@@ -10,14 +10,15 @@ public sealed class WritePathTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("transport.clients=grpc", false, true)]
-    [InlineData("transport.peers=grpc", true, false)]
-    [InlineData("store.applyLoops=4", true, true)]
+    [InlineData("transport.clients=grpc", false, true, 2)]
+    [InlineData("transport.peers=grpc", true, false, 2)]
+    [InlineData("store.applyLoops=4", true, true, 2)]
+    [InlineData("store.applyLoops=4", true, true, 8)]
     public async Task Writes_TakeTheChosenTransport_AndSurviveAKill(
-        string setting, bool areClientsFramed, bool arePeersFramed)
+        string setting, bool areClientsFramed, bool arePeersFramed, int processors)
     {
-        await using TestCluster cluster =
-            await TestCluster.StartAsync(3, 16, JudgedCluster.Arguments("--set", setting));
+        await using TestCluster cluster = await TestCluster.StartWithProcessorsAsync(
+            processors, regions: 16, JudgedCluster.Arguments("--set", setting));
         await using KvClient client = await cluster.ConnectAsync();
         var keys = new JudgedKeys(count: 2_000, valueBytes: 500);
         await keys.FillAsync(client);
