@@ -52,6 +52,81 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             self.may_go_on.set()
         self.assertEqual(0, self.written())
 
+    def test_work_that_has_the_transaction_indirectly_writes_nothing(self):
+        test = self
+
+        class Repository:
+            def __init__(self, tx):
+                self.tx = tx
+
+            def move(self):
+                test.may_go_on.wait()
+                with suppress(kvstore.InvalidRequestError):
+                    test.move(self.tx)
+
+        def later(tx):
+            timer = threading.Timer(PATIENCE, tx.put, [self.prefix + "to", ""])
+            self.addCleanup(timer.cancel)
+            timer.start()
+
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(int).result()
+            shapes = {
+                "map": lambda tx: map(lambda key: tx.put(key, ""), [self.prefix + "to"]),  # noqa: C417
+                "generator": lambda tx: (one.move() for one in [Repository(tx)]),
+                "idle pool": lambda tx: bool(pool.submit(Repository(tx).move)),
+                "busy pool": lambda tx: bool(pool.submit(self.move, tx)),
+                "thread": lambda tx: threading.Thread(target=Repository(tx).move).start(),
+                "timer": later,
+            }
+            for name, shape in shapes.items():
+                with self.subTest(name), self.assertRaises((kvstore.InvalidRequestError, TypeError)):
+                    self.kv.transact(lambda tx, shape=shape: tx.put(self.prefix + "first", "") or shape(tx))
+            self.may_go_on.set()
+        self.assertEqual(0, self.written())
+
+    async def test_a_wrapped_task_or_a_callback_writes_nothing(self):
+        loop = asyncio.get_running_loop()
+        shapes = {
+            "wait_for": lambda tx: loop.create_task(asyncio.wait_for(self.move_async(tx), PATIENCE)),
+            "to_thread": lambda tx: loop.create_task(asyncio.to_thread(self.move, tx)),
+            "call_later": lambda tx: loop.call_later(PATIENCE, tx.put, self.prefix + "to", ""),
+        }
+        left = []
+        for name, shape in shapes.items():
+            with self.subTest(name), self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+                await self.aio.transact(
+                    lambda tx, shape=shape: tx.put(self.prefix + "first", "") or left.append(shape(tx))
+                )
+        left.pop().cancel()
+        await asyncio.gather(*left, return_exceptions=True)
+        self.assertEqual(0, self.written())
+
+    async def test_a_worker_that_keeps_its_transaction_commits(self):
+        test = self
+
+        class Worker:
+            def step(self, tx):
+                self.tx = tx
+                tx.put(f"{test.prefix}{uuid.uuid4()}", "")
+                return map(str, [1])
+
+            def run(self):
+                return list(test.kv.transact(self.step))
+
+            async def run_async(self):
+                return list(await test.aio.transact(self.step))
+
+        worker = Worker()
+        self.assertEqual(["1"], await asyncio.to_thread(worker.run))
+        self.assertEqual([["1"]], await asyncio.gather(asyncio.wait_for(worker.run_async(), PATIENCE)))
+        self.assertEqual(2, self.written())
+
+    def test_a_token_in_another_encoding_is_named(self):
+        for encoding in ("utf-16", "utf-16-be", "utf-32"):
+            with self.subTest(encoding), self.assertRaisesRegex(kvstore.InvalidRequestError, "UTF-16 or UTF-32"):
+                kvstore.Client(SEEDS, token="secret".encode(encoding).decode).get("key")
+
     def test_work_that_was_waited_for_commits(self):
         self.may_go_on.set()
         kept = []

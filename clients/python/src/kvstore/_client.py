@@ -109,7 +109,8 @@ class Client:
             transaction = Transaction(self._connection)
             references = sys.getrefcount(transaction)
             try:
-                result = function(transaction)
+                with transaction._run:
+                    result = function(transaction)
             except Exception as error:
                 if run_blocking(transaction._abort(error)):
                     raise

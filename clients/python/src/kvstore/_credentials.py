@@ -68,12 +68,18 @@ class TokenSource:
         return self.headers() != denied or bool(self.problem)
 
     def _read(self) -> Headers:
-        token = self._token() if callable(self._token) else self._token
+        try:
+            token = self._token() if callable(self._token) else self._token
+        except UnicodeDecodeError as error:
+            found = "UTF-16 or UTF-32" if 0 in error.object else "another encoding, such as Latin-1"
+            raise InvalidRequestError(f"the token is not {error.encoding}, but {found}: save it as UTF-8") from None
         if token is None:
             return []
         if not isinstance(token, str):
             raise TypeError(f"a token is a str, or a plain function that returns one, not {type(token).__name__}")
         token = token.lstrip("\ufeff").strip()
+        if "\0" in token:
+            raise InvalidRequestError("the token has zero bytes, as UTF-16 or UTF-32 has: save it as UTF-8")
         # gRPC would quote an invalid header in its error.
         if not re.fullmatch(r"[!-~]{1,256}", token):
             raise InvalidRequestError("a token is one word of 1 to 256 ASCII characters")

@@ -1,14 +1,69 @@
 """Finds work that a transaction's function has started and not finished."""
 
 import asyncio
+import contextvars
+import gc
 import inspect
 import sys
 import threading
 from collections.abc import Iterable, Iterator
-from concurrent.futures import Future
-from types import FrameType
+from concurrent.futures import Executor, Future
+from types import FrameType, FunctionType, ModuleType
 
 _NESTING_MAX = 4
+_REFERENCES_MAX = 8
+_OBJECTS_MAX = 2_000
+
+# These refer to much that their holder does not use.
+_HUBS = (type, ModuleType, FrameType, threading.Thread, asyncio.Future, asyncio.AbstractEventLoop, Executor)
+
+# Tasks and callbacks inherit it, which tells whose they are.
+_current_run = contextvars.ContextVar[object]("kvstore.transaction")
+
+
+class FunctionRun:
+    """One call of a transaction's function. Create it before the call, and enter it for the call."""
+
+    def __init__(self) -> None:
+        self._earlier_threads = threading.enumerate()
+
+    def __enter__(self) -> None:
+        self._token = _current_run.set(self)
+
+    def __exit__(self, *_: object) -> None:
+        _current_run.reset(self._token)
+
+    def running_work(self, transaction: object) -> str | None:
+        """Names a thread or task that can still use the transaction."""
+        for thread, innermost in sys._current_frames().items():
+            if thread != threading.get_ident() and any(_takes(frame, transaction) for frame in _callers_of(innermost)):
+                return "a thread"
+        if any(_leads_to(call, transaction) for call in [*self._calls_of_new_threads(), *_calls_of_pools()]):
+            return "a thread"
+        for task in _other_tasks():
+            if is_running(task) and any(_takes(frame, transaction) for frame in _awaited_by(task)):
+                return "a task"
+        if any(_leads_to(call, transaction) for call in self._calls_of_event_loop()):
+            return "a task"
+        return None
+
+    def _calls_of_new_threads(self) -> Iterator[object]:
+        for thread in set(threading.enumerate()).difference(self._earlier_threads):
+            if not (isinstance(thread, threading.Timer) and thread.finished.is_set()):
+                yield vars(thread)
+
+    def _calls_of_event_loop(self) -> Iterator[object]:
+        if current_task() is None:
+            return
+        yield from (task.get_coro() for task in _other_tasks() if is_running(task) and self._has_made(task))
+
+        # Other loops than asyncio's own do not show their callbacks.
+        loop = asyncio.get_running_loop()
+        yield from filter(self._has_made, [*getattr(loop, "_ready", ()), *getattr(loop, "_scheduled", ())])
+
+    def _has_made(self, work: object) -> bool:
+        contexts = [part for part in gc.get_referents(work) if isinstance(part, contextvars.Context)]
+        return any(context.get(_current_run) is self for context in contexts)
 
 
 def returned_work(result: object, transaction: object, levels: int = _NESTING_MAX) -> Iterator[object]:
@@ -19,17 +74,6 @@ def returned_work(result: object, transaction: object, levels: int = _NESTING_MA
             yield from returned_work(part, transaction, levels - 1)
     elif _is_work(result, transaction):
         yield result
-
-
-def running_work(transaction: object) -> str | None:
-    """Names another thread or task that has the transaction as an argument or in its closure."""
-    for thread, innermost in sys._current_frames().items():
-        if thread != threading.get_ident() and any(_takes(frame, transaction) for frame in _callers_of(innermost)):
-            return "a thread"
-    for task in _other_tasks():
-        if is_running(task) and any(_takes(frame, transaction) for frame in _awaited_by(task)):
-            return "a task"
-    return None
 
 
 def current_task() -> "asyncio.Task[object] | None":
@@ -46,11 +90,61 @@ def is_running(task: "asyncio.Task[object]") -> bool:
 def _is_work(result: object, transaction: object) -> bool:
     if isinstance(result, Future):
         return not result.done() or result.cancelled() or result.exception() is not None
-    if inspect.isgenerator(result):
-        # A generator expression that does not refer to the transaction is an ordinary result.
-        variables = inspect.getgeneratorlocals(result).values()
-        return result.__name__ != "<genexpr>" or any(variable is transaction for variable in variables)
+    if inspect.isgenerator(result) and result.__name__ != "<genexpr>":
+        return True
+    if isinstance(result, Iterator):
+        # One that does not refer to the transaction is an ordinary result.
+        return _leads_to(result, transaction) or inspect.isawaitable(result)
     return inspect.isawaitable(result) or inspect.isasyncgen(result)
+
+
+def _calls_of_pools() -> Iterator[object]:
+    """Yields the unfinished calls of thread pools, except the one that runs the transaction."""
+    workers = {
+        thread: frame
+        for thread, innermost in sys._current_frames().items()
+        for frame in _callers_of(innermost)
+        if frame.f_code.co_name == "_worker" and frame.f_globals.get("__name__") == "concurrent.futures.thread"
+    }
+
+    # The queues come first, so that a call which a worker takes meanwhile is not missed.
+    items = [item for frame in workers.values() for item in _items_of(frame.f_locals.get("work_queue"))]
+    items += [frame.f_locals.get("work_item") for thread, frame in workers.items() if thread != threading.get_ident()]
+    for item in items:
+        future = getattr(item, "future", None)
+        if isinstance(future, Future) and not future.done():
+            yield item
+
+
+def _items_of(queue: object) -> Iterator[object]:
+    for part in gc.get_referents(queue):
+        yield from list(part) if isinstance(part, list) else [part]
+
+
+def _leads_to(call: object, transaction: object) -> bool:
+    """Follows arguments, closures and attributes, nearest first."""
+    seen = {id(call)}
+    level = [call]
+    for _ in range(_REFERENCES_MAX):
+        parts = [part for holder in level for part in _parts_of(holder)]
+        if any(part is transaction for part in parts):
+            return True
+        level = []
+        for part in parts:
+            if len(seen) < _OBJECTS_MAX and id(part) not in seen and gc.is_tracked(part) and not _is_hub(part):
+                seen.add(id(part))
+                level.append(part)
+    return False
+
+
+def _is_hub(part: object) -> bool:
+    return issubclass(type(part), _HUBS)
+
+
+def _parts_of(holder: object) -> list[object]:
+    if type(holder) is FunctionType:  # Its globals are left out.
+        return [holder.__closure__, holder.__defaults__, holder.__kwdefaults__]
+    return gc.get_referents(holder)
 
 
 def _other_tasks() -> "set[asyncio.Task[object]]":

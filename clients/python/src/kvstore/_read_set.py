@@ -12,6 +12,8 @@ BYTES_MAX = 4 * 1024 * 1024
 
 
 def check_scan_limits(range_count: int, row_count: int, byte_count: int) -> None:
+    if row_count == 1:  # Any value that the cluster allows can be scanned.
+        byte_count = 0
     limits = [(range_count, RANGES_MAX, "ranges"), (row_count, ROWS_MAX, "rows"), (byte_count, BYTES_MAX, "bytes")]
     for count, most, unit in limits:
         if count > most:

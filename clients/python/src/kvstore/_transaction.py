@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from ._connection import Connection
 from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
-from ._leftovers import current_task, is_running, returned_work, running_work
+from ._leftovers import FunctionRun, current_task, is_running, returned_work
 from ._lock import Lock
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
@@ -35,6 +35,7 @@ class BaseTransaction:
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._users = set[asyncio.Task[object]]()
         self._reads_to_await: list[Coroutine[object, None, object]] = []
+        self._run = FunctionRun()
         self._pid = os.getpid()
         self._has_ended = False
 
@@ -104,7 +105,7 @@ class BaseTransaction:
         """All of the function commits, or nothing."""
         returned = list(returned_work(result, self))
         unstarted = [read for read in self._reads_to_await if inspect.getcoroutinestate(read) == inspect.CORO_CREATED]
-        running = running_work(self) if is_shared else None
+        running = self._run.running_work(self) if is_shared else None
         if any(map(is_running, self._users)):
             running = "a task"
         if running:

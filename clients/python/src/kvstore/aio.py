@@ -196,8 +196,9 @@ class Client:
             transaction = Transaction(self._connection)
             references = sys.getrefcount(transaction)
             try:
-                returned = function(transaction)
-                result: T = await returned if inspect.isawaitable(returned) else returned
+                with transaction._run:
+                    returned = function(transaction)
+                    result: T = await returned if inspect.isawaitable(returned) else returned
             except Exception as error:
                 if await transaction._abort(error):
                     raise
