@@ -19,6 +19,11 @@ internal static partial class ArgumentChecks
             return null;
         }
 
+        if (FindEmptyOption(args.Take(args.Count - LockCommand.ProgramWords(parsed).Count)) is { } empty)
+        {
+            return empty;
+        }
+
         // What follows the program of 'lock' is that program's business.
         IReadOnlyList<Token> words = LockCommand.ProgramWords(parsed);
         var passedOn = new HashSet<Token>(words.Skip(1), ReferenceEqualityComparer.Instance);
@@ -45,6 +50,13 @@ internal static partial class ArgumentChecks
                 + $"another tool, such as restic. For a directory of that name, write ./{url}"
             : null;
     }
+
+    /// <summary>For <c>--prefix=$UNSET</c> the parser would take the next argument as the value.</summary>
+    public static string? FindEmptyOption(IEnumerable<string> args) =>
+        args.TakeWhile(static arg => arg != "--").FirstOrDefault(EmptyOptionShape().IsMatch) is { } option
+            ? $"'{option}' has no value, as after a variable that is not set; for an empty key, write "
+                + ByteText.TextPrefix
+            : null;
 
     /// <summary>The first argument that stands for a file or a directory, and is a URL.</summary>
     private static string? FindUrl(SymbolResult result)
@@ -75,6 +87,9 @@ internal static partial class ArgumentChecks
     // Restic puts the kind of repository first, as in s3:host/bucket.
     [GeneratedRegex(@"^([A-Za-z][A-Za-z0-9+.-]+://|(s3|gs|b2|azure|swift|sftp|rest|rclone):)")]
     private static partial Regex UrlShape();
+
+    [GeneratedRegex(@"^--[A-Za-z][\w-]*=$")]
+    private static partial Regex EmptyOptionShape();
 
     // Word processors and chats turn two hyphens into a dash.
     [GeneratedRegex(@"^(-[A-Za-z]|(--|[\u2013\u2014])[A-Za-z][\w-]*(=\S*)?)$")]

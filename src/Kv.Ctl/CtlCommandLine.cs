@@ -25,7 +25,19 @@ internal static class CtlCommandLine
     public static async Task<int> RunAsync(
         IReadOnlyList<string> args, CtlEnvironment environment, CancellationToken cancellationToken = default)
     {
-        ParseResult parsed = Build(environment).Parse(args, Parser);
+        ParseResult parsed;
+        try
+        {
+            parsed = Build(environment).Parse(args, Parser);
+        }
+        catch (InvalidOperationException cause)
+        {
+            // A validator has asked for an option whose value is missing or wrong.
+            string what = ArgumentChecks.FindEmptyOption(args) ?? cause.Message.TrimEnd('.');
+            await environment.Error.WriteLineAsync($"kvctl: {CtlFailures.OneLine(what)}; see 'kvctl --help'");
+            return ExitCode.Usage;
+        }
+
         string? fault = parsed.Action is HelpAction ? null : ArgumentChecks.FindFault(args, parsed);
         if (parsed.Action is ParseErrorAction || fault is not null)
         {

@@ -50,12 +50,7 @@ internal static class DeleteRangeCommand
         });
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            ScanRange wanted = range.Range(context.Parsed);
-            if (wanted is { Start.Length: 0, End: null } && !context.Parsed.GetValue(all))
-            {
-                throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
-            }
-
+            ScanRange wanted = ReadRange(range, context.Parsed, context.Parsed.GetValue(all));
             string? folder = context.Parsed.GetValue(save);
             if (folder is not null)
             {
@@ -78,6 +73,25 @@ internal static class DeleteRangeCommand
             return ExitCode.Success;
         });
         return command;
+    }
+
+    /// <summary>Rejects a range that an empty argument has widened.</summary>
+    private static ScanRange ReadRange(RangeOptions range, ParseResult parsed, bool isAllMeant)
+    {
+        ScanRange wanted = range.Range(parsed);
+        if (wanted is { Start.Length: 0, End: null } && !isAllMeant)
+        {
+            throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
+        }
+
+        if (range.FindBlankBound(parsed) is { } bound)
+        {
+            throw CtlException.Usage(
+                $"{bound} is empty, as after a variable that is not set; for an open range, leave it out or write "
+                    + $"{bound} {Text.ByteText.TextPrefix}");
+        }
+
+        return wanted;
     }
 
     private static async Task<Report> SaveAsync(

@@ -44,6 +44,10 @@ internal sealed class RangeOptions
         result.GetResult(_prefix) is { Implicit: false } || result.GetResult(_start) is { Implicit: false }
             || result.GetResult(_end) is { Implicit: false };
 
+    /// <summary>The name of a bound whose argument has no characters; null = there is none.</summary>
+    public string? FindBlankBound(ParseResult parsed) =>
+        new[] { _start, _end }.FirstOrDefault(bound => parsed.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
+
     public ScanRange Range(ParseResult parsed)
     {
         if (CommandArguments.KeyOrNull(parsed.CommandResult, _prefix) is { } prefix)

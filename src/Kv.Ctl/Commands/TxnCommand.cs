@@ -10,7 +10,8 @@ namespace Kv.Ctl.Commands;
 
 internal static class TxnCommand
 {
-    private const int FileBytesMax = 16 * 1024 * 1024;
+    /// <summary>The largest write fits, also in hexadecimal.</summary>
+    private const int FileBytesMax = 48 * 1024 * 1024;
 
     public static Command Build(CommandRunner runner)
     {

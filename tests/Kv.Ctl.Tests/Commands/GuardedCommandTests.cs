@@ -140,6 +140,12 @@ public sealed class GuardedCommandTests
         (await _ctl.RunAsync("delete-range", "--start", "c", "--end", "a", "--yes")).FailedWith(2, "swap");
         (await _ctl.RunAsync("delete-range", "--prefix", "", "--yes")).FailedWith(2, "every key", "--all");
         (await _ctl.RunAsync("delete-range", "--start", "", "--end", "", "--yes")).FailedWith(2, "every key", "--all");
+        (await _ctl.RunAsync("delete-range", "--start", "b", "--end", "", "--yes")).FailedWith(2, "--end is empty");
+        (await _ctl.RunAsync("delete-range", "--start", "", "--end", "c", "--yes")).FailedWith(2, "--start is empty");
+        (await _ctl.RunAsync("delete-range", "--yes", "--prefix=")).FailedWith(2, "'--prefix=' has no value");
+        (await _ctl.RunAsync("delete-range", "--yes", "--start=", "c")).FailedWith(2, "'--start=' has no value");
+        (await _ctl.RunAsync("delete-range", "--yes", "--start")).FailedWith(2, "--start");
+        (await _ctl.RunAsync("scan", "--start=", "--end=m")).FailedWith(2, "'--start=' has no value");
         Assert.Equal(4, _ctl.Data.Count);
 
         CtlResult some = await _ctl.RunAsync("delete-range", "--prefix", "b", "--yes");
