@@ -18,6 +18,10 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     private readonly IAsyncDisposable _transport;
     private readonly bool _cancelsAsCanceled;
     private readonly Lock _closingLock = new();
+
+#pragma warning disable CA2213 // It has no timer, and locks may ask for its token at any time.
+    private readonly CancellationTokenSource _closed = new();
+#pragma warning restore CA2213
     private volatile Task? _closing;
 
     /// <summary>Creates a client, which connects with its first operation.</summary>
@@ -193,6 +197,9 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     /// <summary>Closes the client without waiting for its streams to end. Operations in progress fail.</summary>
     public void Dispose() => _ = CloseOnceAsync();
 
+    /// <summary>Is canceled when the client is closed. Its callbacks run under a lock, so they must be short.</summary>
+    internal CancellationToken Closed => _closed.Token;
+
     /// <summary>Makes a client over another transport.</summary>
     internal static KvClient Create(
         KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
@@ -202,9 +209,18 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     {
         lock (_closingLock)
         {
-            return _closing ??= CloseAsync();
+            if (_closing is null)
+            {
+                _closing = CloseAsync();
+                TellClosed();
+            }
+
+            return _closing;
         }
     }
+
+    /// <summary>On this thread, so that the simulator can run it.</summary>
+    private void TellClosed() => _closed.Cancel();
 
     private async Task CloseAsync()
     {

@@ -92,7 +92,9 @@ public static partial class KvClientExtensions
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvRange range, CancellationToken cancellationToken = default) =>
-        client.DeleteRangeAsync(range.Start.NotNull(), range.End.NotNull(), cancellationToken);
+        range.IsUnset
+            ? throw new ArgumentException("the range is not set; to delete all keys, use KvRange.All", nameof(range))
+            : client.DeleteRangeAsync(range.Start.NotNull(), range.End.NotNull(), cancellationToken);
 
     /// <inheritdoc cref="IKvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]

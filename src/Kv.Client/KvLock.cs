@@ -175,6 +175,7 @@ public sealed class KvLock : IAsyncDisposable
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(until, _released.Token);
         using var work = new BackgroundWork(_client, "lock", Name);
+        using CancellationTokenRegistration? closing = KvClient.Inside(_client)?.Closed.Register(OnClientClosed);
         TimeSpan wait = _timeToLive / RenewalsPerTime;
         while (!_isGone)
         {
@@ -197,6 +198,13 @@ public sealed class KvLock : IAsyncDisposable
         }
 
         await LeaveQueueAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>No renewal can succeed any more, so the holder need not wait for the TTL to find that out.</summary>
+    private void OnClientClosed()
+    {
+        _renewalFailure = KvUnavailableException.Closed();
+        _lost.CancelAfter(TimeSpan.Zero);
     }
 
     /// <summary>Returns the time until the next renewal.</summary>

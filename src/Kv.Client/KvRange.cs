@@ -9,13 +9,19 @@ namespace Kv.Client;
 /// <exception cref="ArgumentNullException">Both bounds are null.</exception>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
+    // False only in the default value.
+    private readonly bool _wasCreated = true;
+
     /// <summary>Gets the first key, inclusive; empty = no lower bound.</summary>
     public KvBytes Start { get; init; } = Start.IsNull && End.IsNull
         ? throw new ArgumentNullException(nameof(Start), "both bounds are null; for all keys, use KvRange.All")
         : Start;
 
     /// <summary>Gets the range of all keys.</summary>
-    public static KvRange All => default;
+    public static KvRange All => new(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty);
+
+    /// <summary>True for the default value, as of a variable that was never set. It covers all keys.</summary>
+    internal bool IsUnset => !_wasCreated && Start.IsEmpty && End.IsEmpty;
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
     /// <param name="prefix">The key prefix.</param>
@@ -34,6 +40,12 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     /// <returns>True if the range contains the key.</returns>
     public bool Contains(KvBytes key) => key.Span.SequenceCompareTo(Start.Span) >= 0
         && (End.IsEmpty || key.Span.SequenceCompareTo(End.Span) < 0);
+
+    /// <inheritdoc/>
+    public bool Equals(KvRange other) => Start == other.Start && End == other.End;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Start, End);
 
     /// <summary>What both have in common; null = nothing.</summary>
     internal KvRange? And(KvRange other)

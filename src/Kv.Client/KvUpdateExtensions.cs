@@ -160,7 +160,7 @@ public static class KvUpdateExtensions
                 : receipt.Current;
         }
 
-        throw new KvException(
+        throw new KvTimeoutException(
             $"the update of key {KeyText.Of(own)} conflicted with other writes {RacesMax} times; nothing was written");
     }
 

@@ -21,13 +21,16 @@ public sealed class RaisedLimitTests
         cluster.Start(0);
         await client.PutAsync("a", Largest);
         await client.TransactAsync(async tx => tx.Put("b", await tx.GetAsync("a")));
+        Assert.Single(await client.TransactAsync(async tx => await tx.ScanAsync(KvRange.Key("a"))));
+        await Assert.ThrowsAsync<KvInvalidRequestException>(
+            async () => await client.CompareAndPutAsync("a", KvExpectation.Value(Largest), Largest));
         await using var lazy = new KvClient(cluster.Seeds[0]);
         await lazy.BatchAsync(new WriteBatch().Require("c", KvExpectation.Absent).Put("c", Largest));
         const string Python = """
             import os, kvstore
             kv = kvstore.Client(os.environ["KVCTL_SEEDS"], timeout=120)
             assert kv.compare_and_put("d", kv.get("a"), expected=None)
-            kv.transact(lambda tx: tx.put("e", tx.get("d")))
+            kv.transact(lambda tx: tx.put("e", tx.scan("d")[0].value))
             print([len(row.value) for row in kv.scan()])
             """;
 
@@ -45,6 +48,8 @@ public sealed class RaisedLimitTests
         File.WriteAllBytes(folder["value"], Largest);
         await client.PutAsync("before", "small");
         await RunAsync("put", "large", "--file", folder["value"]);
+        File.WriteAllText(folder["steps"], $"put large 0x{Convert.ToHexString(Largest)}");
+        await RunAsync("txn", folder["steps"]);
         await RunAsync("export", folder["rows.jsonl"]);
         await RunAsync("backup", folder["backup"]);
 

@@ -175,7 +175,7 @@ public sealed class EveryCallTests
         {
             ("start", "DeleteRangeAsync") => [null, null, "1"],
             ("end", "DeleteRangeAsync") => ["1", null, null],
-            ("range", "DeleteRangeAsync") => [null, null, null],
+            ("range", "DeleteRangeAsync") => null,
             ("key", _) when !IsLocal(method) => null,
             ("prefix", "WithPrefix") or ("expected" or "timeToLive" or "count" or "bytesMax", _) => null,
             ("value", "PutJson" or "PutJsonAsync") => ["1", "0", "1"],

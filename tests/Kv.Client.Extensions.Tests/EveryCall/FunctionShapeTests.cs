@@ -44,6 +44,13 @@ public sealed class FunctionShapeTests : IDisposable
         ["lazy tasks"] = (kv, bank) => kv.TransactAsync(tx => Enumerable.Range(0, 1).Select(_ => bank.MoveAsync(tx))),
         ["iterator"] = (kv, _) => kv.TransactAsync(tx => Bank.Moves(tx)),
         ["async iterator"] = (kv, _) => kv.TransactAsync(tx => Bank.MovesAsync(tx)),
+        ["query"] = (kv, _) => kv.TransactAsync(tx => Enumerable.Range(0, 1).Select(one =>
+        {
+            tx.Put("late", "");
+            return one;
+        }).Distinct()),
+        ["anonymous object"] = (kv, bank) => kv.TransactAsync(tx => new { Done = bank.MoveAsync(tx) }),
+        ["record"] = (kv, bank) => kv.TransactAsync(tx => new Started(bank.MoveAsync(tx).AsTask(), Next: null)),
         ["null task"] = (kv, _) => kv.TransactAsync(tx => (Task)null!),
     };
 
@@ -97,6 +104,39 @@ public sealed class FunctionShapeTests : IDisposable
         Assert.Equal(["a"], lazy);
         Assert.Equal("1"u8.ToArray(), await finished[0]);
         Assert.Equal(7, await Kv.TransactAsync(tx => 7));
+    }
+
+    [Fact]
+    public async Task Query_ThatSharesItsClosureWithTheTransaction_IsReturned()
+    {
+        IEnumerable<string> names = await Kv.TransactAsync(tx =>
+        {
+            string prefix = Guid.Empty.ToString()[..1];
+            List<string> keys = ["a"];
+            keys.ForEach(key => tx.Put(prefix + key, ""));
+            return keys.Select(key => prefix + key);
+        });
+
+        Assert.Equal(["0a"], names);
+        Assert.Equal(["0a"], await KeysAsync());
+    }
+
+    [Fact]
+    public async Task Leader_WhoseClientIsClosed_IsCancelledLongBeforeItsTtl()
+    {
+        var options = new KvLockOptions { TimeToLive = TimeSpan.FromHours(1) };
+        var leads = new TaskCompletionSource<KvLock>();
+        Task leading = Kv.LeadAsync("leader", options, (held, lost) =>
+        {
+            leads.SetResult(held);
+            return Task.Delay(Timeout.Infinite, lost);
+        });
+        KvLock leadership = await leads.Task;
+
+        _fake.Dispose();
+
+        await Assert.ThrowsAsync<KvUnavailableException>(() => leading);
+        Assert.Contains("the client was closed", leadership.LostReason);
     }
 
     [Fact]
@@ -247,4 +287,6 @@ public sealed class FunctionShapeTests : IDisposable
             }
         }
     }
+
+    private sealed record Started(Task Done, Started? Next);
 }

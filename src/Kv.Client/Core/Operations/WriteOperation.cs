@@ -165,7 +165,8 @@ public sealed class WriteOperation : RegionOperation
                 $"batch: {_mutations.Length} mutations, the limit is {limits.BatchCountMax} (limits.batchCountMax)");
         }
 
-        return _isBatch && bytes > limits.BatchBytesMax
+        // A store would end the stream of a message over its limit, and the outcome would be undetermined.
+        return (_isBatch || bytes > limits.MessageBytesMax - 1_024) && bytes > limits.BatchBytesMax
             ? new KvInvalidRequestException(
                 "batch",
                 $"batch: {bytes} key and value bytes, the limit is {limits.BatchBytesMax} (limits.batchBytesMax)")

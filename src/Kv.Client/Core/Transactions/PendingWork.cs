@@ -12,7 +12,7 @@ namespace Kv.Client.Core;
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "Missing metadata only skips a check.")]
 internal static class PendingWork
 {
-    private const int NestingMax = 4;
+    private const int NestingMax = 8;
 
     private const BindingFlags AllFields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
@@ -28,6 +28,12 @@ internal static class PendingWork
 
         /// <summary>An iterator method that has a transaction as a parameter.</summary>
         Iterator,
+
+        /// <summary>A record or an anonymous object with an awaitable member.</summary>
+        Record,
+
+        /// <summary>A sequence that runs delegates when it is enumerated, as those of LINQ do.</summary>
+        Query,
     }
 
     public static bool IsAwaitable(Type type) => ShapeOf(type) == Shape.Awaitable;
@@ -54,6 +60,10 @@ internal static class PendingWork
             Shape.Awaitable => !HasSucceeded(value),
             Shape.Container => PartsOf(value)?.Any(part => IsIn(part, levelsLeft - 1)) ?? value is IEnumerator,
             Shape.Iterator => true,
+            Shape.Record => ValuesOf(value).Any(part => IsIn(part, levelsLeft - 1)),
+            Shape.Query => ValuesOf(value).Any(part => part is Delegate step
+                ? DelegateCode.UsesTransaction(step)
+                : IsIn(part, levelsLeft - 1)),
             _ => false,
         };
     }
@@ -75,9 +85,7 @@ internal static class PendingWork
 
     private static Shape Classify(Type type)
     {
-        bool isValueTask = type == typeof(ValueTask)
-            || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>));
-        if (isValueTask || type.IsAssignableTo(typeof(Task)) || HasGetAwaiter(type))
+        if (IsAwaitableType(type))
         {
             return Shape.Awaitable;
         }
@@ -87,14 +95,41 @@ internal static class PendingWork
             return Shape.Iterator;
         }
 
-        bool hasParts = type.IsAssignableTo(typeof(IEnumerable)) || type.IsAssignableTo(typeof(ITuple));
-        Type[] parts = type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments;
-        return hasParts && parts.Any(static part => ShapeOf(part) is Shape.Awaitable or Shape.Container)
-            ? Shape.Container
+        if (NamesAwaitable(type))
+        {
+            return Shape.Container;
+        }
+
+        if (type.Assembly == typeof(Enumerable).Assembly && type.IsAssignableTo(typeof(IEnumerator)))
+        {
+            return Shape.Query;
+        }
+
+        bool isRecord = type.Name.Contains("AnonymousType", StringComparison.Ordinal)
+            || type.GetMethods(AllFields).Any(static method => method.Name == "PrintMembers");
+        return isRecord && FieldsOf(type).Any(static field => NamesAwaitable(field.FieldType))
+            ? Shape.Record
             : Shape.Plain;
     }
 
-    private static bool HasGetAwaiter(Type type) => type.GetMethod("GetAwaiter", Type.EmptyTypes) is not null;
+    private static bool NamesAwaitable(Type type)
+    {
+        bool hasParts = type.IsAssignableTo(typeof(IEnumerable)) || type.IsAssignableTo(typeof(ITuple));
+        Type[] parts = type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments;
+        return IsAwaitableType(type) || (hasParts && parts.Any(NamesAwaitable));
+    }
+
+    private static bool IsAwaitableType(Type type) =>
+        type == typeof(ValueTask)
+        || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>))
+        || type.IsAssignableTo(typeof(Task))
+        || type.GetMethod("GetAwaiter", Type.EmptyTypes) is not null;
+
+    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
+        type is null ? [] : type.GetFields(AllFields | BindingFlags.DeclaredOnly).Concat(FieldsOf(type.BaseType));
+
+    private static IEnumerable<object?> ValuesOf(object value) =>
+        FieldsOf(value.GetType()).Select(field => field.GetValue(value));
 
     private static bool IsIteratorOfTransaction(Type type) =>
         type.IsDefined(typeof(CompilerGeneratedAttribute))
