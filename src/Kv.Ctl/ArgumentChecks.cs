@@ -54,8 +54,7 @@ internal static partial class ArgumentChecks
     /// <summary>For <c>--prefix=$UNSET</c> the parser would take the next argument as the value.</summary>
     public static string? FindEmptyOption(IEnumerable<string> args) =>
         args.TakeWhile(static arg => arg != "--").FirstOrDefault(EmptyOptionShape().IsMatch) is { } option
-            ? $"'{option}' has no value, as after a variable that is not set; for an empty key, write "
-                + ByteText.TextPrefix
+            ? $"'{option}' has no value, as after a variable that is not set; give it one, or leave it out"
             : null;
 
     /// <summary>The first argument that stands for a file or a directory, and is a URL.</summary>
