@@ -5,6 +5,7 @@ import socket
 import threading
 import unittest
 import uuid
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from unittest import mock
@@ -73,6 +74,7 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             pool.submit(int).result()
             shapes = {
                 "map": lambda tx: map(lambda key: tx.put(key, ""), [self.prefix + "to"]),  # noqa: C417
+                "deque": lambda tx: deque([self.move_async(tx)]),
                 "generator": lambda tx: (one.move() for one in [Repository(tx)]),
                 "idle pool": lambda tx: bool(pool.submit(Repository(tx).move)),
                 "busy pool": lambda tx: bool(pool.submit(self.move, tx)),
@@ -120,7 +122,10 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         worker = Worker()
         self.assertEqual(["1"], await asyncio.to_thread(worker.run))
         self.assertEqual([["1"]], await asyncio.gather(asyncio.wait_for(worker.run_async(), PATIENCE)))
-        self.assertEqual(2, self.written())
+        with ThreadPoolExecutor(1) as pool:
+            calls = [pool.submit(worker.run) for _ in range(5)]
+        self.assertEqual([["1"]] * 5, [call.result() for call in calls])
+        self.assertEqual(7, self.written())
 
     def test_a_token_in_another_encoding_is_named(self):
         for encoding in ("utf-16", "utf-16-be", "utf-32"):

@@ -106,7 +106,7 @@ class Client:
         self._connection.check_open()
         conflicts = Conflicts(self._connection)
         while True:
-            transaction = Transaction(self._connection)
+            transaction = Transaction(self._connection, function)
             references = sys.getrefcount(transaction)
             try:
                 with transaction._run:

@@ -6,9 +6,11 @@ import gc
 import inspect
 import sys
 import threading
+from collections import deque
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Executor, Future
-from types import FrameType, FunctionType, ModuleType
+from functools import partial
+from types import FrameType, FunctionType, MethodType, ModuleType
 
 _NESTING_MAX = 4
 _REFERENCES_MAX = 8
@@ -24,7 +26,8 @@ _current_run = contextvars.ContextVar[object]("kvstore.transaction")
 class FunctionRun:
     """One call of a transaction's function. Create it before the call, and enter it for the call."""
 
-    def __init__(self) -> None:
+    def __init__(self, function: object) -> None:
+        self._function = function
         self._earlier_threads = threading.enumerate()
 
     def __enter__(self) -> None:
@@ -38,7 +41,12 @@ class FunctionRun:
         for thread, innermost in sys._current_frames().items():
             if thread != threading.get_ident() and any(_takes(frame, transaction) for frame in _callers_of(innermost)):
                 return "a thread"
-        if any(_leads_to(call, transaction) for call in [*self._calls_of_new_threads(), *_calls_of_pools()]):
+        if any(_leads_to(call, transaction) for call in self._calls_of_new_threads()):
+            return "a thread"
+
+        # A pool's call may be older than this run, and belong to an object on which the function keeps its transaction.
+        owners = _owners_of(self._function)
+        if any(_leads_to(call, transaction, avoiding=owners) for call in _calls_of_pools()):
             return "a thread"
         for task in _other_tasks():
             if is_running(task) and any(_takes(frame, transaction) for frame in _awaited_by(task)):
@@ -68,7 +76,7 @@ class FunctionRun:
 
 def returned_work(result: object, transaction: object, levels: int = _NESTING_MAX) -> Iterator[object]:
     """Yields the parts of the result that stand for work which has not succeeded yet."""
-    if isinstance(result, dict | list | tuple | set) and levels > 0:
+    if isinstance(result, dict | list | tuple | set | frozenset | deque) and levels > 0:
         parts: Iterable[object] = result.values() if isinstance(result, dict) else result
         for part in parts:
             yield from returned_work(part, transaction, levels - 1)
@@ -121,9 +129,21 @@ def _items_of(queue: object) -> Iterator[object]:
         yield from list(part) if isinstance(part, list) else [part]
 
 
-def _leads_to(call: object, transaction: object) -> bool:
+def _owners_of(function: object) -> list[object]:
+    """The objects that the function has had since before its call: its `self`, its closure and its globals."""
+    if isinstance(function, partial):
+        return [*function.args, *function.keywords.values(), *_owners_of(function.func)]
+    if isinstance(function, MethodType):
+        return [function.__self__, *_owners_of(function.__func__)]
+    if not isinstance(function, FunctionType):
+        return [function]
+    names = function.__code__.co_names
+    return [*gc.get_referents(*function.__closure__ or ()), *(function.__globals__.get(name) for name in names)]
+
+
+def _leads_to(call: object, transaction: object, avoiding: Iterable[object] = ()) -> bool:
     """Follows arguments, closures and attributes, nearest first."""
-    seen = {id(call)}
+    seen = {id(call), *map(id, avoiding)}
     level = [call]
     for _ in range(_REFERENCES_MAX):
         parts = [part for holder in level for part in _parts_of(holder)]

@@ -27,7 +27,7 @@ _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the ri
 class BaseTransaction:
     """The reads and writes of one run of a transaction's function."""
 
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: Connection, function: object) -> None:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._read_set = ReadSet()
@@ -35,7 +35,7 @@ class BaseTransaction:
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._users = set[asyncio.Task[object]]()
         self._reads_to_await: list[Coroutine[object, None, object]] = []
-        self._run = FunctionRun()
+        self._run = FunctionRun(function)
         self._pid = os.getpid()
         self._has_ended = False
 
