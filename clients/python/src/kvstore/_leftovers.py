@@ -17,7 +17,16 @@ _REFERENCES_MAX = 8
 _OBJECTS_MAX = 2_000
 
 # These refer to much that their holder does not use.
-_HUBS = (type, ModuleType, FrameType, threading.Thread, asyncio.Future, asyncio.AbstractEventLoop, Executor)
+_HUBS = (
+    type,
+    ModuleType,
+    FrameType,
+    threading.Thread,
+    asyncio.Future,
+    asyncio.AbstractEventLoop,
+    Executor,
+    contextvars.Context,
+)
 
 # Tasks and callbacks inherit it, which tells whose they are.
 _current_run = contextvars.ContextVar[object]("kvstore.transaction")
