@@ -66,7 +66,14 @@ internal sealed class AccessService(AdminService admin, bool asksForCertificates
     {
         StoreInfo[] others = [.. store.OtherStores().Where(other => !store.IsLost(new StoreId(other.Id)))];
         StoreInfo self = admin.Serving().Identity.Self;
-        return others.Where(other => !self.HasAddressOf(other) && !others.Any(newer => newer.Replaces(other)))
+        return others.Where(other => !self.HasAddressOf(other) && !others.Any(rival => RunsInsteadOf(rival, other)))
             .Select(static other => other.Id);
+
+        // Of the stores at one address, the one that runs confirms new policies. It may be the older one.
+        bool RunsInsteadOf(StoreInfo rival, StoreInfo other)
+        {
+            int order = store.Policy.NewsOf(rival.Id).Confirmed.CompareTo(store.Policy.NewsOf(other.Id).Confirmed);
+            return order == 0 ? rival.Replaces(other) : order > 0 && rival.HasAddressOf(other);
+        }
     }
 }
