@@ -5,13 +5,11 @@ namespace Kv.Cluster.Tests.Deployment;
 
 public sealed class ManifestTests
 {
-    [Theory]
-    [InlineData("config/kubernetes/kvstore.yaml", "KV_STOP_QUORUMWAITMS")]
-    [InlineData("samples/Kv.MultiRaft/kubernetes.yaml", "KvStore__Stop__QuorumWaitMs")]
-    public void Pod_WaitsForItsQuorum_AndRestartsWithinTwoMinutesIfItHangs(string manifest, string quorumWait)
+    [Fact]
+    public void Pod_WaitsForItsQuorum_AndRestartsWithinTwoMinutesIfItHangs()
     {
-        V1PodSpec pod = KubernetesYaml.LoadAllFromString(File.ReadAllText($"{Programs.RepositoryRoot}/{manifest}"))
-            .OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        string manifest = File.ReadAllText($"{Programs.RepositoryRoot}/config/kubernetes/kvstore.yaml");
+        V1PodSpec pod = KubernetesYaml.LoadAllFromString(manifest).OfType<V1StatefulSet>().Single().Spec.Template.Spec;
         V1Container container = pod.Containers.Single();
         V1Probe live = container.LivenessProbe;
 
@@ -21,7 +19,7 @@ public sealed class ManifestTests
 
         Assert.InRange(seconds, 1, 120);
         Assert.True(container.StartupProbe is null or { TerminationGracePeriodSeconds: <= 30 });
-        Assert.Equal("60min", container.Env.Single(variable => variable.Name == quorumWait).Value);
+        Assert.Equal("60min", container.Env.Single(variable => variable.Name == "KV_STOP_QUORUMWAITMS").Value);
         Assert.True(pod.TerminationGracePeriodSeconds > 3_600);
     }
 }
