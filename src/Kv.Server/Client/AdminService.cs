@@ -18,7 +18,7 @@ namespace Kv.Server.Client;
 
 internal sealed class AdminService(
     ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness,
-    StoreDiagnostics diagnostics, Func<string?> auditFailure)
+    StoreDiagnostics diagnostics, Func<string?> auditFailure, FirstReportWait firstReport)
     : Protocol.V1.Admin.AdminBase
 {
     public const string LeaderTrailer = "kv-leader-address";
@@ -103,8 +103,9 @@ internal sealed class AdminService(
     public override async Task<ClusterStatusResponse> ClusterStatus(ClusterStatusRequest request,
         ServerCallContext context)
     {
-        ClusterStatusResponse response = await AskAsync<ClusterStatusResponse>(
-            (placement, done) => placement.Ask(request, done), context);
+        ClusterStatusResponse response = await firstReport.ReadStatusAsync(
+            () => AskAsync<ClusterStatusResponse>((placement, done) => placement.Ask(request, done), context),
+            context.CancellationToken);
         response.PlacementStore = Serving().Identity.Self;
         response.AnsweredBy = options.ClientAddress;
         return response;

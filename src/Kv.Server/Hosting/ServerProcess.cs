@@ -238,7 +238,8 @@ internal sealed class ServerProcess : IDisposable
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
-            _options, _entry.Founding, () => _serving, _readiness, diagnostics, () => _access.AuditFailure);
+            _options, _entry.Founding, () => _serving, _readiness, diagnostics, () => _access.AuditFailure,
+            new FirstReportWait(TimeProvider.System));
         var access = new AccessService(admin, _tls is not null && _options.TlsOfClients != CallerCertificate.None);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");
