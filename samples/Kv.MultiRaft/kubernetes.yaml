@@ -31,6 +31,8 @@ spec:
     metadata:
       labels: { app: shop }
     spec:
+      # Above Stop:QuorumWaitMs.
+      terminationGracePeriodSeconds: 3660
       securityContext: { fsGroup: 1654 }
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -45,6 +47,8 @@ spec:
             - { name: KvStore__Self, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: KvStore__Members, value: "shop-0.shop.default.svc,shop-1.shop.default.svc,shop-2.shop.default.svc" }
             - { name: KvStore__Data, value: /var/lib/shop/kv }
+            # A rollout deletes the next pod even while another is not ready. Its store then serves until it can stop.
+            - { name: KvStore__Stop__QuorumWaitMs, value: 60min }
             - { name: KvStore__Tls__Ca, value: /etc/shop/tls/ca.crt }
             - { name: KvStore__Tls__Certificate, value: /etc/shop/tls/tls.crt }
             - { name: KvStore__Tls__Key, value: /etc/shop/tls/tls.key }
@@ -54,6 +58,8 @@ spec:
           livenessProbe:
             httpGet: { path: /live, port: 8080 }
             initialDelaySeconds: 60
+            # Otherwise a hung instance would get the pod's hour.
+            terminationGracePeriodSeconds: 30
           resources:
             # The store takes up to 512 MiB of it.
             limits: { memory: 1Gi }

@@ -34,8 +34,36 @@ public sealed class QuorumWaitTests
         Assert.Null(_stores[3].WhyNot);
     });
 
-    private Task StopAsync(ulong id) =>
-        new QuorumWait(int.MaxValue, _stores[id], SurveyAsync, TimeProvider.System, NullLogger.Instance).WaitAsync(id);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Store_ThatTheQuorumNeeds_StopsOnlyIfItsApplicationHasDied(bool hasDied) => Task.Run(() =>
+    {
+        foreach (Readiness store in _stores.Values)
+        {
+            store.Set(null);
+            store.SetBehind(null);
+        }
+
+        _stores[2].SetAboutToStop(true);
+
+        Task stop = StopAsync(3, hasDied);
+        while (_responses.TryDequeue(out Action? respond))
+        {
+            respond();
+        }
+
+        Assert.Equal(hasDied, stop.IsCompletedSuccessfully);
+    });
+
+    private Task StopAsync(ulong id, bool hasSupervisorDied = false)
+    {
+        var wait = new QuorumWait(int.MaxValue, _stores[id], SurveyAsync, TimeProvider.System, NullLogger.Instance)
+        {
+            HasSupervisorDied = () => hasSupervisorDied,
+        };
+        return wait.WaitAsync(id);
+    }
 
     /// <summary>Takes the state of now, and delivers it later.</summary>
     private Task<ClusterSurvey> SurveyAsync()

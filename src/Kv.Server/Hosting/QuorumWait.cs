@@ -18,6 +18,9 @@ internal sealed class QuorumWait(
     /// <summary>Called before each check, so that those who time the stop do not count the wait.</summary>
     public Action? OnProgress { get; init; }
 
+    /// <summary>Ends the wait, because the restarted application needs the data directory for its new store.</summary>
+    public Func<bool> HasSupervisorDied { get; init; } = static () => false;
+
     public async Task WaitAsync(ulong store)
     {
         long began = clock.GetTimestamp();
@@ -28,6 +31,12 @@ internal sealed class QuorumWait(
             if (clock.GetElapsedTime(began).TotalMilliseconds >= waitMsMax)
             {
                 log.LogWarning("stop.quorumWaitMs has passed, so the store stops although {Why}", why);
+                return;
+            }
+
+            if (HasSupervisorDied())
+            {
+                log.LogWarning("the application has died, so its store stops although {Why}", why);
                 return;
             }
 

@@ -186,6 +186,7 @@ internal sealed class ServerProcess : IDisposable
                 _options.QuorumWaitMs, _readiness, cluster.SurveyAsync, TimeProvider.System, _log)
             {
                 OnProgress = _options.OnStopDelayed,
+                HasSupervisorDied = _options.HasSupervisorDied,
             };
             code = await RunUntilEndAsync(quorum, stop);
             return code.Value;

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Kv.Server.Options;
 
 namespace Kv.Server.Hosting;
@@ -6,10 +7,11 @@ namespace Kv.Server.Hosting;
 /// The store's side of <c>--supervised</c>. On its output it writes <c>started</c> once its ports listen and its data
 /// is open. It responds to each line of input with <c>ready</c>, or with why it is not. The end of the input stops the
 /// store: unlike a signal, that also arrives when the supervisor is killed, and never earlier. While the stop waits for
-/// a quorum, the store writes <c>waiting</c> again and again.
+/// a quorum, the store writes <c>waiting</c> again and again. It waits only while the supervisor lives.
 /// </summary>
-internal sealed class Supervision(TextReader input, TextWriter output, Action stop)
+internal sealed partial class Supervision(TextReader input, TextWriter output, Action stop)
 {
+    private readonly int _supervisorId = GetParentProcessId();
     private volatile Readiness? _readiness;
     private int _hasStarted;
 
@@ -21,12 +23,16 @@ internal sealed class Supervision(TextReader input, TextWriter output, Action st
         {
             OnState = OnState,
             OnStopDelayed = options.OnStopDelayed + (() => output.WriteLine("waiting")),
+            HasSupervisorDied = () => GetParentProcessId() != _supervisorId,
             OnReadiness = readiness => _readiness = readiness,
 
             // No cluster can expect a store that has neither founders nor a fixed address.
             ListenFirstMs = options.Seeds.Count == 0 ? 0 : options.ListenFirstMs,
         };
     }
+
+    [LibraryImport("libc", EntryPoint = "getppid")]
+    private static partial int GetParentProcessId();
 
     private void OnState(string? whyNotServing)
     {

@@ -116,6 +116,8 @@ public sealed record ServerOptions
     /// <summary>Called again and again while a stop waits for a quorum: the stop is slow, but does not hang.</summary>
     internal Action? OnStopDelayed { get; init; }
 
+    internal Func<bool> HasSupervisorDied { get; init; } = static () => false;
+
     /// <summary>The log lines that the process has lost.</summary>
     internal Func<long> DroppedLogLines { get; init; } = static () => 0;
 

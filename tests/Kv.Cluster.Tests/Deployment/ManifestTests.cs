@@ -5,11 +5,13 @@ namespace Kv.Cluster.Tests.Deployment;
 
 public sealed class ManifestTests
 {
-    [Fact]
-    public void Pod_WaitsForItsQuorum_AndRestartsWithinTwoMinutesIfItHangs()
+    [Theory]
+    [InlineData("config/kubernetes/kvstore.yaml", "KV_STOP_QUORUMWAITMS")]
+    [InlineData("samples/Kv.MultiRaft/kubernetes.yaml", "KvStore__Stop__QuorumWaitMs")]
+    public void Pod_WaitsForItsQuorum_AndRestartsWithinTwoMinutesIfItHangs(string manifest, string quorumWait)
     {
-        string manifest = File.ReadAllText($"{Programs.RepositoryRoot}/config/kubernetes/kvstore.yaml");
-        V1PodSpec pod = KubernetesYaml.LoadAllFromString(manifest).OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        V1PodSpec pod = KubernetesYaml.LoadAllFromString(File.ReadAllText($"{Programs.RepositoryRoot}/{manifest}"))
+            .OfType<V1StatefulSet>().Single().Spec.Template.Spec;
         V1Container container = pod.Containers.Single();
         V1Probe live = container.LivenessProbe;
 
@@ -19,7 +21,7 @@ public sealed class ManifestTests
 
         Assert.InRange(seconds, 1, 120);
         Assert.True(container.StartupProbe is null or { TerminationGracePeriodSeconds: <= 30 });
-        Assert.Equal("60min", container.Env.Single(variable => variable.Name == "KV_STOP_QUORUMWAITMS").Value);
+        Assert.Equal("60min", container.Env.Single(variable => variable.Name == quorumWait).Value);
         Assert.True(pod.TerminationGracePeriodSeconds > 3_600);
     }
 }
