@@ -104,6 +104,51 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         await asyncio.gather(*left, return_exceptions=True)
         self.assertEqual(0, self.written())
 
+    async def test_a_callback_of_a_running_task_writes_nothing(self):
+        tasks = []
+
+        def start(tx):
+            tx.put(self.prefix + "from", "")
+            tasks.append(asyncio.create_task(asyncio.sleep(PATIENCE)))
+            tasks[0].add_done_callback(lambda task: task.cancelled() or tx.put(self.prefix + "to", ""))
+
+        with self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+            await self.aio.transact(start)
+        tasks[0].cancel()
+        self.assertEqual(0, self.written())
+
+    async def test_finished_tasks_can_be_returned(self):
+        async def read(tx):
+            tx.put(self.prefix + "key", "value")
+            tasks = [asyncio.create_task(tx.get(self.prefix + "key"))]
+            await asyncio.gather(*tasks)
+            return tasks
+
+        self.assertEqual([b"value"], [task.result() for task in await self.aio.transact(read)])
+        self.assertEqual(1, self.written())
+
+    def test_an_older_call_of_an_object_that_a_helper_reaches_commits(self):
+        class Service:
+            def beat(service):
+                self.may_go_on.wait()
+
+            def step(service, tx):
+                service.tx = tx
+                tx.put(self.prefix + "key", "")
+
+        service = Service()
+
+        def helper(tx):
+            service.step(tx)
+
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(service.beat)
+            try:
+                self.kv.transact(lambda tx: helper(tx))
+            finally:
+                self.may_go_on.set()
+        self.assertEqual(1, self.written())
+
     async def test_a_worker_that_keeps_its_transaction_commits(self):
         test = self
 

@@ -72,7 +72,10 @@ class FunctionRun:
     def _calls_of_event_loop(self) -> Iterator[object]:
         if current_task() is None:
             return
-        yield from (task.get_coro() for task in _other_tasks() if is_running(task) and self._has_made(task))
+        for task in _other_tasks():
+            if is_running(task) and self._has_made(task):
+                yield task.get_coro()
+                yield getattr(task, "_callbacks", None)
 
         # Other loops than asyncio's own do not show their callbacks.
         loop = asyncio.get_running_loop()
@@ -105,7 +108,7 @@ def is_running(task: "asyncio.Task[object]") -> bool:
 
 
 def _is_work(result: object, transaction: object) -> bool:
-    if isinstance(result, Future):
+    if isinstance(result, Future | asyncio.Future):
         return not result.done() or result.cancelled() or result.exception() is not None
     if inspect.isgenerator(result) and result.__name__ != "<genexpr>":
         return True
@@ -138,12 +141,19 @@ def _items_of(queue: object) -> Iterator[object]:
         yield from list(part) if isinstance(part, list) else [part]
 
 
-def _owners_of(function: object) -> list[object]:
-    """The objects that the function has had since before its call: its `self`, its closure and its globals."""
+def _owners_of(function: object, levels: int = _NESTING_MAX) -> list[object]:
+    """The objects that the function and its helpers have had since before its call."""
+    owners = _used_by(function)
+    helpers = [owner for owner in owners if levels > 1 and isinstance(owner, partial | MethodType | FunctionType)]
+    return owners + [owner for helper in helpers for owner in _owners_of(helper, levels - 1)]
+
+
+def _used_by(function: object) -> list[object]:
+    """The function's `self`, its closure and its globals."""
     if isinstance(function, partial):
-        return [*function.args, *function.keywords.values(), *_owners_of(function.func)]
+        return [*function.args, *function.keywords.values(), *_used_by(function.func)]
     if isinstance(function, MethodType):
-        return [function.__self__, *_owners_of(function.__func__)]
+        return [function.__self__, *_used_by(function.__func__)]
     if not isinstance(function, FunctionType):
         return [function]
     names = function.__code__.co_names
