@@ -42,7 +42,7 @@ internal static partial class AdminReports
             .Fact("placement on store", "placement_store_id", Cell.IdOrNone(answer.PlacementStore?.Id ?? 0))
             .Fact("placement term", "placement_term", Cell.Id(answer.PlacementTerm))
             .Fact("all stores reported", "complete", Cell.Of(answer.Complete))
-            .Fact("regions", "region_count", Cell.Of(answer.RegionCount))
+            .Fact("regions", "region_count", RegionCount(answer))
             .Fact("regions without leader", "regions_without_leader", Cell.Of(answer.RegionsWithoutLeader))
             .Fact("protocol in force", "protocol_version", Cell.IdOrNone(answer.ProtocolVersion))
             .Fact(
@@ -268,4 +268,11 @@ internal static partial class AdminReports
         PeerRole.LeavingVoter => "leaving voter",
         _ => "unknown",
     };
+
+    /// <summary>A new placement driver knows only the regions of the stores that have reported to it.</summary>
+    private static Cell RegionCount(ClusterStatusResponse answer)
+    {
+        var count = Cell.Of(answer.RegionCount);
+        return answer.Complete ? count : count with { Table = $"at least {count.Table}" };
+    }
 }

@@ -94,6 +94,16 @@ public sealed class AdminCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task ClusterStatus_BeforeAllStoresHaveReported_SaysThatItsCountIsALowerBound()
+    {
+        _ctl.Administration.Answer(AdminMethods.ClusterStatus, _ => new ClusterStatusResponse { RegionCount = 2 });
+
+        string table = (await _ctl.RunAsync("cluster", "status", "-o", "table")).Output;
+
+        Assert.Matches("regions +at least 2", table);
+    }
+
+    [Fact]
     public async Task StoreList_AsJson_IsAnArray()
     {
         _ctl.Administration.Answer(
