@@ -138,6 +138,8 @@ internal sealed record DamagedPlace(string Path, long At, byte[] Before, byte[] 
 {
     public string FileName => System.IO.Path.GetFileName(Path);
 
+    public bool IsOfTable => FileName.EndsWith(".sst", StringComparison.Ordinal);
+
     public bool IsOfEngineLog =>
         FileName.EndsWith(".log", StringComparison.Ordinal) && Path.Contains("/engine/", StringComparison.Ordinal);
 

@@ -74,11 +74,17 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         Task load = cluster.Keys.RunAsync(cluster.Client, writers: 4, TimeSpan.FromMilliseconds(20), stop.Token);
         int done = 0;
         int healed = 0;
+        var inTables = new Stack<DamagedPlace>();
         while (done < places)
         {
             IReadOnlyList<DamagedPlace> hit = await DamageAsync(
                 cluster, Math.Min(PlacesPerRound, places - done), random);
             done += hit.Count;
+            foreach (DamagedPlace place in hit.Where(static place => place.IsOfTable))
+            {
+                inTables.Push(place);
+            }
+
             healed += await HealedAsync(cluster, hit, $"{name}, {done}");
             Assert.True(
                 cluster.Keys.Problems.Count == 0,
@@ -90,6 +96,14 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         await cluster.Keys.VerifyAsync(cluster.Client, Token);
         output.WriteLine($"{name}: {cluster.Keys}");
         Assert.True(cluster.Keys.Problems.Count == 0, string.Join("; ", cluster.Keys.Problems.Take(5)));
+
+        // The store has scanned every live row as the leader, so damage that is left lies in deleted rows. It waits for
+        // a compaction, but the comparison seeks to other keys than the store, and could meet it.
+        foreach (DamagedPlace place in inTables)
+        {
+            place.Undo();
+        }
+
         await FolderContent.AssertEqualAsync(cluster.Stores, copies: 3);
         return (done, healed);
     }
