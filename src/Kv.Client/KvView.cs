@@ -34,7 +34,10 @@ public sealed class KvView : IAsyncDisposable
         Regions =
         [
             .. parts.Select(static part => new KvViewRegion(
-                part.Region.Id, new KvRange(part.Start, part.End), part.Revision, TimeOf(part.RegionTime))),
+                part.Region.Id, new KvRange(part.Start, part.End), part.Revision, TimeOf(part.RegionTime))
+            {
+                DataVersion = part.DataVersion,
+            }),
         ];
         _keeping = KeepAsync();
     }
@@ -124,6 +127,7 @@ public sealed class KvView : IAsyncDisposable
                 Revision = row.Revision,
                 Expires = row.Expiry > 0 ? TimeOf(row.Expiry) : null,
                 Lease = row.LeaseMs > 0 ? TimeSpan.FromMilliseconds(row.LeaseMs) : null,
+                LeaseEnd = row.LeaseEnd > 0 ? TimeOf(row.LeaseEnd) : null,
                 Sequence = row.Sequence > 0 ? row.Sequence : null,
             };
         }

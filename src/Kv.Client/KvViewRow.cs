@@ -20,4 +20,7 @@ public sealed record KvViewRow
 
     /// <summary>Gets the next number of the key's sequence; null if it has none.</summary>
     public long? Sequence { get; init; }
+
+    /// <summary>The region time until which the lease was last renewed; null = not known.</summary>
+    internal DateTimeOffset? LeaseEnd { get; init; }
 }

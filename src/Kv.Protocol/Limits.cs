@@ -16,6 +16,9 @@ public sealed record Limits
         MultiGetCountMax = 1_000_000,
     };
 
+    /// <summary>The longest TTL: a hundred years.</summary>
+    public static readonly TimeSpan TimeToLiveMax = TimeSpan.FromDays(100 * 366);
+
     public const int KeyBytesCeiling = 8 * 1024;
 
     public const int ValueBytesCeiling = 8 * 1024 * 1024;

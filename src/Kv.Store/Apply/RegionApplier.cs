@@ -28,6 +28,7 @@ internal sealed partial class RegionApplier
     private readonly long _outcomeBytesMax;
     private readonly ulong _outcomeAge;
     private AppliedState _state;
+    private DataVersion _dataVersion;
     private OnceTable? _once;
     private Action<AppliedCommand>? _observer;
 
@@ -189,7 +190,7 @@ internal sealed partial class RegionApplier
         if (RegionCommandCodec.IsOne(entry.Data.Span))
         {
             ulong before = _state.Revision;
-            results.Add(RegionOrders.Apply(entry, Handle.Descriptor, Holds, IsPrepared, ref _state));
+            results.Add(RegionOrders.Apply(entry, Handle.Descriptor, Holds, IsPrepared, ref _state, ref _dataVersion));
             Changes?.BeginEntry(before);
             return;
         }

@@ -16,7 +16,8 @@ internal static class RegionOrders
     public const ulong RevisionRaisedMax = 1UL << 63;
 
     public static CommandResult Apply(
-        in Entry entry, RegionDescriptor region, RegionHolds holds, bool isPrepared, ref AppliedState state)
+        in Entry entry, RegionDescriptor region, RegionHolds holds, bool isPrepared, ref AppliedState state,
+        ref DataVersion version)
     {
         state = state with { Index = entry.Index, Term = entry.Term };
         if (isPrepared)
@@ -28,6 +29,7 @@ internal static class RegionOrders
         RegionCommand command = RegionCommandCodec.Read(entry.Data.Span);
         ulong least = Math.Min(command.RaiseRevision?.Revision ?? 0, RevisionRaisedMax);
         ulong time = Math.Max(state.RegionTime, command.RegionTime);
+        ulong before = state.Revision;
         state = state with
         {
             RegionTime = time,
@@ -36,13 +38,15 @@ internal static class RegionOrders
                 : state.Kept,
             Revision = Math.Max(state.Revision, least) + 1,
         };
+        version = version.After(before, state.Revision, command.OpenView?.ViewId ?? 0);
         return new CommandResult(CommandStatus.Applied, state.Revision, 0, state.RegionTime)
         {
-            Opened = command.OpenView is null ? null : Opened(region, holds, state),
+            Opened = command.OpenView is null ? null : Opened(region, holds, state, version),
         };
     }
 
-    private static ViewStepResult Opened(RegionDescriptor region, RegionHolds holds, in AppliedState state)
+    private static ViewStepResult Opened(
+        RegionDescriptor region, RegionHolds holds, in AppliedState state, DataVersion version)
     {
         var opened = new ViewStepResult
         {
@@ -53,6 +57,13 @@ internal static class RegionOrders
             RegionTime = state.RegionTime,
         };
         holds.Tell(opened);
+
+        // What an intent shows in a view depends on another region's log.
+        if (holds.Count == 0 && version.ViewId != 0)
+        {
+            opened.DataVersion = version.ToMessage();
+        }
+
         return opened;
     }
 }

@@ -7,8 +7,7 @@ namespace Kv.Store.Requests;
 /// <summary>Refuses wrong mutations by name, before they cost anything.</summary>
 internal static class MutationChecks
 {
-    /// <summary>A hundred years.</summary>
-    private const ulong TtlMsMax = 100UL * 366 * 24 * 3_600 * 1_000;
+    private static readonly ulong TtlMsMax = (ulong)Limits.TimeToLiveMax.TotalMilliseconds;
 
     /// <summary>Seven days: whoever holds a lease renews it.</summary>
     private const ulong LeaseMsMax = 7UL * 24 * 3_600 * 1_000;
@@ -133,8 +132,8 @@ internal static class MutationChecks
 
     private static RegionError? Ttl(Mutation mutation) => mutation.Kind switch
     {
-        MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs is 0 or > TtlMsMax => Errors.Invalid(
-            "ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
+        MutationKind.PutExpiring or MutationKind.Touch when mutation.TtlMs == 0 || mutation.TtlMs > TtlMsMax =>
+            Errors.Invalid("ttl_ms", $"a TTL of {mutation.TtlMs} ms is invalid; 1 ms to 100 years are allowed"),
         MutationKind.PutLease when mutation.TtlMs is 0 or > LeaseMsMax => Errors.Invalid(
             "ttl_ms", $"a lease cannot have {mutation.TtlMs} ms; 1 ms to 7 days are allowed"),
         _ when mutation.TtlMs > TtlMsMax => Errors.Invalid(

@@ -136,6 +136,7 @@ internal sealed class ViewPages
                 row.Revision = held > 0 ? held : revision;
                 row.Expiry = isLease ? 0 : expiry;
                 row.LeaseMs = isLease ? (uint)expiry : 0;
+                row.LeaseEnd = isLease && _asked.Sequences ? AuxRecord.ReadExpiry(beside) : 0;
             }
         }
 

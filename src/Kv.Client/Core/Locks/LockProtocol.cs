@@ -1,4 +1,5 @@
 // Owns the keys and values of locks, which all clients share (docs/languages.md).
+using System.Buffers;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
@@ -28,10 +29,18 @@ internal static class LockProtocol
     /// </summary>
     private const ulong FirstNumberStep = 0x1_0000;
 
+    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
+
     public static ulong DrawMark() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>By the mark, a call recognizes its own write when the response was lost.</summary>
     public static string ValueOf(string owner, ulong mark) => $"{owner}{MarkStart}{mark:x16}";
+
+    /// <summary>Whether the value ends as that of a lock or a ticket does.</summary>
+    public static bool HasMark(ReadOnlySpan<byte> value) =>
+        value.Length >= MarkStart.Length + MarkDigits
+        && Ascii.Equals(value[..^MarkDigits][^MarkStart.Length..], MarkStart)
+        && !value[^MarkDigits..].ContainsAnyExcept(HexDigits);
 
     /// <summary>The holder's name in the value of a lock.</summary>
     public static string OwnerOf(ReadOnlySpan<byte> value)

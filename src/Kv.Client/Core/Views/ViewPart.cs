@@ -40,6 +40,10 @@ public sealed class ViewPart
 
     internal ViewStepResult Opened { get; }
 
+    /// <inheritdoc cref="KvViewRegion.DataVersion"/>
+    internal string? DataVersion =>
+        Opened.DataVersion.IsEmpty ? null : Convert.ToHexStringLower(Opened.DataVersion.Span);
+
     /// <summary>Of the transactions that held keys, those that had taken effect.</summary>
     internal IReadOnlyList<TransactionId> Committed { get; init; } = [];
 

@@ -566,10 +566,11 @@ class ViewPageRequest(_message.Message):
     def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ...) -> None: ...
 
 class ViewRow(_message.Message):
-    __slots__ = ["expiry", "found", "key", "lease_ms", "revision", "sequence", "value"]
+    __slots__ = ["expiry", "found", "key", "lease_end", "lease_ms", "revision", "sequence", "value"]
     EXPIRY_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
+    LEASE_END_FIELD_NUMBER: _ClassVar[int]
     LEASE_MS_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
@@ -577,11 +578,12 @@ class ViewRow(_message.Message):
     expiry: int
     found: bool
     key: bytes
+    lease_end: int
     lease_ms: int
     revision: int
     sequence: int
     value: bytes
-    def __init__(self, key: _Optional[bytes] = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., expiry: _Optional[int] = ..., lease_ms: _Optional[int] = ..., sequence: _Optional[int] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., expiry: _Optional[int] = ..., lease_ms: _Optional[int] = ..., sequence: _Optional[int] = ..., lease_end: _Optional[int] = ...) -> None: ...
 
 class ViewStep(_message.Message):
     __slots__ = ["age_seconds", "index", "kind", "pause_ms", "term", "view_id"]
@@ -600,8 +602,9 @@ class ViewStep(_message.Message):
     def __init__(self, kind: _Optional[_Union[ViewStepKind, str]] = ..., view_id: _Optional[int] = ..., pause_ms: _Optional[int] = ..., age_seconds: _Optional[int] = ..., index: _Optional[int] = ..., term: _Optional[int] = ...) -> None: ...
 
 class ViewStepResult(_message.Message):
-    __slots__ = ["confirmed", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
+    __slots__ = ["confirmed", "data_version", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
+    DATA_VERSION_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     REGION_FIELD_NUMBER: _ClassVar[int]
@@ -610,6 +613,7 @@ class ViewStepResult(_message.Message):
     TERM_FIELD_NUMBER: _ClassVar[int]
     VERDICTS_FIELD_NUMBER: _ClassVar[int]
     confirmed: bool
+    data_version: bytes
     holds: _containers.RepeatedCompositeFieldContainer[ViewHold]
     index: int
     region: _common_pb2.Region
@@ -617,7 +621,7 @@ class ViewStepResult(_message.Message):
     revision: int
     term: int
     verdicts: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
-    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ...) -> None: ...
+    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ["cursor", "end_key", "from_now", "keys_only", "start_key"]
