@@ -11,7 +11,7 @@ internal static partial class FileFailures
     {
         StorageException { IsDiskFull: true } full =>
             $"{full.Path} cannot be written: the disk is full, or a quota or file size limit is reached ({full.Error})",
-        StorageException failed => $"{failed.Path}: {failed.Error}",
+        StorageException failed => $"cannot {OperationAt(failed.Site)} {failed.Path}: {failed.Error}",
         ArgumentOutOfRangeException
             when cause.Message.Contains("too large for the file system", StringComparison.Ordinal)
             => "a file cannot be written: File too large (see the file system's limit, and 'ulimit -f')",
@@ -37,6 +37,20 @@ internal static partial class FileFailures
             // The caller says what is missing.
         }
     }
+
+    private static string OperationAt(string site) => site switch
+    {
+        SyncSites.FileCreate => "create the file",
+        SyncSites.FileOpen => "open",
+        SyncSites.FileRead => "read",
+        SyncSites.FileRename => "rename",
+        SyncSites.FileDelete => "delete",
+        SyncSites.FolderList => "list",
+        SyncSites.FolderCreate => "create a directory at",
+        SyncSites.FolderLock => "lock",
+        _ when site.EndsWith(".sync", StringComparison.Ordinal) => "sync",
+        _ => "write",
+    };
 
     private static bool IsReadableDirectory(string path)
     {

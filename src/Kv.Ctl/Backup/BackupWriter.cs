@@ -89,18 +89,18 @@ internal sealed class BackupWriter : IDisposable
     private void Save(BackupManifest manifest, string name)
     {
         // What it names is durable before it is.
-        _files.SyncDirectory(_folder, SyncSites.BackupWrite);
+        _files.SyncDirectory(_folder, SyncSites.BackupSync);
         string final = Path.Combine(_folder, name);
         string part = final + BackupFormat.PartSuffix;
         DeleteIfThere(name + BackupFormat.PartSuffix);
         using (IFile file = _files.Open(part, create: true))
         {
             file.WriteAt(0, ManifestJson.Write(manifest).Span, SyncSites.BackupWrite);
-            file.SyncData(SyncSites.BackupWrite);
+            file.SyncData(SyncSites.BackupSync);
         }
 
         _files.Rename(part, final);
-        _files.SyncDirectory(_folder, SyncSites.BackupWrite);
+        _files.SyncDirectory(_folder, SyncSites.BackupSync);
     }
 
     private void DeleteIfThere(string name)

@@ -78,7 +78,10 @@ internal sealed class RegionFileWriter : IDisposable
             EndBlock();
         }
 
-        _file.SyncData(SyncSites.BackupWrite);
+        _file.SyncData(SyncSites.BackupSync);
+
+        // Some network shares cannot rename an open file.
+        _file.Dispose();
         _files.Rename(PartPath, FinalPath);
         return _region with
         {
@@ -109,7 +112,7 @@ internal sealed class RegionFileWriter : IDisposable
         _length += block.Length;
         if (_length - _synced >= SyncBytes)
         {
-            _file.SyncData(SyncSites.BackupWrite);
+            _file.SyncData(SyncSites.BackupSync);
             _synced = _length;
         }
 

@@ -102,6 +102,8 @@ internal static partial class Libc
         28 => "ENOSPC",
         30 => "EROFS",
         36 => "ENAMETOOLONG",
+        37 => "ENOLCK",
+        38 => "ENOSYS",
         39 => "ENOTEMPTY",
         40 => "ELOOP",
         95 => "EOPNOTSUPP",

@@ -63,8 +63,11 @@ public static class SyncSites
     /// <summary>Makes the names of snapshot files, or their removal at a start, durable.</summary>
     public const string SnapshotFolderSync = "snapshot.folder.sync";
 
-    /// <summary>Writes a part of a backup and makes it durable. No store crosses it, so it is not in a list.</summary>
+    /// <summary>Writes a part of a backup. No store crosses the sites of backups, so they are not in a list.</summary>
     public const string BackupWrite = "backup.write";
+
+    /// <summary>Makes a file of a backup, or the names in its directory, durable.</summary>
+    public const string BackupSync = "backup.sync";
 
     /// <summary>The sites of the shared raft log.</summary>
     public static IReadOnlyList<string> Log { get; } =
