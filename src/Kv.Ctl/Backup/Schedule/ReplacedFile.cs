@@ -1,0 +1,28 @@
+namespace Kv.Ctl.Backup.Schedule;
+
+/// <summary>Writes a small file that holds no secret, so that a reader never sees a part of it.</summary>
+internal static class ReplacedFile
+{
+    /// <summary>Another user's process reads it, whatever this one's umask is.</summary>
+    private const UnixFileMode Mode =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    public static void Write(string path, string text)
+    {
+        string next = path + ".next";
+        File.WriteAllText(next, text);
+        try
+        {
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(next, Mode);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A network share sets the modes of its files by itself.
+        }
+
+        File.Move(next, path, overwrite: true);
+    }
+}
