@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Transfer;
 
@@ -244,7 +243,7 @@ internal sealed class ImportRunner : IDisposable
     /// <summary>What the client would reject, so that a dry run finds it too.</summary>
     private string? WhyBad(KeyValueRow row, TimeSpan? timeLeft) => row.Value.Length > _data.ValueBytesMax
         ? $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}"
-        : timeLeft > DurationText.MaxToLive ? "\"expires\" is more than 100 years from now" : null;
+        : timeLeft > RemainingTtl.Max ? "\"expires\" is more than 100 years from now" : null;
 
     /// <summary>What has gathered during one write becomes the next batch.</summary>
     private async Task PutAllAsync(ChannelReader<ImportLine> lines, CancellationTokenSource stop)
@@ -366,7 +365,7 @@ internal sealed class ImportRunner : IDisposable
         }
         else if (end - _clock.GetUtcNow() is { Ticks: > 0 } left)
         {
-            await _data.PutExpiringAsync(row.Key, row.Value, left, cancellationToken);
+            await _data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(left), cancellationToken);
         }
     }
 
