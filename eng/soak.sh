@@ -41,6 +41,7 @@ recovery    |                      |         | *.AllClients_RecoverWithin*      
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
 scans       | KV_TEST_SCANS        | 300     | *.ScanFaultTests.*                      | seconds of bookings, indexes and queues under faults
+differential | KV_TEST_BACKUP_MB   | 1024    | *.Differential_OfFewRegions*            | MiB in 200 regions, of which 10 are written
 undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view

@@ -1,4 +1,3 @@
-using Kv.Base;
 using Kv.Engine.Files;
 
 namespace Kv.Ctl.Backup;
@@ -33,14 +32,11 @@ internal static class BackupCatalog
         ];
     }
 
-    /// <summary>The directory of the newest backup that shows the whole cluster at a moment up to this time.</summary>
+    /// <summary>The backups that show the whole cluster at one moment, each named by its directory.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="parent">The directory with the backups.</param>
-    /// <param name="time">The latest moment that is wanted.</param>
-    /// <param name="clusterId">If this cluster has points, only they count; 0 = no cluster is preferred.</param>
-    /// <param name="warn">Receives each directory that may be a better choice, but cannot be read.</param>
-    public static string Choose(
-        IFileSystem files, string parent, DateTimeOffset time, ulong clusterId, Action<string> warn)
+    /// <param name="warn">Receives each directory that may be a restore point, but cannot be read.</param>
+    public static PointCandidate[] ReadPoints(IFileSystem files, string parent, Action<string> warn)
     {
         IReadOnlyList<CatalogEntry> entries = Read(files, parent);
         foreach (CatalogEntry entry in entries.Where(static entry => entry.Manifest is null))
@@ -58,19 +54,9 @@ internal static class BackupCatalog
                 $"{parent} holds no restore point; --at needs the directory whose subdirectories are the backups");
         }
 
-        points = Array.FindAll(points, point => point.Manifest!.ClusterId == clusterId) is [_, ..] own ? own : points;
-        if (points.DistinctBy(static point => point.Manifest!.ClusterId).Count() > 1)
-        {
-            throw CtlException.Failure(
-                $"{parent} holds backups of several clusters; choose one with 'kvctl backup list', and name its "
-                    + "directory without --at");
-        }
-
-        return points.LastOrDefault(point => point.Manifest!.PointTime <= time)?.Folder
-            ?? throw CtlException.Failure(
-                $"{parent} holds no restore point up to {time.ToUniversalTime():u} of cluster "
-                    + $"{new ClusterId(points[0].Manifest!.ClusterId)}; the oldest is of "
-                    + points[0].Manifest!.PointText);
+        return Array.ConvertAll(points, static point => new PointCandidate(
+            point.Folder, point.Manifest!.ClusterId, point.Manifest.PointTime,
+            () => Task.FromResult(point.Manifest.RowCount)));
     }
 
     /// <summary>Where the base of a differential is now: at its recorded path, or beside the differential.</summary>

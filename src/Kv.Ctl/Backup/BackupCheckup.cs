@@ -6,9 +6,8 @@ namespace Kv.Ctl.Backup;
 
 /// <summary>What reading a backup has found.</summary>
 /// <param name="Damage">One entry for each corrupt file; empty = none is.</param>
-/// <param name="SequenceCount">The sequences among the rows that were read.</param>
-/// <param name="LeaseCount">The keys with a lease among them.</param>
-internal sealed record CheckupResult(IReadOnlyList<DamagedBackupException> Damage, long SequenceCount, long LeaseCount);
+/// <param name="Contents">Of the rows that were read.</param>
+internal sealed record CheckupResult(IReadOnlyList<DamagedBackupException> Damage, BackupContents Contents);
 
 /// <summary>Reads a backup against its checksums, counts and digests, a region for each core at a time.</summary>
 internal static class BackupCheckup
@@ -20,15 +19,12 @@ internal static class BackupCheckup
         BackupRegion[] regions = [.. backup.RegionsIn(range)];
         counters.SetEnd(regions.Sum(static region => region.WholeBytes));
         var damage = new ConcurrentDictionary<string, DamagedBackupException>(StringComparer.Ordinal);
-        long sequenceCount = 0;
-        long leaseCount = 0;
+        var contents = new ConcurrentBag<BackupContents>();
         await Parallel.ForEachAsync(regions, cancellationToken, async (region, token) =>
         {
             try
             {
-                (long sequences, long leases) = await CheckAsync(backup, region, counters, token);
-                Interlocked.Add(ref sequenceCount, sequences);
-                Interlocked.Add(ref leaseCount, leases);
+                contents.Add(await CheckAsync(backup, region, counters, token));
             }
             catch (DamagedBackupException e)
             {
@@ -36,33 +32,33 @@ internal static class BackupCheckup
             }
         });
         return new CheckupResult(
-            [.. damage.Values.OrderBy(static one => one.File, StringComparer.Ordinal)], sequenceCount, leaseCount);
+            [.. damage.Values.OrderBy(static one => one.File, StringComparer.Ordinal)],
+            contents.Aggregate(default(BackupContents), static (all, one) => all.Plus(one)));
     }
 
-    private static async Task<(long Sequences, long Leases)> CheckAsync(
+    private static async Task<BackupContents> CheckAsync(
         FinishedBackup backup, BackupRegion region, TransferCounters counters, CancellationToken cancellationToken)
     {
-        RowDigest? digest = region.Whole is null ? null : new RowDigest();
-        long sequenceCount = 0;
-        long leaseCount = 0;
+        // The checksums of a full backup already cover all its rows.
+        RowDigest? digest = backup.Manifest.Base is null || region.Whole is null ? null : new RowDigest();
+        BackupContents contents = default;
         await foreach (KvViewRow row in backup.ReadRangeAsync(region.Range))
         {
             cancellationToken.ThrowIfCancellationRequested();
             digest?.Add(row);
-            sequenceCount += row.Sequence is null ? 0 : 1;
-            leaseCount += row.Lease is null ? 0 : 1;
+            contents = contents.Plus(BackupContents.Of(row));
             counters.AddRow(RowCodec.BytesOf(row));
             counters.Advance(RowCodec.BytesOf(row));
         }
 
-        if (digest?.Summary != region.Whole)
+        if (digest is not null && digest.Summary != region.Whole)
         {
             throw new DamagedBackupException(
                 BackupFormat.FileName(region.Number),
-                $"the file and the base are intact, but together they give {digest!.Summary.RowCount} rows that are "
+                $"the file and the base are intact, but together they give {digest.Summary.RowCount} rows that are "
                     + $"not the {region.Whole!.RowCount} rows which the cluster held");
         }
 
-        return (sequenceCount, leaseCount);
+        return contents;
     }
 }

@@ -1,5 +1,5 @@
-using System.Globalization;
 using Kv.Client;
+using Kv.Ctl.Text;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Backup;
@@ -59,8 +59,7 @@ internal sealed record BackupManifest
     public DateTimeOffset PointTime => Regions.Select(static region => region.Time).Append(Time).Max();
 
     /// <summary>For people. It is rounded up, so that it selects this point when it is given to --at.</summary>
-    public string PointText => PointTime.AddTicks(TimeSpan.TicksPerSecond - 1).ToUniversalTime()
-        .ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+    public string PointText => TimeText.Format(PointTime);
 
     public string Kind => this switch
     {

@@ -13,6 +13,12 @@ internal sealed record BackupOptions
     /// <summary>The full backup whose rows are left out where they are unchanged; null = none is.</summary>
     public FinishedBackup? Base { get; init; }
 
+    /// <summary>The regions that need not be read, since the base has their rows; null = all are read.</summary>
+    public UnchangedRegions? Unchanged { get; init; }
+
+    /// <summary>Checks the files before the manifest makes them a backup; null = nothing does.</summary>
+    public Func<FinishedBackup, Task>? Verify { get; init; }
+
     /// <summary>Most key and value bytes to read in a second; 0 = no limit.</summary>
     public long BytesPerSecond { get; init; }
 }

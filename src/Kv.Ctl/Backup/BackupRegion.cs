@@ -31,7 +31,10 @@ internal sealed record BackupRegion
     /// </summary>
     public uint Checksum { get; init; }
 
-    /// <summary>In a differential, the rows that the file and the base give together; null in other backups.</summary>
+    /// <summary>The version that the region's leader gave to these rows; null = it gave none.</summary>
+    public string? DataVersion { get; init; }
+
+    /// <summary>All rows, with those that only a base holds; null in a full backup before 0.5.0.</summary>
     public RowSummary? Whole { get; init; }
 
     public long WholeBytes => Whole?.Bytes ?? Bytes;

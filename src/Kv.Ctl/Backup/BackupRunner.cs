@@ -41,7 +41,7 @@ internal sealed class BackupRunner(
         _finished.AddRange(manifest.Regions);
         _nextNumber = _finished.Select(static region => region.Number + 1).DefaultIfEmpty(0).Max();
         _keptAt = clock.GetTimestamp();
-        using var writer = BackupWriter.Begin(new PosixFileSystem(), options.Folder, manifest);
+        using var writer = BackupWriter.Begin(new BackupFileSystem(new PosixFileSystem()), options.Folder, manifest);
         try
         {
             await Parallel.ForEachAsync(
@@ -65,6 +65,12 @@ internal sealed class BackupRunner(
         }
 
         manifest = With(manifest, _finished) with { Time = options.IsPerRegion ? manifest.Time : _openedAt };
+        if (options.Verify is { } verify)
+        {
+            await verify(
+                FinishedBackup.BeforeItsManifest(new ReadOnlyFileSystem(), options.Folder, manifest, options.Base));
+        }
+
         writer.Finish(manifest);
         return manifest;
     }
@@ -176,7 +182,7 @@ internal sealed class BackupRunner(
     private async Task<IEnumerable<BackupRegion>> CopyAsync(
         KvView view, BackupWriter writer, ConcurrentBag<int> begun, CancellationToken cancellationToken)
     {
-        var copier = new RegionCopier(writer, options.Base, _rate, counters);
+        var copier = new RegionCopier(writer, options.Base, options.Unchanged, _rate, counters);
         var copied = new ConcurrentBag<BackupRegion>();
         await Parallel.ForEachAsync(
             view.Regions,

@@ -53,6 +53,11 @@ internal sealed class FinishedBackup
         return new FinishedBackup(files, folder, manifest, OpenBase(files, folder, manifest.Base));
     }
 
+    /// <summary>A backup whose files are written, and whose manifest is not yet.</summary>
+    public static FinishedBackup BeforeItsManifest(
+        IFileSystem files, string folder, BackupManifest manifest, FinishedBackup? fullBackup) =>
+        new(files, folder, manifest, fullBackup);
+
     /// <exception cref="CtlException">It is damaged, or of a newer format.</exception>
     public static BackupManifest ReadManifest(IFileSystem files, string folder, string name)
     {
@@ -88,9 +93,20 @@ internal sealed class FinishedBackup
     public IAsyncEnumerable<KvViewRow> ReadRangeAsync(KvRange range)
     {
         IAsyncEnumerable<KvViewRow> own = ReadFiles(range).ToAsyncEnumerable();
-        return _base is null
-            ? own
-            : RowDiff.OverlayAsync(_base.ReadFilesAsBase(range).ToAsyncEnumerable(), own);
+        return _base is null ? own : RowDiff.OverlayAsync(_base.ReadAsBaseAsync(range), own);
+    }
+
+    /// <inheritdoc cref="ReadFilesAsBase"/>
+    public IAsyncEnumerable<KvViewRow> ReadAsBaseAsync(KvRange range) => ReadFilesAsBase(range).ToAsyncEnumerable();
+
+    /// <summary>Checks that every file is there with its length and header. It reads no rows.</summary>
+    /// <exception cref="DamagedBackupException">One is not.</exception>
+    public void RequireFiles()
+    {
+        foreach (BackupRegion region in Manifest.Regions)
+        {
+            RegionFileReader.RequireFile(_files, Folder, Manifest.Id, region);
+        }
     }
 
     private static FinishedBackup? OpenBase(IFileSystem files, string folder, BackupBase? wanted)

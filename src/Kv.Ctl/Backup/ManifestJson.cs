@@ -164,6 +164,11 @@ internal static class ManifestJson
         json.WriteNumber("bytes", region.Bytes);
         json.WriteNumber("file_bytes", region.FileBytes);
         json.WriteString("checksum", Hex(region.Checksum));
+        if (region.DataVersion is { } version)
+        {
+            json.WriteString("data_version", version);
+        }
+
         if (region.Whole is { } whole)
         {
             json.WriteStartObject("whole");
@@ -238,6 +243,7 @@ internal static class ManifestJson
         Bytes = element.GetProperty("bytes").GetInt64(),
         FileBytes = element.GetProperty("file_bytes").GetInt64(),
         Checksum = ReadHex(element, "checksum"),
+        DataVersion = element.TryGetProperty("data_version", out JsonElement version) ? version.GetString() : null,
         Whole = element.TryGetProperty("whole", out JsonElement whole)
             ? new RowSummary(
                 whole.GetProperty("rows").GetInt64(), whole.GetProperty("bytes").GetInt64(), ReadHex(whole, "digest"))

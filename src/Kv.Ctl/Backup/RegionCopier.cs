@@ -6,7 +6,8 @@ namespace Kv.Ctl.Backup;
 
 /// <summary>Copies the regions of a view into files: all rows, or those that differ from a base. Thread-safe.</summary>
 internal sealed class RegionCopier(
-    BackupWriter writer, FinishedBackup? fullBackup, RateLimit rate, TransferCounters counters)
+    BackupWriter writer, FinishedBackup? fullBackup, UnchangedRegions? unchanged, RateLimit rate,
+    TransferCounters counters)
 {
     /// <summary>Rows wait for the rate limit when they have so many bytes together.</summary>
     private const int BytesPerWait = 64 * 1024;
@@ -14,28 +15,36 @@ internal sealed class RegionCopier(
     public async Task<BackupRegion> CopyAsync(
         KvView view, KvViewRegion region, int number, CancellationToken cancellationToken)
     {
-        using RegionFileWriter file = writer.Open(new BackupRegion
+        var described = new BackupRegion
         {
             Number = number,
             Start = region.Range.Start.Memory.ToArray(),
             End = region.Range.End.Memory.ToArray(),
             Revision = region.Revision,
             Time = region.RegionTime,
-        });
+            DataVersion = region.DataVersion,
+        };
+        using RegionFileWriter file = writer.Open(described);
+        if (unchanged?.Find(described) is { } ofBase)
+        {
+            return file.Finish() with { Whole = ofBase };
+        }
+
+        var digest = new RowDigest();
         IAsyncEnumerable<KvViewRow> rows = ReadAsync(view, region, cancellationToken);
         if (fullBackup is null)
         {
             await foreach (KvViewRow row in rows)
             {
+                digest.Add(row);
                 file.Add(row);
             }
 
-            return file.Finish();
+            return file.Finish() with { Whole = digest.Summary };
         }
 
         // The base is read by keys: its regions may have been split or merged since.
-        var digest = new RowDigest();
-        await foreach (RowPair pair in RowDiff.PairAsync(fullBackup.ReadRangeAsync(region.Range), rows))
+        await foreach (RowPair pair in RowDiff.PairAsync(fullBackup.ReadAsBaseAsync(region.Range), rows))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (!RowDiff.IsEmpty(pair.New))
@@ -66,7 +75,7 @@ internal sealed class RegionCopier(
                 continue;
             }
 
-            yield return row;
+            yield return LeasedRows.AsDataUnlessLock(row, region.RegionTime);
             counters.AddRow(RowCodec.BytesOf(row));
             waiting += RowCodec.BytesOf(row);
             if (waiting >= BytesPerWait)

@@ -34,6 +34,14 @@ internal static class RegionFileReader
         }
     }
 
+    /// <exception cref="DamagedBackupException">The file is missing, or has another length or header.</exception>
+    public static void RequireFile(IFileSystem files, string folder, Guid backup, BackupRegion region)
+    {
+        string path = Path.Combine(folder, BackupFormat.FileName(region.Number));
+        using IFile file = Open(files, path, path);
+        CheckBeginning(file, path, backup, region);
+    }
+
     private static IFile Open(IFileSystem files, string path, string name)
     {
         try

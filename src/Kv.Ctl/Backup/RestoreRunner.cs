@@ -67,21 +67,25 @@ internal sealed class RestoreRunner(
     }
 
     /// <summary>Most blocks make one entry of the raft log.</summary>
-    private static async IAsyncEnumerable<IReadOnlyList<KvViewRow>> InBlocksAsync(IAsyncEnumerable<KvViewRow> rows)
+    private async IAsyncEnumerable<IReadOnlyList<KvViewRow>> InBlocksAsync(IAsyncEnumerable<KvViewRow> rows)
     {
         const int RowOverheadBytes = 8;
+        Protocol.Limits limits = KvClient.Inside(_client)!.Limits;
+        int bytesMax = Math.Min(BackupFormat.BlockBytesTarget, limits.BatchBytesMax);
         var block = new List<KvViewRow>();
         int blockBytes = 0;
         await foreach (KvViewRow row in rows)
         {
-            block.Add(row);
-            blockBytes += RowCodec.BytesOf(row) + RowOverheadBytes;
-            if (blockBytes >= BackupFormat.BlockBytesTarget)
+            int rowBytes = RowCodec.BytesOf(row) + RowOverheadBytes;
+            if (block.Count == limits.BatchCountMax || (block.Count > 0 && blockBytes + rowBytes > bytesMax))
             {
                 yield return block;
                 block = [];
                 blockBytes = 0;
             }
+
+            block.Add(row);
+            blockBytes += rowBytes;
         }
 
         if (block.Count > 0)
@@ -92,9 +96,11 @@ internal sealed class RestoreRunner(
 
     /// <summary>The rows as the cluster is to hold them.</summary>
     private IAsyncEnumerable<KvViewRow> RowsOfAsync(BackupRegion region, RestoreClaim claim) =>
-        backup.ReadRangeAsync(region.Range).Select(row => row.Sequence is { } next
-            ? row with { Sequence = next + Math.Min(claim.SequenceAdvance, long.MaxValue - next) }
-            : row);
+        backup.ReadRangeAsync(region.Range)
+            .Select(row => LeasedRows.AsDataUnlessLock(row, region.Time))
+            .Select(row => row.Sequence is { } next
+                ? row with { Sequence = next + Math.Min(claim.SequenceAdvance, long.MaxValue - next) }
+                : row);
 
     /// <summary>
     /// Writes in key order, and only as many regions at a time as the stores can take side by side. A store that gets

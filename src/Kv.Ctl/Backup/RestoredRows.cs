@@ -1,4 +1,5 @@
 using Kv.Client;
+using Kv.Ctl.Data;
 
 namespace Kv.Ctl.Backup;
 
@@ -67,7 +68,7 @@ internal sealed class RestoredRows(IKvClient client, TimeProvider clock)
         }
         else if (end > now)
         {
-            batch.Put(key, value, new PutOptions { TimeToLive = end - now });
+            batch.Put(key, value, new PutOptions { TimeToLive = RemainingTtl.Capped(end - now) });
         }
         else
         {

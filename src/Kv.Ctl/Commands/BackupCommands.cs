@@ -16,61 +16,21 @@ namespace Kv.Ctl.Commands;
 /// </summary>
 internal static class BackupCommands
 {
-    private const int MiB = 1024 * 1024;
-
-    /// <summary>In MiB: what users of the cluster hardly feel.</summary>
-    private const int RatePreset = 20;
-
-    private const int ConcurrencyPreset = 4;
-
     /// <summary>For one request: an election, or a store that starts again, must not end a backup or restore.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     public static Command Build(CommandRunner runner)
     {
         Argument<string> folder = Folder("The backup directory, which must be empty or not exist.");
-        Option<int> concurrency = CommandArguments.Concurrency(ConcurrencyPreset, max: 64, "Regions copied at a time");
-        var perRegion = new Option<bool>("--per-region")
-        {
-            Description = "Copies each region at its own point in time: writers never pause, and an interrupted backup "
-                + "resumes (default: one point in time for all regions).",
-        };
-        var rate = new Option<int>("--rate")
-        {
-            Description =
-                $"The read rate limit, in MiB of keys and values per second; 0 = no limit (default: {RatePreset}).",
-            HelpName = "n",
-            DefaultValueFactory = static _ => RatePreset,
-            CustomParser = static result =>
-                CommandArguments.Parse(result, static text => CommandArguments.Number(text, 0, MiB)),
-        };
-        var full = new Option<string?>("--base")
-        {
-            Description = "Takes a differential backup, which holds only the rows that differ from this full backup.",
-            HelpName = "folder",
-        };
+        var options = new BackupCopyOptions();
         var command = new Command("backup", "Backs up a running cluster into a directory.")
         {
-            folder, full, concurrency, perRegion, rate, BuildList(runner), BuildVerify(runner),
+            folder, BuildList(runner), BuildVerify(runner), BackupRotateCommand.Build(runner),
+            BackupPruneCommand.Build(runner), BackupDownloadCommand.Build(runner),
         };
-        command.Validators.Add(result =>
-        {
-            if (result.GetValue(perRegion) && result.GetValue(full) is not null)
-            {
-                result.AddError("a differential backup shows one point in time; leave out --per-region");
-            }
-        });
+        options.AddTo(command);
         runner.Attach(command, (context, cancellationToken) => RunAsync(
-            context,
-            new BackupOptions
-            {
-                Folder = context.Parsed.GetRequiredValue(folder),
-                Concurrency = context.Parsed.GetValue(concurrency),
-                Base = OpenBase(context.Parsed.GetValue(full)),
-                IsPerRegion = context.Parsed.GetValue(perRegion),
-                BytesPerSecond = (long)context.Parsed.GetValue(rate) * MiB,
-            },
-            cancellationToken));
+            context, options.Read(context.Parsed, context.Parsed.GetRequiredValue(folder)), cancellationToken));
         return command;
     }
 
@@ -116,33 +76,69 @@ internal static class BackupCommands
         BackupManifest manifest = await CopyAsync(
             context,
             data,
-            new BackupOptions { Folder = folder, Concurrency = ConcurrencyPreset },
+            new BackupOptions { Folder = folder, Concurrency = BackupCopyOptions.ConcurrencyPreset },
             ClusterDescription.Empty() with { ClusterId = clusterId, Range = range, IsClosed = isClosed },
             new TransferCounters(),
             cancellationToken);
         CheckupResult saved = await RequireWholeAsync(
             context, FinishedBackup.Open(new ReadOnlyFileSystem(), folder), KvRange.All, cancellationToken);
-        if (saved.LeaseCount > 0)
+        if (saved.Contents.LeaseCount > 0)
         {
             context.Warn(
-                $"the range has {QuantityText.Of(saved.LeaseCount, "key", "keys")} with a lease, such as a lock; no "
-                    + "restore into a live cluster brings those back");
+                $"the range has {QuantityText.Of(saved.Contents.LeaseCount, "lock", "locks")}, which a restore into a "
+                    + "live cluster skips");
         }
 
         return manifest;
     }
 
-    private static FinishedBackup? OpenBase(string? folder)
+    public static Protocol.Limits LimitsOf(IKvData data) => KvClient.Inside(data.Client)!.Limits;
+
+    /// <summary>Takes a backup of the cluster, and returns its report.</summary>
+    public static async Task<Report> TakeAsync(
+        CommandContext context, IKvData data, KvAdmin admin, BackupOptions options,
+        CancellationToken cancellationToken)
     {
-        if (folder is null)
+        TimeProvider clock = TimeProvider.System;
+        long start = clock.GetTimestamp();
+        await RestoreMark.RequireNoneAsync(data.Client, cancellationToken);
+        var counters = new TransferCounters();
+        counters.SetEnd(await ClusterDescription.EstimateBytesAsync(admin, cancellationToken));
+        BackupManifest described = await ClusterDescription.ReadAsync(admin, cancellationToken);
+        BackupManifest manifest = await CopyAsync(context, data, options, described, counters, cancellationToken);
+        int readCount = manifest.Regions.Count(region => options.Unchanged?.Find(region) is null);
+        return BackupReports
+            .Describe(new Report().Fact("backed up", "done", Cell.Of(true)), options.Folder, manifest)
+            .FactNotPlain("regions read", "regions_read", Cell.Of((ulong)readCount))
+            .Fact("time", "ms", Cell.Ms((ulong)clock.GetElapsedTime(start).TotalMilliseconds));
+    }
+
+    /// <summary>Records the time of a verified backup in its cluster.</summary>
+    public static async Task RecordAsync(KvAdmin admin, BackupManifest manifest, CancellationToken cancellationToken)
+    {
+        // A date in the future would make an old backup count as one of now. One of its two clocks may be right.
+        DateTimeOffset time = manifest.PointTime;
+        if (FutureDates.IsFuture(time, TimeProvider.System.GetUtcNow()))
         {
-            return null;
+            time = new[] { manifest.Time, manifest.Regions.Max(static region => region.Time) }.Min();
         }
 
-        var full = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
-        return full.Manifest is { Base: null, Range: null }
-            ? full
-            : throw CtlException.Failure($"{folder} is a {full.Manifest.Kind} backup; --base needs a full backup");
+        var request = new Protocol.V1.RecordBackupRequest
+        {
+            ClusterId = manifest.ClusterId,
+            UnixMs = (ulong)time.ToUnixTimeMilliseconds(),
+        };
+        await admin.RecordBackupAsync(request, cancellationToken);
+    }
+
+    private static void WarnOfFutureDates(CommandContext context, IEnumerable<CatalogEntry> entries)
+    {
+        (string, DateTimeOffset)[] dates =
+            [.. entries.Select(static entry => (entry.Folder, entry.Manifest?.PointTime ?? default))];
+        if (FutureDates.Describe(dates, TimeProvider.System.GetUtcNow()) is { } future)
+        {
+            context.Warn(future);
+        }
     }
 
     private static Command BuildList(CommandRunner runner)
@@ -155,7 +151,9 @@ internal static class BackupCommands
         runner.Attach(command, (context, _) =>
         {
             string parent = context.Parsed.GetRequiredValue(folder);
-            context.Print(BackupReports.List(BackupCatalog.Read(new ReadOnlyFileSystem(), parent)));
+            IReadOnlyList<CatalogEntry> entries = BackupCatalog.Read(new ReadOnlyFileSystem(), parent);
+            WarnOfFutureDates(context, entries);
+            context.Print(BackupReports.List(entries));
             return Task.FromResult(ExitCode.Success);
         });
         return command;
@@ -184,21 +182,7 @@ internal static class BackupCommands
     {
         await using IKvData data = await context.OpenDataAsync(Patience, cancellationToken);
         await using KvAdmin admin = context.OpenAdministration(Patience);
-        TimeProvider clock = TimeProvider.System;
-        long start = clock.GetTimestamp();
-        await RestoreMark.RequireNoneAsync(data.Client, cancellationToken);
-        if (options.Base is { } full)
-        {
-            await RequireWholeAsync(context, full, KvRange.All, cancellationToken);
-        }
-
-        var counters = new TransferCounters();
-        counters.SetEnd(await ClusterDescription.EstimateBytesAsync(admin, cancellationToken));
-        BackupManifest described = await ClusterDescription.ReadAsync(admin, cancellationToken);
-        BackupManifest manifest = await CopyAsync(context, data, options, described, counters, cancellationToken);
-        context.Print(BackupReports
-            .Describe(new Report().Fact("backed up", "done", Cell.Of(true)), options.Folder, manifest)
-            .Fact("time", "ms", Cell.Ms((ulong)clock.GetElapsedTime(start).TotalMilliseconds)));
+        context.Print(await TakeAsync(context, data, admin, options, cancellationToken));
         return ExitCode.Success;
     }
 
@@ -223,7 +207,8 @@ internal static class BackupCommands
         }
 
         CheckupResult checkup = await CheckAsync(context, backup, KvRange.All, cancellationToken);
-        context.Print(BackupReports.Checkup(backup, checkup.Damage));
+        WarnOfFutureDates(context, [new CatalogEntry(folder, backup.Manifest, Fault: null)]);
+        context.Print(BackupReports.Checkup(backup, checkup));
         if (checkup.Damage.Count > 0)
         {
             throw Damaged(folder, checkup.Damage);
@@ -232,12 +217,7 @@ internal static class BackupCommands
         if (records)
         {
             await using KvAdmin admin = context.OpenAdministration(Patience);
-            var request = new Protocol.V1.RecordBackupRequest
-            {
-                ClusterId = backup.Manifest.ClusterId,
-                UnixMs = (ulong)backup.Manifest.PointTime.ToUnixTimeMilliseconds(),
-            };
-            await admin.RecordBackupAsync(request, cancellationToken);
+            await RecordAsync(admin, backup.Manifest, cancellationToken);
         }
 
         return ExitCode.Success;

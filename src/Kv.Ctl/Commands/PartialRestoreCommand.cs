@@ -20,7 +20,7 @@ internal sealed class PartialRestoreCommand(
     /// <param name="cancellationToken">Ends the restore.</param>
     public async Task<int> RunAsync(bool isDryRun, bool isConfirmed, CancellationToken cancellationToken)
     {
-        var range = new RestoredRange(backup, options.Prefix, options.To);
+        var range = new RestoredRange(backup, options.Prefix, options.To) { IncludesLocks = options.IncludesLocks };
 
         // A truncated file would read as "delete the rest".
         await BackupCommands.RequireWholeAsync(context, backup, range.Source, cancellationToken);
@@ -33,12 +33,12 @@ internal sealed class PartialRestoreCommand(
 
         await using ProgressingView target = await ProgressingView.OpenAsync(
             data.Client, range.Target, isPerRegion: true, _counters, _clock, cancellationToken);
-        var restore = new PartialRestore(range, target.View, options, _counters, _clock.GetUtcNow());
+        var restore = new PartialRestore(
+            range, target.View, options, BackupCommands.LimitsOf(data), _counters, _clock.GetUtcNow());
         var writer = new ConditionalWriter(data.Client, _clock);
         try
         {
-            RestorePlan plan = await ShowAsync(
-                "comparing", () => restore.PlanAsync(data.ValueBytesMax, cancellationToken));
+            RestorePlan plan = await ShowAsync("comparing", () => restore.PlanAsync(cancellationToken));
             bool needsConfirmation = options.Mode == RestoreMode.Replace && !isConfirmed && !isDryRun;
             bool writes = !isDryRun && !needsConfirmation;
             _counters.SetEnd(writes ? 2 * plan.Bytes : plan.Bytes);
@@ -81,6 +81,13 @@ internal sealed class PartialRestoreCommand(
         if (needsConfirmation)
         {
             throw CtlException.Usage("--replace changes and deletes keys: check the counts, then add --yes");
+        }
+
+        if (plan.SkippedLocks.Count > 0 && !options.IncludesLocks)
+        {
+            context.Warn(
+                $"skipped {QuantityText.Of(plan.Count(ValueStep.SkipLeased), "lock", "locks")}, such as "
+                    + $"{ByteText.Format(plan.SkippedLocks[0])}; if they are data, add --include-locks");
         }
 
         if (writer.ConflictCount > 0)

@@ -54,15 +54,19 @@ internal static class RestoreCommand
             return FinishedBackup.Open(files, folder);
         }
 
+        PointCandidate[] points = BackupCatalog.ReadPoints(files, folder, context.Warn);
+        ulong? cluster = context.Parsed.GetValue(options.Cluster);
+
         // The cluster of a full restore is new: its own points are not the ones that are wanted.
-        ulong own = 0;
-        if (options.IsPartial(context.Parsed.CommandResult))
+        if (cluster is null && options.IsPartial(context.Parsed.CommandResult))
         {
             await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
-            own = await BackupCommands.ClusterIdAsync(data, cancellationToken);
+            ulong own = await BackupCommands.ClusterIdAsync(data, cancellationToken);
+            cluster = points.Any(point => point.ClusterId == own) ? own : null;
         }
 
-        var backup = FinishedBackup.Open(files, BackupCatalog.Choose(files, folder, time, own, context.Warn));
+        PointCandidate chosen = await PointOptions.ChoiceIn(context, folder).ChooseAsync(points, time, cluster);
+        var backup = FinishedBackup.Open(files, chosen.Name);
         await context.Environment.Error.WriteLineAsync(
             CtlFailures.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
         return backup;
@@ -85,15 +89,17 @@ internal static class RestoreCommand
         var runner = new RestoreRunner(
             data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error);
         RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
+        checkup.Contents.RequireWithin(BackupCommands.LimitsOf(data));
         if (backup.Manifest.RowCount == 0)
         {
             context.Warn($"{backup.Folder} holds no keys; 'kvctl backup list' shows the other backups");
         }
 
-        if (advance is null && unfinished is not { SequenceAdvance: > 0 } && checkup.SequenceCount > 0)
+        long sequenceCount = checkup.Contents.SequenceCount;
+        if (advance is null && unfinished is not { SequenceAdvance: > 0 } && sequenceCount > 0)
         {
             context.Warn(
-                $"the backup holds {QuantityText.Of(checkup.SequenceCount, "sequence", "sequences")}: numbers that "
+                $"the backup holds {QuantityText.Of(sequenceCount, "sequence", "sequences")}: numbers that "
                     + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
         }
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Globalization;
 using Kv.Ctl.Backup.Partial;
 
 namespace Kv.Ctl.Commands;
@@ -8,24 +7,15 @@ namespace Kv.Ctl.Commands;
 /// <summary>The command line of <c>kvctl restore</c>.</summary>
 internal sealed class RestoreOptions
 {
-    private static readonly string[] TimeFormats =
-    [
-        .. from separator in (string[])["'T'", " "]
-           from clock in (string[])["HH:mm", "HH:mm:ss.FFFFFFF"]
-           from zone in (string[])["'Z'", "zzz", " 'UTC'"]
-           select $"yyyy-MM-dd{separator}{clock}{zone}",
-    ];
-
     public Argument<string> Folder { get; } =
         BackupCommands.Folder("The backup directory; with --at, the directory that holds the backups.");
 
-    public Option<DateTimeOffset?> At { get; } = new("--at")
-    {
-        Description = "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'. "
-            + "A backup with --per-region is no restore point.",
-        HelpName = "time",
-        CustomParser = static result => CommandArguments.Parse(result, ParseTime),
-    };
+    public Option<DateTimeOffset?> At { get; } = PointOptions.At(
+        "Chooses the newest restore point up to this time, such as 2027-01-05T14:07Z, or 'latest'. A backup with "
+            + "--per-region is no restore point.");
+
+    public Option<ulong?> Cluster { get; } = PointOptions.Cluster(
+        "--cluster", "With --at, chooses among the restore points of this cluster.");
 
     public Option<byte[]?> Prefix { get; } = CommandArguments.KeyOption(
         "--prefix", "Restores only the keys with this prefix, into a live cluster.");
@@ -41,6 +31,11 @@ internal sealed class RestoreOptions
     public Option<bool> Replace { get; } = new("--replace")
     {
         Description = "Adds, changes and deletes keys of the live cluster until they equal the backup. Needs --yes.",
+    };
+
+    public Option<bool> IncludeLocks { get; } = new("--include-locks")
+    {
+        Description = "Restores the backup's locks into a live cluster too, as ordinary keys with a TTL.",
     };
 
     public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Confirms --replace." };
@@ -67,7 +62,11 @@ internal sealed class RestoreOptions
     public void AddTo(Command command)
     {
         command.Add(Folder);
-        Option[] options = [At, Prefix, To, Missing, Replace, Yes, AdvanceSequences, Concurrency, AllowOpen, DryRun];
+        Option[] options =
+        [
+            At, Cluster, Prefix, To, Missing, Replace, IncludeLocks, Yes, AdvanceSequences, Concurrency, AllowOpen,
+            DryRun,
+        ];
         Array.ForEach(options, command.Add);
         command.Validators.Add(result =>
         {
@@ -91,25 +90,12 @@ internal sealed class RestoreOptions
             Prefix = prefix,
             To = CommandArguments.KeyOrNull(parsed.CommandResult, To) ?? prefix,
             Mode = parsed.GetValue(Replace) ? RestoreMode.Replace : mode,
+            IncludesLocks = parsed.GetValue(IncludeLocks),
             Concurrency = parsed.GetValue(Concurrency),
         };
     }
 
     private static bool IsGiven(CommandResult result, Option option) => result.GetResult(option) is { Implicit: false };
-
-    private static DateTimeOffset? ParseTime(string text)
-    {
-        if (text == "latest")
-        {
-            return DateTimeOffset.MaxValue;
-        }
-
-        return DateTimeOffset.TryParseExact(
-            text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
-            ? time
-            : throw new FormatException(
-                $"'{text}' is not a time with a zone; write 2027-01-05T14:07Z, 2027-01-05T15:07:30+01:00 or latest");
-    }
 
     private string? FindFault(CommandResult result)
     {
@@ -127,6 +113,11 @@ internal sealed class RestoreOptions
         if (IsGiven(result, To) && !IsGiven(result, Prefix))
         {
             return "--to replaces a prefix; give --prefix too";
+        }
+
+        if (IsGiven(result, Cluster) && !IsGiven(result, At))
+        {
+            return "--cluster chooses among restore points; give --at too, such as --at latest";
         }
 
         if (result.GetValue(Yes) && !result.GetValue(Replace))

@@ -147,7 +147,7 @@ internal sealed class ClientData : IKvData
         {
             yield return new KeyValueRow(row.Key, row.Value ?? default)
             {
-                Expires = row.Expires ?? _client.Options.Clock.GetUtcNow() + row.Lease,
+                Expires = row.Expires ?? row.LeaseEnd ?? _client.Options.Clock.GetUtcNow() + row.Lease,
                 Sequence = row.Sequence,
                 IsAbsent = row.Value is null,
             };

@@ -7,8 +7,9 @@ namespace Kv.Ctl.Output;
 /// <summary>Reports on backups.</summary>
 internal static class BackupReports
 {
-    public static Report Checkup(FinishedBackup backup, IReadOnlyList<DamagedBackupException> damage)
+    public static Report Checkup(FinishedBackup backup, CheckupResult checkup)
     {
+        (IReadOnlyList<DamagedBackupException> damage, BackupContents contents) = checkup;
         var list = new ReportList("damage", [new("damaged", "file"), new("what", "reason")]) { IsText = true };
         foreach (DamagedBackupException one in damage)
         {
@@ -16,6 +17,8 @@ internal static class BackupReports
         }
 
         return Describe(new Report().Fact("whole", "whole", Cell.Of(damage.Count == 0)), backup.Folder, backup.Manifest)
+            .FactNotPlain("needs limits.keyBytesMax", "key_bytes_max", Cell.Id((ulong)contents.KeyBytesMax))
+            .FactNotPlain("needs limits.valueBytesMax", "value_bytes_max", Cell.Id((ulong)contents.ValueBytesMax))
             .List(list);
     }
 
@@ -59,6 +62,12 @@ internal static class BackupReports
             conflicts.Rows.Add([Cell.Key(key)]);
         }
 
+        // Not in plain output, whose rows are the conflicts.
+        var locks = new ReportList("skipped_locks", [new("skipped as a lock", "key", IsPlain: false)])
+        {
+            IsHiddenWhenEmpty = true,
+        };
+        locks.Rows.AddRange(plan.SkippedLocks.Select(static key => (Cell[])[Cell.Key(key)]));
         return new Report()
             .Fact("restored", "done", Cell.Of(isDone))
             .Fact("directory", "folder", Cell.Of(backup.Folder))
@@ -68,10 +77,11 @@ internal static class BackupReports
             .Fact("keys to delete", "delete", Cell.Of((ulong)plan.Count(ValueStep.Delete)))
             .Fact("sequences to raise", "sequences", Cell.Of((ulong)plan.SequenceCount))
             .Fact("keys that differ, and stay", "kept", Cell.Of((ulong)plan.Count(ValueStep.Keep)))
-            .Fact("keys with a lease, skipped", "leased", Cell.Of((ulong)plan.Count(ValueStep.SkipLeased)))
+            .Fact("locks, skipped", "leased", Cell.Of((ulong)plan.Count(ValueStep.SkipLeased)))
             .Fact("keys that have expired", "expired", Cell.Of((ulong)plan.ExpiredCount))
             .Fact("conflicts, skipped", "conflict_count", Cell.Of((ulong)writer.ConflictCount))
-            .List(conflicts);
+            .List(conflicts)
+            .List(locks);
     }
 
     /// <summary>Adds what the backup is of.</summary>

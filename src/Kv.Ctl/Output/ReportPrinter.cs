@@ -156,7 +156,7 @@ internal static class ReportPrinter
             output.WriteLine($"{column.Name}\t{cell.Plain}");
         }
 
-        foreach (ReportList list in report.Lists)
+        foreach (ReportList list in report.Lists.Where(static list => list.Columns.Any(column => column.IsPlain)))
         {
             foreach (IReadOnlyList<Cell> row in list.Rows)
             {

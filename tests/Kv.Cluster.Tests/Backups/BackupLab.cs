@@ -16,9 +16,9 @@ internal sealed class BackupLab(TestCluster cluster, KvClient client) : IAsyncDi
 
     public string this[string name] => _folder[name];
 
-    public static async Task<BackupLab> StartAsync()
+    public static async Task<BackupLab> StartAsync(int regions = 2, params string[] arguments)
     {
-        TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2);
+        TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions, arguments);
         return new BackupLab(cluster, await cluster.ConnectAsync());
     }
 

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Backup.Partial;
-using Kv.Ctl.Transfer;
 
 namespace Kv.Cluster.Tests.Backups;
 
@@ -122,7 +121,7 @@ public sealed class PartialRestoreTests
         };
         var writer = new ConditionalWriter(lab.Client, TimeProvider.System);
 
-        await new PartialRestore(range, view, options, new TransferCounters(), DateTimeOffset.UtcNow)
+        await new PartialRestore(range, view, options, Protocol.Limits.Default, new(), DateTimeOffset.UtcNow)
             .ForEachBatchAsync(writer.WriteAsync, Token);
 
         Assert.Equal("t/1=theirs t/2=old t/3=theirs t/4=old t/5=theirs", await lab.ScanAsync("t/"));

@@ -344,14 +344,24 @@ public sealed class RestorePointTests(ITestOutputHelper output)
     public async Task RestorePoints_UnderTransfersSplitsMergesAndKills_EachRestoreWithTheRightSum()
     {
         int count = TestVariables.Number("KV_TEST_POINTS", 6);
+        byte[] idle = [0xff, 0xff, 0xff];
         var random = new DeterministicRandom(TestVariables.Seed());
         await using BackupLab lab = await BackupLab.StartAsync();
         await using (TestCluster cluster = await TestCluster.StartAsync(regions: 6))
         await using (Transfers transfers = await Transfers.StartAsync(cluster, writers: 4))
         {
+            // No transfer reaches the region after the last account, so that differentials can skip it.
+            await using KvClient client = await cluster.ConnectAsync();
+            (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "0xffff")).Succeeded();
+            await client.PutAsync(idle, "before"u8.ToArray(), Token);
             (await Kvctl.RunAsync(cluster.Seeds, "backup", lab["full"])).Succeeded();
             for (int point = 0; point < count; point++)
             {
+                if (point == count / 2)
+                {
+                    await client.PutAsync(idle, "after"u8.ToArray(), Token);
+                }
+
                 Task change = DisturbAsync(cluster, point, random);
                 (await Kvctl.RunAsync(cluster.Seeds, "backup", lab[$"{point}"], "--base", lab["full"])).Succeeded();
                 await change;
@@ -364,6 +374,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         {
             await lab.JsonAsync("restore", lab[$"{point}"], "--replace", "--yes");
             await Transfers.CheckSumAsync(lab.Client);
+            Assert.Equal(point < count / 2 ? "before" : "after", await lab.Client.GetTextAsync(idle));
         }
     }
 
@@ -376,7 +387,8 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         }
 
         using var writer = BackupWriter.Begin(new PosixFileSystem(), folder, manifest);
-        var copier = new RegionCopier(writer, fullBackup, new RateLimit(0, TimeProvider.System), new());
+        UnchangedRegions? unchanged = fullBackup is null ? null : new(fullBackup.Manifest, earlier: null);
+        var copier = new RegionCopier(writer, fullBackup, unchanged, new RateLimit(0, TimeProvider.System), new());
         var regions = new List<BackupRegion>();
         foreach (KvViewRegion region in view.Regions)
         {

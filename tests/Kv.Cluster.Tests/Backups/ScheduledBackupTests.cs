@@ -1,14 +1,22 @@
 using System.Diagnostics;
-using System.Globalization;
+using Kv.Client;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Backups;
 
-/// <summary>The script that docs/backup.md has cron and systemd run.</summary>
+/// <summary>The schedule of docs/backup.md, mostly through the script that cron and systemd run.</summary>
 [Long]
 public sealed class ScheduledBackupTests
 {
-    private static string Tools => $"{Programs.RepositoryRoot}/artifacts/tools/backup/bin";
+    /// <summary>Its paths are relative, as people type them.</summary>
+    private const string UseBucket = """
+        export RESTIC_REPOSITORY=bucket RESTIC_PASSWORD_FILE=password RESTIC_CACHE_DIR=cache
+        umask 077
+        echo secret >password
+        point() { rm -f "$1/.next-point"; kvbackup.sh --points "$@" >/dev/null; }
+        """;
+
+    internal static string Tools => $"{Programs.RepositoryRoot}/artifacts/tools/backup/bin";
 
     [Fact]
     public async Task Script_RunTwice_KeepsTheNewestAndSaysWhen()
@@ -46,12 +54,9 @@ public sealed class ScheduledBackupTests
 
         string left = await BashAsync(lab.Cluster, lab[""], """
             kvbackup.sh b 1 >/dev/null
-            mkdir bin
-            printf '#!/bin/sh\nmkdir "$2" && touch "$2/unfinished.json"\nexit 1\n' >bin/kvctl
-            chmod +x bin/kvctl
+            kvctl put large "$(printf '%0100000d' 1)" >/dev/null
             for night in 1 2 3; do
-              sleep 1
-              if PATH=$PWD/bin:$PATH kvbackup.sh b 1; then exit 1; fi
+              if (trap '' XFSZ; ulimit -f 50; DOTNET_EnableWriteXorExecute=0 kvbackup.sh b 1); then exit 1; fi
             done
             find b -name '*.json' -printf '%f\n' | sort
             """);
@@ -83,65 +88,118 @@ public sealed class ScheduledBackupTests
     }
 
     [Fact]
-    public async Task Points_AreThinnedOut_AndEveryDifferentialKeepsItsBase()
+    public async Task Point_IsRecordedAfterItsUpload_AlsoIfTheBucketCannotBePruned()
     {
+        RequireRestic();
         await using BackupLab lab = await BackupLab.StartAsync();
-        DateTime now = DateTime.UtcNow;
-        DateTime hour = now.Date.AddHours(now.Hour);
-        (DateTime Time, string Suffix, bool Stays)[] points =
-        [
-            (hour.AddDays(-5), "", false),
-            (hour.AddDays(-3), "", true),
-            (hour.AddHours(-30), "-diff", false),
-            (hour.AddHours(-10), "-diff", true),
-            (hour.AddHours(-10).AddMinutes(15), "-diff", false),
-            (hour.AddHours(-2), "-diff", true),
-            (hour.AddHours(-2).AddMinutes(15), "-diff", true),
-        ];
-        string FolderOf(DateTime time, string suffix) =>
-            lab[$"b/kv-{time.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture)}{suffix}"];
-        foreach ((DateTime time, string suffix, _) in points)
-        {
-            Directory.CreateDirectory(FolderOf(time, suffix));
-            await File.WriteAllTextAsync(
-                Path.Combine(FolderOf(time, suffix), "manifest.json"), "{}", TestContext.Current.CancellationToken);
-        }
+        await lab.PutAsync([.. Enumerable.Range(0, 100).Select(static i => $"k{i}={i:d100}")]);
 
-        await BashAsync(lab.Cluster, lab[""], "kvbackup.sh --points b 1");
+        string said = await BashAsync(lab.Cluster, lab[""], $$"""
+            {{UseBucket}}
+            recorded() { kvctl cluster status -o json | grep -c '"last_backup_unix_ms": [0-9]' || true; }
+            if kvbackup.sh --points b 7 metric &>log; then exit 1; fi
+            grep -o 'is good, but not uploaded' log
+            recorded
+            test ! -e metric
 
-        Assert.All(points, point => Assert.Equal(point.Stays, Directory.Exists(FolderOf(point.Time, point.Suffix))));
-        Assert.Equal(5, Directory.GetDirectories(lab["b"]).Length);
+            restic init >/dev/null
+            mkfifo input
+            exec 8<>input
+            restic backup --stdin <input 8>&- &>/dev/null &
+            until [ -n "$(ls bucket/locks)" ]; do sleep 0.1; done
+            # A wrong clock has postponed the next point by a year.
+            echo $((EPOCHSECONDS + 365 * 86400)) >b/.next-point
+            if kvbackup.sh --points b 7 metric &>log 8>&-; then exit 1; fi
+            grep -o 'is good, but removing older snapshots has failed' log
+            recorded
+            stat -c %a metric
+            echo done >&8; exec 8>&-; wait
+
+            point b
+            test ! -e b/.prune-is-due
+            restic snapshots --json --tag kvstore | grep -c '"parent"'
+            kvctl backup download d -o plain | grep -o 'kv-.*-diff' | tr -d 0-9
+            kvctl backup rotate b --if-older-than 1h | grep -o 'has recorded a backup'
+            kvctl backup rotate b --if-older-than 1ms 2>/dev/null | grep done
+            kvctl delete-range --all --yes >/dev/null
+            point b 2>&1 | grep -o 'nothing is uploaded'
+            """);
+
+        Assert.Equal(
+            [
+                "is good, but not uploaded", "0", "is good, but removing older snapshots has failed", "1", "644", "1",
+                "kv-TZ-diff", "has recorded a backup", "done\ttrue", "nothing is uploaded", "",
+            ],
+            said.Split('\n'));
     }
 
     [Fact]
-    public async Task Point_IsUploadedWithItsBase_AndRecordedOnlyAfterThat()
+    public async Task SuccessorOfALostCluster_RemovesNoneOfItsPoints_AndTheDownloadAsksWhich()
     {
-        await using BackupLab lab = await BackupLab.StartAsync();
+        RequireRestic();
+        await using BackupLab lost = await BackupLab.StartAsync();
+        await using BackupLab successor = await BackupLab.StartAsync();
+        await lost.PutAsync("a=1", "b=2");
+        await successor.PutAsync("greeting=hello");
+        await BashAsync(lost.Cluster, lost[""], $"{UseBucket}\nrestic init; point b");
 
-        string said = await BashAsync(lab.Cluster, lab[""], """
-            mkdir bin
-            printf '#!/bin/sh\n[ "$1" != backup ] || { echo "$@" >>../uploads; [ -e ../works ]; }\n' >bin/restic
-            chmod +x bin/restic
-            export PATH=$PWD/bin:$PATH RESTIC_REPOSITORY=somewhere
-            recorded() { kvctl cluster status -o json | grep -c '"last_backup_unix_ms": [0-9]' || true; }
-            kvctl put a 1 >/dev/null
-            if kvbackup.sh --points b >/dev/null; then exit 1; fi
-            recorded
-            sleep 1
-            touch works
-            # A wrong clock has postponed the next point by a year.
-            echo $((EPOCHSECONDS + 365 * 86400)) >b/.next-point
-            kvbackup.sh --points b >/dev/null
-            recorded
-            tail -n 1 uploads | sed 's/.* -- //; s/[0-9]//g'
-            tail -n 1 uploads | grep -cE -- '--tag kvstore --tag [0-9a-f]{16} '
-            kvctl delete a >/dev/null
-            sleep 1
-            rm b/.next-point
-            kvbackup.sh --points b | grep -o 'nothing is uploaded'
+        string said = await BashAsync(successor.Cluster, lost[""], $$"""
+            {{UseBucket}}
+            id=$(kvctl backup list b -o plain | cut -f 7)
+            point b 1
+            if kvctl backup download d 2>log; then exit 1; fi
+            grep -oP 'with \d+ keys?' log
+            script -qec 'kvctl backup download d' /dev/null <<<1 >/dev/null
+            kvctl delete greeting >/dev/null
+            kvctl restore d --at latest >/dev/null
+            kvctl restore b --at latest --cluster "$id" --missing | grep ^add
+            kvctl backup prune b --dry-run | grep -c 'of another cluster'
+            kvctl backup prune b --remove-cluster "$id" --yes | grep -c 'is to be removed'
+            kvctl backup prune b --dry-run | grep -c keep
             """);
 
-        Assert.Equal("0\n1\nkv-TZ-diff kv-TZ\n1\nnothing is uploaded\n", said);
+        Assert.Equal("with 2 keys\nwith 1 key\nadd\t0\n2\n2\n2\n", said);
+        Assert.Equal("a=1 b=2", await successor.ScanAsync(""));
+    }
+
+    [Theory]
+    [InlineData("0.2.0", "78325b0")]
+    [InlineData("0.3.0", "025ddb8")]
+    [InlineData("0.4.0", "b9fd249f")]
+    public async Task PointsOfARelease_AreBasesAndAreContinued_AndTheReleaseRestoresANewFullBackup(
+        string version, string commit)
+    {
+        RequireRestic();
+        string release = $"{Programs.RepositoryRoot}/artifacts/releases/{version}";
+        OptionalTool.Require(File.Exists($"{release}/kvctl"), $"run eng/release.sh {version}");
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await using BackupLab target = await BackupLab.StartAsync();
+        await using BackupLab rolledBack = await BackupLab.StartAsync();
+        await lab.PutAsync([.. Enumerable.Range(0, 1_000).Select(static i => $"k{i}={i:d100}")]);
+        await lab.Client.PutIfAbsentAsync("paid", "1", new PutOptions { TimeToLive = TimeSpan.FromDays(1) });
+
+        await BashAsync(lab.Cluster, lab[""], $$"""
+            {{UseBucket}}
+            export RESTIC_REPOSITORY=$PWD/bucket RESTIC_PASSWORD_FILE=$PWD/password RESTIC_CACHE_DIR=$PWD/cache
+            restic init
+            git -C '{{Programs.RepositoryRoot}}' show {{commit}}:config/backup/kvbackup.sh >old.sh
+            PATH='{{release}}':$PATH bash old.sh $(grep -m 1 -o -- --points old.sh) b
+            old=$(ls -d b/kv-*)
+            kvctl delete paid
+            kvctl restore "$old" --missing
+            kvctl put k1 newer
+            point b
+            kvctl backup list b -o plain | grep "differential.*${old#b/}"
+            [ {{version}} != 0.4.0 ] || restic snapshots --json | grep '"parent"'
+            kvctl backup download d
+            kvctl restore d --at latest --seeds {{target.Cluster.Seeds[0]}}
+            kvctl backup full
+            '{{release}}/kvctl' restore full --seeds {{rolledBack.Cluster.Seeds[0]}}
+            """);
+
+        Assert.Equal("paid=1", await target.ScanAsync("paid"));
+        Assert.Equal(await lab.ScanAsync(""), await target.ScanAsync(""));
+        Assert.Equal(await lab.ScanAsync(""), await rolledBack.ScanAsync(""));
     }
 
     [Fact]
@@ -163,6 +221,7 @@ public sealed class ScheduledBackupTests
             kvctl put shop/7/a bad
             {{Steps("A deployment wrote bad data")}}
             {{Steps("Take backups")}}
+            {{Steps("Scheduled backups")}}
             """);
 
         Assert.Equal("shop/7/a=older shop/7/b=newer", await lab.ScanAsync("shop/"));
@@ -172,7 +231,7 @@ public sealed class ScheduledBackupTests
     [Fact]
     public async Task ClusterWithTlsAndAccessControl_ComesBackFromAnEncryptedBucketAlone()
     {
-        OptionalTool.Require(File.Exists($"{Tools}/restic"), "restic and rclone are missing: run eng/setup.sh --long");
+        RequireRestic();
         using var folder = new TemporaryFolder();
         IReadOnlyList<int> ports = FreePorts.Choose(3);
 
@@ -222,14 +281,19 @@ public sealed class ScheduledBackupTests
     internal static Task<string> BashAsync(TestCluster cluster, string folder, string commands) =>
         BashAsync(cluster.Seeds, folder, commands);
 
-    /// <summary>The commands of one section of docs/backup.md.</summary>
-    private static string Steps(string title)
+    internal static void RequireRestic() =>
+        OptionalTool.Require(File.Exists($"{Tools}/restic"), "restic and rclone are missing: run eng/setup.sh --long");
+
+    /// <summary>The blocks of commands in one section of docs/backup.md, without its subsections.</summary>
+    internal static string[] Blocks(string title)
     {
         string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/backup.md")
             .Replace("/var/backups/kvstore", "b").Replace("2027-01-05T14:07Z", "$mistake");
-        string section = page.Split($"\n## {title}\n")[1].Split("\n## ")[0];
-        return string.Concat(section.Split("```bash\n").Skip(1).Select(static block => block.Split("```")[0]));
+        string section = page.Split($"# {title}\n")[1].Split("\n#")[0];
+        return [.. section.Split("```bash\n").Skip(1).Select(static block => block.Split("```")[0])];
     }
+
+    private static string Steps(string title) => string.Concat(Blocks(title));
 
     private static async Task<string> BashAsync(IReadOnlyList<string> seeds, string folder, string commands)
     {

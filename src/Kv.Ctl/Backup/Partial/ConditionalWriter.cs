@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Kv.Client;
+using Kv.Ctl.Data;
 
 namespace Kv.Ctl.Backup.Partial;
 
@@ -109,7 +110,8 @@ internal sealed class ConditionalWriter(IKvClient client, TimeProvider clock)
             }
             else
             {
-                batch.Put(step.Key, value, new PutOptions { TimeToLive = step.Wanted.Expires - now });
+                TimeSpan? left = step.Wanted.Expires is { } end ? RemainingTtl.Capped(end - now) : null;
+                batch.Put(step.Key, value, new PutOptions { TimeToLive = left });
             }
         }
 

@@ -3,6 +3,7 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Protocol;
 
 namespace Kv.Ctl.Backup.Partial;
 
@@ -11,22 +12,28 @@ namespace Kv.Ctl.Backup.Partial;
 /// running it again resumes it. Every method reads both sides once; memory holds only the batches in flight.
 /// </summary>
 internal sealed class PartialRestore(
-    RestoredRange range, KvView view, PartialRestoreOptions options, TransferCounters counters, DateTimeOffset now)
+    RestoredRange range, KvView view, PartialRestoreOptions options, Limits limits, TransferCounters counters,
+    DateTimeOffset now)
 {
     /// <summary>A conflict has its whole batch read again.</summary>
     private const int BatchKeysMax = 500;
 
+    // Each key takes a condition and a write.
+    private readonly int _keysPerBatch = Math.Clamp(limits.BatchCountMax / 2, 1, BatchKeysMax);
+    private readonly int _bytesPerBatch = Math.Min(BackupFormat.BlockBytesTarget, limits.BatchBytesMax);
+
     /// <exception cref="CtlException">The restore cannot be done as asked.</exception>
-    public async Task<RestorePlan> PlanAsync(int valueBytesMax, CancellationToken cancellationToken)
+    public async Task<RestorePlan> PlanAsync(CancellationToken cancellationToken)
     {
         var plan = new RestorePlan();
         await foreach (RowPair pair in PairAsync(cancellationToken))
         {
             var step = RestoreStep.Decide(pair.Old, pair.New, options.Mode, now);
-            RequirePossible(step, valueBytesMax);
+            RequirePossible(step);
             plan.Add(step, hasSavedValue: pair.New.Value is not null);
         }
 
+        plan.Written.RequireWithin(limits);
         if (options.Mode == RestoreMode.Replace && plan.SavedCount == 0)
         {
             throw CtlException.Failure(
@@ -51,7 +58,7 @@ internal sealed class PartialRestore(
 
     private static int BytesOf(RestoreStep step) => RowCodec.BytesOf(step.Wanted);
 
-    private void RequirePossible(RestoreStep step, int valueBytesMax)
+    private void RequirePossible(RestoreStep step)
     {
         if (options.Mode == RestoreMode.IntoEmpty && step.Live.Value is not null && step.Value != ValueStep.None)
         {
@@ -59,19 +66,14 @@ internal sealed class PartialRestore(
                 $"the target is not empty: it holds key {ByteText.Format(step.Key.Span)}; add --missing to restore "
                     + "only absent keys, --replace to overwrite the others, or --to for another prefix");
         }
-
-        if (step.WritesValue && step.Wanted.Value?.Length > valueBytesMax)
-        {
-            throw CtlException.Failure(
-                $"key {ByteText.Format(step.Key.Span)} has a value of {step.Wanted.Value.Value.Length} bytes, above "
-                    + $"the cluster's limits.valueBytesMax of {valueBytesMax}; nothing was written");
-        }
     }
 
     private async IAsyncEnumerable<RowPair> PairAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (RowPair pair in RowDiff.PairAsync(view.ReadRowsAsync(cancellationToken), range.ReadAsync()))
+        IAsyncEnumerable<KvViewRow> live =
+            view.ReadRowsAsync(cancellationToken).Select(row => LeasedRows.AsDataUnlessLock(row, now));
+        await foreach (RowPair pair in RowDiff.PairAsync(live, range.ReadAsync()))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (!RestoreMark.IsOwn(pair.Key))
@@ -96,7 +98,8 @@ internal sealed class PartialRestore(
                 continue;
             }
 
-            bool isFull = batch.Count == BatchKeysMax || batchBytes >= BackupFormat.BlockBytesTarget;
+            int stepBytes = BytesOf(step) + step.Key.Length + (step.Live.Value?.Length ?? 0);
+            bool isFull = batch.Count == _keysPerBatch || batchBytes + stepBytes > _bytesPerBatch;
             if (batch.Count > 0 && (isFull || IsAfter(step.Key, region)))
             {
                 yield return batch;
@@ -110,7 +113,7 @@ internal sealed class PartialRestore(
             }
 
             batch.Add(step);
-            batchBytes += BytesOf(step) + step.Key.Length + (step.Live.Value?.Length ?? 0);
+            batchBytes += stepBytes;
         }
 
         if (batch.Count > 0)

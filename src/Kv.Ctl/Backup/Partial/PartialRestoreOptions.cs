@@ -23,6 +23,9 @@ internal sealed record PartialRestoreOptions
 
     public required RestoreMode Mode { get; init; }
 
+    /// <inheritdoc cref="RestoredRange.IncludesLocks"/>
+    public bool IncludesLocks { get; init; }
+
     /// <summary>Batches in flight.</summary>
     public required int Concurrency { get; init; }
 }

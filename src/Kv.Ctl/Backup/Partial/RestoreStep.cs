@@ -14,7 +14,7 @@ internal enum ValueStep
     /// <summary>The cluster differs from the backup, and <see cref="RestoreMode.Missing"/> leaves the key.</summary>
     Keep,
 
-    /// <summary>The key has a lease in the cluster or in the backup: its holder decides over it.</summary>
+    /// <summary>The key is a lock in the cluster or in the backup: its holder decides over it.</summary>
     SkipLeased,
 }
 

@@ -27,6 +27,9 @@ internal sealed class RestoredRange
         Target = new KvRange(Move(Source.Start.Span), endsWithPrefix ? KvRange.Prefix(to).End : Move(Source.End.Span));
     }
 
+    /// <summary>Whether the backup's locks count as ordinary keys with a TTL.</summary>
+    public bool IncludesLocks { get; init; }
+
     /// <summary>In the backup.</summary>
     public KvRange Source { get; }
 
@@ -36,6 +39,7 @@ internal sealed class RestoredRange
     /// <exception cref="CtlException">On the way: a key would be too long with its new prefix.</exception>
     public async IAsyncEnumerable<KvViewRow> ReadAsync()
     {
+        DateTimeOffset readAt = _backup.Manifest.PointTime;
         await foreach (KvViewRow row in _backup.ReadRangeAsync(Source))
         {
             byte[] key = Move(row.Key.Span);
@@ -46,7 +50,8 @@ internal sealed class RestoredRange
                         + $"{Limits.KeyBytesCeiling}; nothing was written. It is {ByteText.Format(row.Key.Span)}");
             }
 
-            yield return row with { Key = key };
+            KvViewRow moved = row with { Key = key };
+            yield return IncludesLocks ? LeasedRows.AsData(moved, readAt) : LeasedRows.AsDataUnlessLock(moved, readAt);
         }
     }
 
