@@ -58,6 +58,7 @@ missing_packages() {
     /usr/bin/python3 -c 'import ensurepip, wheel' 2>/dev/null || printf '%s\n' python3-venv python3-wheel
     /usr/bin/python3 -c 'import aiohttp, gevent, gunicorn' 2>/dev/null ||
       printf '%s\n' python3-{aiohttp,gevent,gunicorn}
+    command -v ssh-keygen >/dev/null 2>&1 || echo openssh-client
     command -v socat >/dev/null 2>&1 || echo socat
     command -v systemd-analyze >/dev/null 2>&1 || echo systemd
   fi

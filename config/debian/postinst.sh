@@ -6,6 +6,16 @@ if [ "$1" = configure ]; then
     getent passwd "$user" >/dev/null ||
       useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$user"
   done
+
+  # For SFTP, restic runs ssh, which looks for its key in the user's home.
+  if [ "$(getent passwd kvbackup | cut -d : -f 6)" = /nonexistent ]; then
+    install -d -o kvbackup -g kvbackup -m 700 /var/lib/kvbackup /var/lib/kvbackup/.ssh
+    usermod --home /var/lib/kvbackup kvbackup ||
+      echo "kvstore: a backup is running; for SFTP, run 'dpkg-reconfigure kvstore' after it" >&2
+  fi
+
+  # It will hold the bucket's credentials.
+  [ -e /etc/default/kvbackup ] || install -g kvbackup -m 640 /dev/null /etc/default/kvbackup
   [ -e /var/backups/kvstore ] || install -d -o kvbackup -g kvbackup -m 750 /var/backups/kvstore
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
 fi

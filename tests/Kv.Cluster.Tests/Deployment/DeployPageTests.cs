@@ -1,3 +1,4 @@
+using Kv.Cluster.Tests.Backups;
 using Kv.Cluster.Tests.Monitoring;
 using Kv.Cluster.Tests.Packages;
 
@@ -13,12 +14,8 @@ public sealed class DeployPageTests
         await using Lab lab = await Lab.StartAsync();
         await lab.RunAsync("for n in 1 2 3; do add_machine 10.0.0.$n; done");
 
-        foreach (string step in FirstTenMinutesTests.Blocks("docs/deploy.md", "bash"))
-        {
-            await lab.RunAsync(step.Replace(
-                "eng/dist.sh", $"'{Programs.RepositoryRoot}/eng/dist.sh' --built \"$PWD/artifacts/dist\""));
-        }
-
+        await DeployAsync(lab);
+        await lab.RunAsync("kvctl put greeting hello");
         await FollowTheOtherGuidesAsync(lab);
         Assert.Contains("hello", await lab.RunAsync("kvctl get greeting"));
         foreach (string job in (string[])["prometheus", "backup"])
@@ -44,6 +41,73 @@ public sealed class DeployPageTests
         Assert.Contains("kvstore-debug.zip", await lab.RunAsync("kvstore/kvctl debug bundle"));
     }
 
+    [Fact]
+    public async Task AllMachinesAreGone_AndTheManualBringsTheDataBackOverSftp()
+    {
+        Tools.Require("prometheus", "socat", "systemd-analyze", "dpkg-deb", "ssh-keygen");
+        ScheduledBackupTests.RequireRestic();
+        string[] offSite = ScheduledBackupTests.Blocks("Off-site copies");
+        string useBucket = $$"""
+            install '{{ScheduledBackupTests.Tools}}/restic' /run/10.0.0.1/usr/local/bin
+            printf '%s\n' RESTIC_REPOSITORY=sftp://backup@10.0.0.4:2022/kvstore RESTIC_CACHE_DIR=/tmp/restic \
+              RESTIC_PASSWORD_FILE=/etc/kvstore/restic-password >>/run/10.0.0.1/etc/default/kvbackup
+            serve() {
+              nsenter --net=/run/netns/10.0.0.4 '{{ScheduledBackupTests.Tools}}/rclone' serve sftp /run/sftp \
+                --addr 10.0.0.4:2022 --cache-dir /run/rclone --config /dev/null "$@" &>>rclone.log &
+              server=$!
+              eventually ssh-keyscan -p 2022 10.0.0.4
+            }
+            serve --user nobody --pass unused
+            ssh root@10.0.0.1 bash -e <<'END'
+            {{offSite[0]}}{{offSite[1]}}
+            END
+            kill $server; wait $server || true
+            serve --authorized-keys /run/10.0.0.1/var/lib/kvbackup/.ssh/id_ed25519.pub
+            """;
+        await using Lab lab = await Lab.StartAsync();
+        await lab.RunAsync("mkdir /run/sftp; for n in 1 2 3; do add_machine 10.0.0.$n; done");
+        await DeployAsync(lab);
+        await lab.RunAsync($$"""
+            {{useBucket}}
+            ssh root@10.0.0.1 bash -e <<'END'
+            {{offSite[2]}}
+            END
+            kvctl put shop/1 paid
+            ssh root@10.0.0.1 'rm /var/backups/kvstore/.next-point && systemctl start kvbackup'
+            [ "$(ssh root@10.0.0.1 stat -c %a /etc/default/kvbackup /etc/kvstore/restic-password | xargs)" = '640 600' ]
+            cp /run/10.0.0.1/etc/kvstore/restic-password /run/password
+
+            kill -KILL $server $(cat /run/10.0.0.[123]/run/main.pid)
+            for n in 1 2 3; do
+              umount --lazy /run/10.0.0.$n
+              mv /run/10.0.0.$n{,.changes,.scratch} "$(mktemp -d -p /run)"
+              add_machine 10.0.0.$n
+            done
+            rm -r certs
+            """);
+
+        await DeployAsync(lab);
+        await lab.RunAsync($$"""
+            {{useBucket}}
+            cat /run/password >/run/10.0.0.1/etc/kvstore/restic-password
+            ssh root@10.0.0.1 'rm /var/backups/kvstore/.next-point && systemctl start kvbackup'
+            export RESTIC_REPOSITORY=/run/sftp/kvstore RESTIC_PASSWORD_FILE=/run/password RESTIC_CACHE_DIR=/run/cache
+            PATH=$PATH:'{{ScheduledBackupTests.Tools}}'
+            {{string.Concat(ScheduledBackupTests.Blocks("All machines are gone"))}}
+            """);
+
+        Assert.Equal("shop/1\tpaid", await lab.RunAsync("kvctl scan -o plain"));
+    }
+
+    private static async Task DeployAsync(Lab lab)
+    {
+        foreach (string step in FirstTenMinutesTests.Blocks("docs/deploy.md", "bash"))
+        {
+            await lab.RunAsync(step.Replace(
+                "eng/dist.sh", $"'{Programs.RepositoryRoot}/eng/dist.sh' --built \"$PWD/artifacts/dist\""));
+        }
+    }
+
     /// <summary>Security, backup and upgrade, without their steps for a new or an empty cluster.</summary>
     private static async Task FollowTheOtherGuidesAsync(Lab lab)
     {
@@ -54,7 +118,7 @@ public sealed class DeployPageTests
         string[] backup = [.. File.ReadLines($"{Programs.RepositoryRoot}/docs/backup.md")
             .Where(line => line.StartsWith("kvctl backup", StringComparison.Ordinal))];
         Assert.NotEmpty(backup);
-        await lab.RunAsync(string.Join('\n', backup).Replace("/var/backups/kvstore/", ""));
+        await lab.RunAsync(string.Join('\n', backup).Replace("/var/backups/kvstore", "backups"));
 
         await lab.RunAsync("""
             kvctl upgrade hold

@@ -108,7 +108,14 @@ public sealed class KubernetesTests : IAsyncLifetime
             {await _kubelet.CommandWithSecretsAsync(pod.Containers.Single(), at: 4, root: "job")}
             restic ls latest | grep manifest.json
             kvctl cluster status -o table | grep 'last verified backup.*[0-9]'
+            kubectl create job fallback --from cronjob/kvstore-backup-fallback
             """);
+
+        // The first job's volume may be on a dead node.
+        V1PodSpec fallback = (await _kubelet.GetAsync<V1Job>("job fallback")).Spec.Template.Spec;
+        Assert.All(fallback.Volumes, static volume => Assert.Null(volume.PersistentVolumeClaim));
+        Assert.Contains("has recorded a backup", await _lab.RunAsync(
+            await _kubelet.CommandWithSecretsAsync(fallback.Containers.Single(), at: 4, root: "job")));
     }
 
     /// <summary>The rollout deletes pod 2 before pod 0 has a volume again.</summary>
