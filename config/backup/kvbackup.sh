@@ -12,9 +12,10 @@ if [ "${1:-}" = --points ]; then
   shift
 fi
 backups=${1:?"usage: kvbackup.sh [--points] BACKUPS [KEEP] [METRIC]"}
+[ -z "${2:-}" ] || options+=(--keep "$2")
 [ -z "${3:-}" ] || options+=(--metric-file "$3")
 
 # cron looks for programs in /usr/bin and /bin alone.
 PATH=$PATH:/usr/local/bin
 command -v kvctl >/dev/null || { echo "kvbackup.sh: there is no kvctl in $PATH" >&2 && exit 1; }
-exec kvctl backup rotate "$backups" --keep "${2:-7}" "${options[@]}"
+exec kvctl backup rotate "$backups" "${options[@]}"

@@ -6,7 +6,11 @@ namespace Kv.Ctl.Backup;
 /// <param name="Folder">Its path.</param>
 /// <param name="Manifest">Null = it cannot be read.</param>
 /// <param name="Fault">Why it cannot be restored; null = it can, unless its rows are corrupt.</param>
-internal sealed record CatalogEntry(string Folder, BackupManifest? Manifest, string? Fault);
+internal sealed record CatalogEntry(string Folder, BackupManifest? Manifest, string? Fault)
+{
+    /// <summary>It is known to have no manifest.</summary>
+    public bool IsUnfinished { get; init; }
+}
 
 /// <summary>The backups in the subdirectories of one directory, known by their manifests alone.</summary>
 internal static class BackupCatalog
@@ -39,24 +43,26 @@ internal static class BackupCatalog
     public static PointCandidate[] ReadPoints(IFileSystem files, string parent, Action<string> warn)
     {
         IReadOnlyList<CatalogEntry> entries = Read(files, parent);
-        foreach (CatalogEntry entry in entries.Where(static entry => entry.Manifest is null))
+        CatalogEntry[] unread = [.. entries.Where(static entry => entry is { Manifest: null, IsUnfinished: false })];
+        foreach (CatalogEntry entry in unread)
         {
-            if (files.FileExists(Path.Combine(entry.Folder, BackupFormat.ManifestName)))
-            {
-                warn($"a backup is left out: {entry.Fault}");
-            }
+            warn($"a backup is left out: {entry.Fault}");
         }
 
         CatalogEntry[] points = [.. entries.Where(static entry => entry.Manifest is { IsRestorePoint: true })];
         if (points.Length == 0)
         {
-            throw CtlException.Failure(
-                $"{parent} holds no restore point; --at needs the directory whose subdirectories are the backups");
+            throw CtlException.Failure(unread.Length > 0
+                ? $"{parent} holds no restore point that can be read"
+                : $"{parent} holds no restore point; --at needs the directory whose subdirectories are the backups");
         }
 
         return Array.ConvertAll(points, static point => new PointCandidate(
-            point.Folder, point.Manifest!.ClusterId, point.Manifest.PointTime,
-            () => Task.FromResult(point.Manifest.RowCount)));
+            point.Folder, point.Manifest!.ClusterId, point.Manifest.Date,
+            () => Task.FromResult(point.Manifest.RowCount))
+        {
+            Order = point.Manifest.RegionTime,
+        });
     }
 
     /// <summary>Where the base of a differential is now: at its recorded path, or beside the differential.</summary>
@@ -72,10 +78,25 @@ internal static class BackupCatalog
         foreach (string folder in Directory.EnumerateDirectories(parent).Order(StringComparer.Ordinal))
         {
             if (files.FileExists(Path.Combine(folder, BackupFormat.ManifestName))
-                || files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName)))
+                || files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName))
+                || (Path.GetFileName(folder) != "lost+found" && IsClosed(folder)))
             {
                 yield return folder;
             }
+        }
+    }
+
+    /// <summary>Whether a permission hides what the directory holds, as after a backup by root.</summary>
+    private static bool IsClosed(string folder)
+    {
+        try
+        {
+            FileFailures.RequireAccess(Path.Combine(folder, BackupFormat.ManifestName));
+            return false;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return true;
         }
     }
 
@@ -83,7 +104,9 @@ internal static class BackupCatalog
     {
         if (!files.FileExists(Path.Combine(folder, BackupFormat.ManifestName)))
         {
-            return new CatalogEntry(folder, Manifest: null, "it is not finished");
+            return IsClosed(folder)
+                ? new CatalogEntry(folder, Manifest: null, $"this user has no permission to read {folder}")
+                : new CatalogEntry(folder, Manifest: null, "it is not finished") { IsUnfinished = true };
         }
 
         try

@@ -58,8 +58,14 @@ internal sealed record BackupManifest
     /// <summary>The backup holds no write that was made after this time.</summary>
     public DateTimeOffset PointTime => Regions.Select(static region => region.Time).Append(Time).Max();
 
-    /// <summary>For people. It is rounded up, so that it selects this point when it is given to --at.</summary>
-    public string PointText => TimeText.Format(PointTime);
+    /// <summary>The latest time of its regions. It rises from backup to backup, whatever any clock does.</summary>
+    public DateTimeOffset RegionTime => Regions.Select(static region => region.Time).DefaultIfEmpty(Time).Max();
+
+    /// <summary>The time that people see, and choose it by.</summary>
+    public DateTimeOffset Date => DateAt(TimeProvider.System.GetUtcNow());
+
+    /// <inheritdoc cref="TimeText.Format"/>
+    public string PointText => TimeText.Format(Date);
 
     public string Kind => this switch
     {
@@ -68,4 +74,7 @@ internal sealed record BackupManifest
         { IsOneMoment: false } => "per-region",
         _ => "full",
     };
+
+    /// <summary>Region time stays ahead long after a store's clock was corrected. Then kvctl's clock counts.</summary>
+    public DateTimeOffset DateAt(DateTimeOffset now) => FutureDates.IsFuture(RegionTime, now) ? Time : PointTime;
 }

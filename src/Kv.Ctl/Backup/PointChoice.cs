@@ -9,7 +9,11 @@ namespace Kv.Ctl.Backup;
 /// <param name="Time">It holds no write that was made after this time.</param>
 /// <param name="CountKeysAsync">Counts its keys, by which a person recognizes a cluster.</param>
 internal sealed record PointCandidate(
-    string Name, ulong ClusterId, DateTimeOffset Time, Func<Task<long>> CountKeysAsync);
+    string Name, ulong ClusterId, DateTimeOffset Time, Func<Task<long>> CountKeysAsync)
+{
+    /// <summary>Orders the points of one cluster. It may be more reliable than their times.</summary>
+    public DateTimeOffset Order { get; init; } = Time;
+}
 
 /// <summary>Chooses the restore point to restore or to download.</summary>
 /// <param name="place">Where the points are, for messages.</param>
@@ -47,7 +51,7 @@ internal sealed class PointChoice(
     {
         PointCandidate[][] clusters =
         [
-            .. points.OrderBy(static point => point.Time).GroupBy(static point => point.ClusterId)
+            .. points.OrderBy(static point => point.Order).GroupBy(static point => point.ClusterId)
                 .Select(static cluster => cluster.ToArray()),
         ];
         if (Array.FindAll(clusters, cluster => clusterId is null || cluster[0].ClusterId == clusterId) is [var only])

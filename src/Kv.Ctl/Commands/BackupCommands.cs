@@ -117,10 +117,10 @@ internal static class BackupCommands
     public static async Task RecordAsync(KvAdmin admin, BackupManifest manifest, CancellationToken cancellationToken)
     {
         // A date in the future would make an old backup count as one of now. One of its two clocks may be right.
-        DateTimeOffset time = manifest.PointTime;
+        DateTimeOffset time = manifest.Date;
         if (FutureDates.IsFuture(time, TimeProvider.System.GetUtcNow()))
         {
-            time = new[] { manifest.Time, manifest.Regions.Max(static region => region.Time) }.Min();
+            time = new[] { manifest.Time, manifest.RegionTime }.Min();
         }
 
         var request = new Protocol.V1.RecordBackupRequest
@@ -134,7 +134,7 @@ internal static class BackupCommands
     private static void WarnOfFutureDates(CommandContext context, IEnumerable<CatalogEntry> entries)
     {
         (string, DateTimeOffset)[] dates =
-            [.. entries.Select(static entry => (entry.Folder, entry.Manifest?.PointTime ?? default))];
+            [.. entries.Select(static entry => (entry.Folder, entry.Manifest?.Date ?? default))];
         if (FutureDates.Describe(dates, TimeProvider.System.GetUtcNow()) is { } future)
         {
             context.Warn(future);
@@ -212,6 +212,11 @@ internal static class BackupCommands
         if (checkup.Damage.Count > 0)
         {
             throw Damaged(folder, checkup.Damage);
+        }
+
+        if (checkup.Contents.ValueBytesMax > Protocol.Limits.Default.ValueBytesMax)
+        {
+            context.Warn($"a target needs limits.valueBytesMax of at least {checkup.Contents.ValueBytesMax}");
         }
 
         if (records)

@@ -116,18 +116,18 @@ internal sealed class BackupPruneCommand
 
     private int KeepOf(CommandContext context, ScheduleState state)
     {
-        if (context.Parsed.GetValue(_keep) is { } given)
+        if ((context.Parsed.GetValue(_keep) ?? state.Keep) is { } keep)
         {
-            return given;
+            return keep;
         }
 
-        if (state.Keep is >= 1 and <= int.MaxValue and { } remembered)
+        const string Unknown = "no scheduled run has noted how many backups to keep here";
+        if (!context.Parsed.GetValue(_dryRun))
         {
-            return (int)remembered;
+            throw CtlException.Usage($"{Unknown}; give --keep");
         }
 
-        return context.Parsed.GetValue(_dryRun)
-            ? BackupRotateOptions.KeepPreset
-            : throw CtlException.Usage("no scheduled run has noted how many backups to keep here; give --keep");
+        context.Warn($"{Unknown}; this shows --keep {BackupRotateOptions.KeepPreset}");
+        return BackupRotateOptions.KeepPreset;
     }
 }

@@ -41,7 +41,7 @@ internal sealed class BackupRotateCommand
         _state = new ScheduleState(folder);
     }
 
-    private int Keep => _context.Parsed.GetValue(_options.Keep) ?? BackupRotateOptions.KeepPreset;
+    private int Keep => _context.Parsed.GetValue(_options.Keep) ?? _state.Keep ?? BackupRotateOptions.KeepPreset;
 
     public static Command Build(CommandRunner runner)
     {
@@ -156,13 +156,22 @@ internal sealed class BackupRotateCommand
                 return BackupCommands.RequireWholeAsync(_context, written, KvRange.All, cancellationToken);
             },
         };
-        if (choice is not null)
+        try
         {
-            _state.IsFullDue = true;
-            options = BackupCopyOptions.WithBase(options, choice.Full.Folder, choice.Earlier);
+            if (choice is not null)
+            {
+                _state.IsFullDue = true;
+                options = BackupCopyOptions.WithBase(options, choice.Full.Folder, choice.Earlier);
+            }
+
+            _context.Print(await BackupCommands.TakeAsync(_context, data, admin, options, cancellationToken));
+        }
+        catch (Exception e) when (choice is not null && CtlFailures.Explain(e).ExitCode == ExitCode.Damaged)
+        {
+            await MarkIfCorruptAsync(choice.Full.Folder, cancellationToken);
+            throw;
         }
 
-        _context.Print(await BackupCommands.TakeAsync(_context, data, admin, options, cancellationToken));
         _state.IsFullDue = false;
         if (_takesPoints)
         {
@@ -173,9 +182,23 @@ internal sealed class BackupRotateCommand
         return FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
     }
 
+    private static async Task MarkIfCorruptAsync(string folder, CancellationToken cancellationToken)
+    {
+        var full = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+        if ((await BackupCheckup.RunAsync(full, KvRange.All, new(), cancellationToken)).Damage.Count > 0)
+        {
+            PointDirectory.MarkCorrupt(folder);
+        }
+    }
+
     private void PruneDirectory(string taken)
     {
-        _state.Keep = Keep;
+        // A manual run among the timer's points does not change the timer's number.
+        if (_takesPoints || _state.NextPoint is null)
+        {
+            _state.Keep = Keep;
+        }
+
         IReadOnlyList<StoredPoint> points = _directory.ReadPoints();
         foreach (string fault in _directory.ReadFaults())
         {

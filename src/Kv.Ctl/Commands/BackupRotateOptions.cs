@@ -19,7 +19,7 @@ internal sealed class BackupRotateOptions
             + "if RESTIC_REPOSITORY is set (default: a full backup).",
     };
 
-    public Option<int?> Keep { get; } = KeepOption($"(default: {KeepPreset})");
+    public Option<int?> Keep { get; } = KeepOption($"(default: as in the last scheduled run, or {KeepPreset})");
 
     public Option<string?> MetricFile { get; } = new("--metric-file")
     {

@@ -12,8 +12,7 @@ internal static class PointOptions
     {
         Description = description,
         HelpName = "time",
-        CustomParser = static result => CommandArguments.Parse<DateTimeOffset?>(
-            result, static text => text == "latest" ? DateTimeOffset.MaxValue : TimeText.Parse(text)),
+        CustomParser = static result => CommandArguments.Parse(result, ParseTime),
     };
 
     public static Option<ulong?> Cluster(string name, string description) => new(name)
@@ -25,6 +24,16 @@ internal static class PointOptions
 
     public static PointChoice ChoiceIn(CommandContext context, string place) =>
         new(place, TimeProvider.System.GetUtcNow(), context.Warn, clusters => Ask(context.Environment, clusters));
+
+    private static DateTimeOffset? ParseTime(string text)
+    {
+        if (Backup.Schedule.PointName.TimeOf(text) is not null)
+        {
+            throw new FormatException($"'{text}' is a backup's name; restore its directory without --at");
+        }
+
+        return text == "latest" ? DateTimeOffset.MaxValue : TimeText.Parse(text);
+    }
 
     private static ulong? ParseCluster(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)

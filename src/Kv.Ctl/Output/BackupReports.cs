@@ -108,7 +108,7 @@ internal static class BackupReports
     }
 
     private static Cell TimeOf(BackupManifest manifest) =>
-        Cell.Time((ulong)manifest.PointTime.ToUnixTimeMilliseconds()) with { Table = manifest.PointText };
+        Cell.Time((ulong)manifest.Date.ToUnixTimeMilliseconds()) with { Table = manifest.PointText };
 
     private static Cell ClusterOf(BackupManifest manifest) =>
         manifest.ClusterId == 0 ? Cell.None : Cell.Of(new ClusterId(manifest.ClusterId).ToString());

@@ -33,6 +33,13 @@ internal static partial class TimeText
             return DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond));
         }
 
+        if (UnixMs().IsMatch(time))
+        {
+            // All of that millisecond, so that it selects the point whose unix_ms it is.
+            long ms = long.Parse(time.TrimStart('@'), CultureInfo.InvariantCulture);
+            return DateTimeOffset.FromUnixTimeMilliseconds(ms + 1).AddTicks(-1);
+        }
+
         Match parts = Parts().Match(Weekday().Replace(time, ""));
         string zone = parts.Groups["zone"].Value;
         if (!parts.Success || zone is "" or "AM" or "PM")
@@ -71,6 +78,9 @@ internal static partial class TimeText
 
     [GeneratedRegex(@"^@?(?<seconds>[0-9]{10}(\.[0-9]{1,9})?)$", RegexOptions.ExplicitCapture, 1_000)]
     private static partial Regex UnixSeconds();
+
+    [GeneratedRegex("^@?[0-9]{13}$")]
+    private static partial Regex UnixMs();
 
     [GeneratedRegex("^(MON|TUE|WED|THU|FRI|SAT|SUN),? ", RegexOptions.ExplicitCapture, 1_000)]
     private static partial Regex Weekday();

@@ -88,6 +88,47 @@ public sealed class ScheduledBackupTests
     }
 
     [Fact]
+    public async Task CorruptBase_IsMarkedAndReplaced_AndAManualRunKeepsTheTimersNumber()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync([.. Enumerable.Range(0, 100).Select(static i => $"k{i}={i:d100}")]);
+
+        string said = await BashAsync(lab.Cluster, lab[""], """
+            kvbackup.sh --points b 30 >/dev/null
+            rows=$(ls -S b/*/*.rows | sed -n 1p)
+            printf x | dd of="$rows" bs=1 seek=999 conv=notrunc status=none
+            kvbackup.sh --points b 30 &>/dev/null || echo $?
+            test -e "$(dirname "$rows")/CORRUPT"
+            kvbackup.sh --points b 30 >/dev/null
+            kvbackup.sh b >/dev/null
+            kvctl backup list b | cut -f 3
+            cat b/.keep
+            """);
+
+        Assert.Equal("6\nfull\nfull\nfull\n30\n", said);
+    }
+
+    [Fact]
+    public async Task RunByRoot_DoesNotStopTheTimersUser_WhoIsToldOfItsBackup()
+    {
+        OptionalTool.Require(Environment.IsPrivilegedProcess, "another user needs root");
+        await using BackupLab lab = await BackupLab.StartAsync();
+
+        string said = await BashAsync(lab.Cluster, lab[""], """
+            # The user may not reach the clone.
+            cp -rL "$(dirname "$(command -v kvctl)")" bin
+            chmod -R a+rX .
+            install -d -o nobody b
+            (umask 077; kvbackup.sh --points b >/dev/null)
+            timer() { setpriv --reuid nobody --regid nogroup --clear-groups bin/kvctl "$@" 2>&1; }
+            timer backup rotate b --points | grep -c 'no permission to read'
+            timer restore b --at latest --missing --dry-run | grep -c 'no permission to read'
+            """);
+
+        Assert.Equal("1\n1\n", said);
+    }
+
+    [Fact]
     public async Task Point_IsRecordedAfterItsUpload_AlsoIfTheBucketCannotBePruned()
     {
         RequireRestic();

@@ -19,6 +19,9 @@ internal sealed class MadeUpSchedule : IDisposable
 
     public PointDirectory Directory { get; }
 
+    /// <summary>How far the regions' time is ahead of the clock that takes the backups.</summary>
+    public TimeSpan RegionLead { get; set; }
+
     /// <summary>The number in a backup; it throws if the backup cannot be restored.</summary>
     public async Task<ulong> RestoreAsync(string name)
     {
@@ -43,8 +46,8 @@ internal sealed class MadeUpSchedule : IDisposable
                 : new BackupBase(full.Manifest!.Id, full.Manifest.Checksum, $"../{Path.GetFileName(full.Folder)}"),
         };
         using var writer = BackupWriter.Begin(_files, Directory.PathOf(name), manifest);
-        using RegionFileWriter file =
-            writer.Open(new BackupRegion { Number = 0, Start = [], End = [], Revision = ++_number, Time = now });
+        using RegionFileWriter file = writer.Open(
+            new BackupRegion { Number = 0, Start = [], End = [], Revision = ++_number, Time = now + RegionLead });
         file.Add(new KvViewRow { Key = Key, Value = Encoding.ASCII.GetBytes($"{_number}") });
         if (full is null)
         {

@@ -144,6 +144,21 @@ public sealed class PointDirectoryTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Choice_AfterTheStoresClockWasAhead_IsTheLastBackup()
+    {
+        _schedule.Take(1, Past);
+        _schedule.RegionLead = TimeSpan.FromDays(70 * 365);
+        _schedule.Take(1, Past.AddHours(1));
+        string last = _schedule.Take(1, Past.AddHours(2)).Name;
+        var choice = new PointChoice("here", DateTimeOffset.UtcNow, Assert.Fail, _ => null);
+
+        PointCandidate chosen = await choice.ChooseAsync(
+            BackupCatalog.ReadPoints(new ReadOnlyFileSystem(), Points.Folder, Assert.Fail), Past.AddHours(3), null);
+
+        Assert.Equal(Points.PathOf(last), chosen.Name);
+    }
+
     /// <summary>Returns the backup that the step has verified, if any.</summary>
     private (string Name, ulong Number)? Run(
         DeterministicRandom random, ulong cluster, DateTimeOffset now, RetentionPolicy policy)

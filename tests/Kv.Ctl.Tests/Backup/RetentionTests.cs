@@ -22,6 +22,10 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    public void CorruptBackup_DoesNotStandForItsDay() => Assert.Equal(
+        "-48", Removed([At(-48) with { IsCorrupt = true }, At(-47), At(-24), At(0)], Points with { Keep = 3 }));
+
+    [Fact]
     public void BackupsInTheFuture_Stay_AndDoNotCount() =>
         Assert.Equal("-48", Removed([At(720), At(744), At(-48), At(-24), At(0)], NewestTwo));
 

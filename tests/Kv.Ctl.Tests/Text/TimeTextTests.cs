@@ -31,6 +31,7 @@ public sealed class TimeTextTests
     [InlineData("Tue Jan 05 2027 15:07:30 GMT+0100 (Central European Standard Time)", 0)]
     [InlineData("[05/Jan/2027:15:07:30 +0100]", 0)]
     [InlineData("@1799158050", 0)]
+    [InlineData("1799158050500", 5_009_999)]
     [InlineData("1799158050.5", 5_000_000)]
     public void Time_AsAToolPrintsIt_IsRead(string text, long ticks) =>
         Assert.Equal(Moment.AddTicks(ticks), TimeText.Parse(text));

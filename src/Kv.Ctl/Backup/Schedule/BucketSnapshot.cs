@@ -47,6 +47,7 @@ internal sealed record BucketSnapshot(
     public StoredPoint ToStoredPoint() => new()
     {
         Name = Id,
+        Title = $"snapshot {ShortId}",
         ClusterId = ClusterId,
         Time = PointName.TimeOf(Point) ?? UploadTime,
         Exemption = !HasPoint ? "the schedule has not taken it"

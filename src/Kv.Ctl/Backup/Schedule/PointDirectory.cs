@@ -5,6 +5,9 @@ namespace Kv.Ctl.Backup.Schedule;
 /// <summary>The directory of scheduled backups. Change it only under <see cref="ScheduleState.LockAsync"/>.</summary>
 internal sealed class PointDirectory(IFileSystem files, string folder)
 {
+    /// <summary>An empty file in a backup that was found to be corrupt.</summary>
+    private const string CorruptName = "CORRUPT";
+
     public string Folder => folder;
 
     /// <summary>The finished backups that the schedule has taken.</summary>
@@ -12,7 +15,7 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
 
     /// <summary>Why some of those cannot be restored.</summary>
     public IEnumerable<string> ReadFaults() => ReadScheduled().Where(static entry => entry.Fault is not null)
-        .Select(static entry => $"{entry.Folder} cannot be restored, and stays until you remove it: {entry.Fault}");
+        .Select(static entry => $"{entry.Folder} stays until you repair or remove it: {entry.Fault}");
 
     /// <summary>All finished backups, the oldest first.</summary>
     public IReadOnlyList<StoredPoint> ReadPoints()
@@ -34,6 +37,9 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
     }
 
     public string PathOf(string name) => Path.Combine(folder, name);
+
+    /// <summary>From now on the backup does not take the place of a good one.</summary>
+    public static void MarkCorrupt(string path) => File.WriteAllText(Path.Combine(path, CorruptName), "");
 
     /// <summary>Removes what failed runs and interrupted removals have left.</summary>
     public void RemoveUnfinished()
@@ -69,6 +75,7 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
         ClusterId = entry.Manifest?.ClusterId ?? 0,
         Time = entry.Manifest?.Time ?? default,
         Revision = entry.Manifest?.Regions.Select(static region => region.Revision).DefaultIfEmpty().Max() ?? 0,
+        IsCorrupt = File.Exists(Path.Combine(entry.Folder, CorruptName)),
         BaseName = Path.GetFileName(BaseOf(entry, all)?.Folder),
         Exemption = entry switch
         {
@@ -95,7 +102,7 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
     }
 
     private CatalogEntry[] ReadFinished() =>
-        [.. BackupCatalog.Read(new ReadOnlyFileSystem(), folder).Where(entry => IsFinished(entry.Folder))];
+        [.. BackupCatalog.Read(new ReadOnlyFileSystem(), folder).Where(static entry => !entry.IsUnfinished)];
 
     private bool IsFinished(string path) => files.FileExists(Path.Combine(path, BackupFormat.ManifestName));
 

@@ -11,18 +11,22 @@ internal static class ReplacedFile
     {
         string next = path + ".next";
         File.WriteAllText(next, text);
+        LetAllRead(next);
+        File.Move(next, path, overwrite: true);
+    }
+
+    public static void LetAllRead(string path)
+    {
         try
         {
             if (!OperatingSystem.IsWindows())
             {
-                File.SetUnixFileMode(next, Mode);
+                File.SetUnixFileMode(path, Mode);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A network share sets the modes of its files by itself.
+            // The file is another user's, or a network share sets the modes of its files by itself.
         }
-
-        File.Move(next, path, overwrite: true);
     }
 }

@@ -66,10 +66,13 @@ internal sealed class Retention
         decisions.Where(static decision => !decision.Stays).Select(static decision => decision.Point);
 
     /// <summary>A warning of the points that are dated in the future; null = none is.</summary>
-    public static string? DescribeFutureDates(IEnumerable<StoredPoint> points, DateTimeOffset now) =>
-        FutureDates.Describe([.. points.Select(static point => (point.Name, point.Time))], now) is { } future
+    public static string? DescribeFutureDates(IEnumerable<StoredPoint> points, DateTimeOffset now)
+    {
+        (string, DateTimeOffset)[] dates = [.. points.Select(static point => (point.Title ?? point.Name, point.Time))];
+        return FutureDates.Describe(dates, now) is { } future
             ? $"{future}; such a backup stays until its date has passed, or you remove it"
             : null;
+    }
 
     private static long HourOf(StoredPoint point) => point.Time.UtcTicks / TimeSpan.TicksPerHour;
 
@@ -117,9 +120,10 @@ internal sealed class Retention
             Keep(latest, "it has the latest writes, whatever its date");
         }
 
+        StoredPoint[] good = Array.FindAll(own, static point => !point.IsCorrupt);
         if (!policy.HasPoints)
         {
-            foreach (StoredPoint point in own.TakeLast(policy.Keep))
+            foreach (StoredPoint point in good.TakeLast(policy.Keep))
             {
                 Keep(point, $"it is among the newest {policy.Keep}");
             }
@@ -128,10 +132,10 @@ internal sealed class Retention
         }
 
         KeepRecent(own, newest.Time, "");
-        foreach (StoredPoint point in own.Where(static point => point.BaseName is null).DistinctBy(DayOf)
+        foreach (StoredPoint point in good.Where(static point => point.BaseName is null).DistinctBy(DayOf)
             .TakeLast(policy.Keep))
         {
-            Keep(point, "it is the first full backup of its day");
+            Keep(point, "it is the first of its day that can be restored alone");
         }
 
         // A clock that jumps ahead looks like a long pause, and must not make all points old at once.

@@ -25,10 +25,10 @@ internal sealed class ScheduleState(string folder)
         set => Write(NextPointName, $"{value}\n");
     }
 
-    /// <summary>The number of backups or days that the last run has kept.</summary>
-    public long? Keep
+    /// <summary>The number of backups or days that the schedule keeps.</summary>
+    public int? Keep
     {
-        get => ReadNumber(KeepName);
+        get => ReadNumber(KeepName) is >= 1 and <= int.MaxValue and { } keep ? (int)keep : null;
         set => Write(KeepName, $"{value}\n");
     }
 
@@ -72,6 +72,10 @@ internal sealed class ScheduleState(string folder)
 
                 await Task.Delay(LockRetry, clock, cancellationToken);
             }
+            catch (UnauthorizedAccessException e)
+            {
+                throw CtlException.Failure($"cannot lock {folder}: {e.Message} Run as the directory's owner", e);
+            }
         }
     }
 
@@ -81,7 +85,9 @@ internal sealed class ScheduleState(string folder)
         string path = Path.Combine(folder, LockName);
         try
         {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            var held = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            ReplacedFile.LetAllRead(path);
+            return held;
         }
         catch (UnauthorizedAccessException) when (File.Exists(path))
         {

@@ -18,6 +18,12 @@ internal sealed record StoredPoint
     /// <summary>The name of the point that it cannot be restored without; null = none.</summary>
     public string? BaseName { get; init; }
 
+    /// <summary>A later run has found it to be corrupt.</summary>
+    public bool IsCorrupt { get; init; }
+
+    /// <summary>How messages name it; null = by its name.</summary>
+    public string? Title { get; init; }
+
     /// <summary>Why retention never removes it; null = the rules decide.</summary>
     public string? Exemption { get; init; }
 }
