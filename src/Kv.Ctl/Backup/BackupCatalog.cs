@@ -10,6 +10,9 @@ internal sealed record CatalogEntry(string Folder, BackupManifest? Manifest, str
 {
     /// <summary>It is known to have no manifest.</summary>
     public bool IsUnfinished { get; init; }
+
+    /// <summary>A scheduled run has found its rows to be corrupt.</summary>
+    public bool IsMarkedCorrupt { get; init; }
 }
 
 /// <summary>The backups in the subdirectories of one directory, known by their manifests alone.</summary>
@@ -111,8 +114,11 @@ internal static class BackupCatalog
 
         try
         {
-            return new CatalogEntry(
-                folder, FinishedBackup.ReadManifest(files, folder, BackupFormat.ManifestName), Fault: null);
+            BackupManifest manifest = FinishedBackup.ReadManifest(files, folder, BackupFormat.ManifestName);
+            return new CatalogEntry(folder, manifest, Fault: null)
+            {
+                IsMarkedCorrupt = files.FileExists(Path.Combine(folder, BackupFormat.CorruptName)),
+            };
         }
         catch (CtlException e)
         {

@@ -18,6 +18,9 @@ internal static class BackupFormat
     /// <summary>The manifest of a backup that is not finished.</summary>
     public const string UnfinishedName = "unfinished.json";
 
+    /// <summary>An empty file in a backup that a scheduled run has found to be corrupt.</summary>
+    public const string CorruptName = "CORRUPT";
+
     /// <summary>Behind the name of a file that is being written.</summary>
     public const string PartSuffix = ".part";
 

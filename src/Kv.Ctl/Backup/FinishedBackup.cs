@@ -75,6 +75,10 @@ internal sealed class FinishedBackup
         {
             throw CtlException.Failure($"{folder} cannot be read: {name}: {e.Message}", e);
         }
+        catch (StorageException e) when (e.Error.Split(' ')[0] is "EACCES" or "EPERM")
+        {
+            throw CtlException.Failure($"this user has no permission to read {e.Path}", e);
+        }
         catch (Exception e) when (e is FormatException or StorageException)
         {
             throw new CtlException(ExitCode.Damaged, $"{folder} is corrupt: {name}: {e.Message}", e);

@@ -36,8 +36,10 @@ internal static class BackupReports
                 new("keys", "keys", IsNumber: true), new("on disk", "file_bytes", IsNumber: true),
                 new("base", "base"), new("cluster", "cluster_id", IsDetail: isOneCluster), new("fault", "fault"),
             ]);
-        foreach ((string folder, BackupManifest? manifest, string? fault) in entries)
+        foreach (CatalogEntry entry in entries)
         {
+            (string folder, BackupManifest? manifest, string? fault) = entry;
+            fault ??= entry.IsMarkedCorrupt ? "a scheduled run has found it to be corrupt" : null;
             Cell[] facts = manifest is null ? [.. Enumerable.Repeat(Cell.None, list.Columns.Count - 2)] :
             [
                 TimeOf(manifest), Cell.Of(manifest.Kind),

@@ -98,14 +98,14 @@ public sealed class ScheduledBackupTests
             rows=$(ls -S b/*/*.rows | sed -n 1p)
             printf x | dd of="$rows" bs=1 seek=999 conv=notrunc status=none
             kvbackup.sh --points b 30 &>/dev/null || echo $?
-            test -e "$(dirname "$rows")/CORRUPT"
+            kvctl backup list b | grep -c 'found it to be corrupt'
             kvbackup.sh --points b 30 >/dev/null
             kvbackup.sh b >/dev/null
             kvctl backup list b | cut -f 3
             cat b/.keep
             """);
 
-        Assert.Equal("6\nfull\nfull\nfull\n30\n", said);
+        Assert.Equal("6\n1\nfull\nfull\nfull\n30\n", said);
     }
 
     [Fact]

@@ -120,6 +120,21 @@ public sealed class PointDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void BackupThatCannotBeRemoved_KeepsItsBase_AndNoOtherBackup()
+    {
+        string full = _schedule.Take(1, Past).Name;
+        string stuck = _schedule.Take(1, Past.AddHours(1)).Name;
+        _schedule.Take(1, Past.AddHours(2));
+        _schedule.Take(1, Past.AddDays(2));
+        Directory.CreateDirectory(Path.Combine(Points.PathOf(stuck), BackupFormat.UnfinishedName));
+
+        CtlException failure = Assert.Throws<CtlException>(() => Points.Remove(Points.ReadPoints()));
+
+        Assert.StartsWith($"cannot rename {Points.PathOf(stuck)}", failure.Message);
+        Assert.Equal($"{full} {stuck}", _schedule.Names());
+    }
+
+    [Fact]
     public async Task Choice_PrefersARealDate_AndAsksAmongClusters()
     {
         string real = _schedule.Take(1, Past).Name;

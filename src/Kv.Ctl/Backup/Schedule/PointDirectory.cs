@@ -5,9 +5,6 @@ namespace Kv.Ctl.Backup.Schedule;
 /// <summary>The directory of scheduled backups. Change it only under <see cref="ScheduleState.LockAsync"/>.</summary>
 internal sealed class PointDirectory(IFileSystem files, string folder)
 {
-    /// <summary>An empty file in a backup that was found to be corrupt.</summary>
-    private const string CorruptName = "CORRUPT";
-
     public string Folder => folder;
 
     /// <summary>The finished backups that the schedule has taken.</summary>
@@ -39,7 +36,8 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
     public string PathOf(string name) => Path.Combine(folder, name);
 
     /// <summary>From now on the backup does not take the place of a good one.</summary>
-    public static void MarkCorrupt(string path) => File.WriteAllText(Path.Combine(path, CorruptName), "");
+    public static void MarkCorrupt(string path) =>
+        File.WriteAllText(Path.Combine(path, BackupFormat.CorruptName), "");
 
     /// <summary>Removes what failed runs and interrupted removals have left.</summary>
     public void RemoveUnfinished()
@@ -53,16 +51,33 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
         }
     }
 
-    /// <summary>Wherever it is interrupted, each backup that still has its manifest can be restored.</summary>
+    /// <summary>
+    /// Wherever it is interrupted, each backup that still has its manifest can be restored. A backup that cannot be
+    /// removed keeps only its base; the first such failure is thrown at the end.
+    /// </summary>
     public void Remove(IEnumerable<StoredPoint> points)
     {
+        var needed = new HashSet<string?>(StringComparer.Ordinal);
+        Exception? failure = null;
         foreach (StoredPoint point in points.OrderBy(static point => point.BaseName is null))
         {
-            string path = PathOf(point.Name);
-            files.Rename(
-                Path.Combine(path, BackupFormat.ManifestName), Path.Combine(path, BackupFormat.UnfinishedName));
-            files.SyncDirectory(path, SyncSites.BackupSync);
-            DeleteUnfinished(path);
+            try
+            {
+                if (!needed.Contains(point.Name))
+                {
+                    Delete(PathOf(point.Name));
+                }
+            }
+            catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
+            {
+                needed.Add(point.BaseName);
+                failure ??= e;
+            }
+        }
+
+        if (failure is not null)
+        {
+            throw CtlFailures.Explain(failure);
         }
     }
 
@@ -75,7 +90,7 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
         ClusterId = entry.Manifest?.ClusterId ?? 0,
         Time = entry.Manifest?.Time ?? default,
         Revision = entry.Manifest?.Regions.Select(static region => region.Revision).DefaultIfEmpty().Max() ?? 0,
-        IsCorrupt = File.Exists(Path.Combine(entry.Folder, CorruptName)),
+        IsCorrupt = entry.IsMarkedCorrupt,
         BaseName = Path.GetFileName(BaseOf(entry, all)?.Folder),
         Exemption = entry switch
         {
@@ -105,6 +120,13 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
         [.. BackupCatalog.Read(new ReadOnlyFileSystem(), folder).Where(static entry => !entry.IsUnfinished)];
 
     private bool IsFinished(string path) => files.FileExists(Path.Combine(path, BackupFormat.ManifestName));
+
+    private void Delete(string path)
+    {
+        files.Rename(Path.Combine(path, BackupFormat.ManifestName), Path.Combine(path, BackupFormat.UnfinishedName));
+        files.SyncDirectory(path, SyncSites.BackupSync);
+        DeleteUnfinished(path);
+    }
 
     /// <summary>The file that marks it as unfinished goes last.</summary>
     private void DeleteUnfinished(string path)
