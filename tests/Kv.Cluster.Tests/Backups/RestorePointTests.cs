@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Kv.Base;
 using Kv.Client;
@@ -345,25 +346,30 @@ public sealed class RestorePointTests(ITestOutputHelper output)
     {
         int count = TestVariables.Number("KV_TEST_POINTS", 6);
         byte[] idle = [0xff, 0xff, 0xff];
+
+        // After a kill, most regions have new data versions and are read anyway.
+        const int PointsPerBase = 6;
         var random = new DeterministicRandom(TestVariables.Seed());
         await using BackupLab lab = await BackupLab.StartAsync();
         await using (TestCluster cluster = await TestCluster.StartAsync(regions: 6))
         await using (Transfers transfers = await Transfers.StartAsync(cluster, writers: 4))
         {
-            // No transfer reaches the region after the last account, so that differentials can skip it.
             await using KvClient client = await cluster.ConnectAsync();
-            (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "0xffff")).Succeeded();
-            await client.PutAsync(idle, "before"u8.ToArray(), Token);
-            (await Kvctl.RunAsync(cluster.Seeds, "backup", lab["full"])).Succeeded();
             for (int point = 0; point < count; point++)
             {
-                if (point == count / 2)
+                string full = lab[$"full{point / PointsPerBase}"];
+                if (point % PointsPerBase == 0)
                 {
-                    await client.PutAsync(idle, "after"u8.ToArray(), Token);
+                    await SplitOffIdleRegionAsync(cluster, client);
+                    (await Kvctl.RunAsync(cluster.Seeds, "backup", full)).Succeeded();
+                }
+                else if (point % PointsPerBase == 1)
+                {
+                    await client.PutAsync(idle, Encoding.ASCII.GetBytes($"{point}"), Token);
                 }
 
                 Task change = DisturbAsync(cluster, point, random);
-                (await Kvctl.RunAsync(cluster.Seeds, "backup", lab[$"{point}"], "--base", lab["full"])).Succeeded();
+                (await Kvctl.RunAsync(cluster.Seeds, "backup", lab[$"{point}"], "--base", full)).Succeeded();
                 await change;
             }
 
@@ -374,7 +380,17 @@ public sealed class RestorePointTests(ITestOutputHelper output)
         {
             await lab.JsonAsync("restore", lab[$"{point}"], "--replace", "--yes");
             await Transfers.CheckSumAsync(lab.Client);
-            Assert.Equal(point < count / 2 ? "before" : "after", await lab.Client.GetTextAsync(idle));
+            string? written = point == 0 ? null : $"{((point - 1) / PointsPerBase * PointsPerBase) + 1}";
+            Assert.Equal(written, await lab.Client.GetTextAsync(idle));
+        }
+    }
+
+    /// <summary>No transfer reaches the keys after the last account, so differentials can skip their region.</summary>
+    private static async Task SplitOffIdleRegionAsync(TestCluster cluster, KvClient client)
+    {
+        if ((await client.RegionsAsync(cancellationToken: Token))[^1].StartKey.Span is not [0xff, 0xff])
+        {
+            (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "0xffff")).Succeeded();
         }
     }
 
