@@ -90,7 +90,7 @@ if [ "$name" = embedded ]; then
   build_release KvStore.sln
   eng/publish.sh kvctl
 fi
-if [ "$name" = undo ]; then
+if [[ "$name" = undo || "$name" = differential ]]; then
   eng/publish.sh kvctl
   export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
 fi
