@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Kv.Ctl.Backup.Schedule;
 
 /// <summary>
-/// The hidden files by which the runs of a schedule tell each other what is due. Losing them costs only work.
+/// The hidden files by which the runs of a schedule tell each other what is due, and how many backups to keep.
 /// </summary>
 internal sealed class ScheduleState(string folder)
 {
