@@ -71,7 +71,7 @@ internal static partial class ArgumentChecks
             OptionResult option => option.Option.HelpName,
             _ => null,
         };
-        return valueName is "file" or "folder" or "path" or "checkpoint"
+        return valueName is "file" or "dir" or "path" or "checkpoint"
             ? result.Tokens.Select(static token => token.Value).FirstOrDefault(UrlShape().IsMatch)
             : null;
     }

@@ -53,7 +53,7 @@ internal static class CtlCommandLine
         {
             HelpDefaults.Hide(parsed.RootCommandResult.Command);
 
-            // The library would print "backup <folder> list <folder>".
+            // The library would print "backup <dir> list <dir>".
             foreach (Argument outer in parsed.CommandResult.Command.Parents.OfType<Command>()
                 .SelectMany(static parent => parent.Arguments))
             {

@@ -141,7 +141,7 @@ internal static class AccessCommands
         var data = new Option<string>("--data")
         {
             Description = "A running store's data directory.",
-            HelpName = "folder",
+            HelpName = "dir",
             Required = true,
         };
         var command = new Command("recover", "Makes a user an administrator after a lock-out, and prints a new token.")

@@ -34,7 +34,7 @@ internal static class BackupCommands
         return command;
     }
 
-    public static Argument<string> Folder(string description) => new("folder") { Description = description };
+    public static Argument<string> Folder(string description) => new("dir") { Description = description };
 
     /// <exception cref="CtlException">A file with keys of the range is corrupt.</exception>
     public static async Task<CheckupResult> RequireWholeAsync(

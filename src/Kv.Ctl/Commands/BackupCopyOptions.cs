@@ -36,7 +36,7 @@ internal sealed class BackupCopyOptions
     public Option<string?> Base { get; } = new("--base")
     {
         Description = "Takes a differential backup, which holds only the rows that differ from this full backup.",
-        HelpName = "folder",
+        HelpName = "dir",
     };
 
     /// <summary>The options for a differential of a full backup.</summary>

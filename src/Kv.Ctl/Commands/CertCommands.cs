@@ -115,7 +115,7 @@ internal static class CertCommands
         private readonly Option<string> _folder = new("--dir")
         {
             Description = "The directory of the certificates (default: certs).",
-            HelpName = "folder",
+            HelpName = "dir",
             DefaultValueFactory = static _ => "certs",
         };
 

@@ -21,7 +21,7 @@ internal static class DeleteRangeCommand
         var save = new Option<string?>("--save")
         {
             Description = "Saves the keys into this empty directory first, and prints the command that restores them.",
-            HelpName = "folder",
+            HelpName = "dir",
         };
         var command = new Command(
             "delete-range", "Deletes all keys of a range, region by region. Sequences are kept.");

@@ -23,7 +23,7 @@ internal static class PlaygroundCommand
         var folder = new Option<string>("--data", "-d")
         {
             Description = "The directory for addresses, data and logs. An existing playground resumes.",
-            HelpName = "folder",
+            HelpName = "dir",
             DefaultValueFactory = _ => "playground",
         };
         var command = new Command(

@@ -12,11 +12,19 @@ internal static class TraceCommand
     /// <summary>A scan of many pages shows its first spans.</summary>
     private const int SpansMax = 1_000;
 
-    public static Command Build(CommandRunner runner) =>
-        new("trace", "Executes a request, and shows where it spent its time.")
+    public static Command Build(CommandRunner runner)
+    {
+        var trace = new Command("trace", "Executes a request, and shows where it spent its time.")
         {
             PutCommand.Build(runner), GetCommand.Build(runner), ScanCommand.Build(runner), TxnCommand.Build(runner),
         };
+        foreach (Command traced in trace.Subcommands)
+        {
+            traced.Description = $"Executes '{traced.Name}', and prints where it spent its time instead of its result.";
+        }
+
+        return trace;
+    }
 
     public static async Task<int> RunAsync(
         CommandContext context,

@@ -27,7 +27,7 @@ internal static class ValueKinds
     public static ValueKind Of(Symbol symbol) => symbol switch
     {
         Option { HelpName: { } words } when words.Contains('|', StringComparison.Ordinal) => ValueKind.Words,
-        Option { HelpName: "path" or "file" or "folder" or "checkpoint" } => ValueKind.Path,
+        Option { HelpName: "path" or "file" or "dir" or "checkpoint" } => ValueKind.Path,
         Option option when IsId(option.ValueType) => option.Name switch
         {
             "--region" or "--into" => ValueKind.Region,

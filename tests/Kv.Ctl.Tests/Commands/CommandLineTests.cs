@@ -76,7 +76,7 @@ public sealed class CommandLineTests
     {
         string help = (await _ctl.RunAsync("backup", name, "--help")).Output;
 
-        Assert.Contains($" backup {name} <folder> [options]", help, StringComparison.Ordinal);
+        Assert.Contains($" backup {name} <dir> [options]", help, StringComparison.Ordinal);
         Assert.DoesNotContain("must be empty", help, StringComparison.Ordinal);
     }
 
