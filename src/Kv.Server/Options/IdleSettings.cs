@@ -37,7 +37,7 @@ internal static class IdleSettings
             "cluster.initialSplitKeys" when options.Join.Count > 0 => "a store with cluster.join never bootstraps",
             "cluster.founding" when !options.WaitForInit && options.Seeds.Count > 0 =>
                 "cluster.founders and cluster.join override it",
-            "cluster.founding" when options.Founders.Count > 0 => "the founders bootstrap without 'kvctl cluster init'",
+            "cluster.founding" when options.Founders.Count > 0 => "the stores bootstrap without 'kvctl cluster init'",
             "cluster.initialSplitKeys" when plan?.Regions.Count > 0 && !HasBoundaries(plan, options.InitialSplitKeys) =>
                 "the cluster was bootstrapped with other keys; use 'kvctl region split'",
             "log.keptBytes" when options.Store.LogBytesKept > options.Store.LogBytesMax / 2 =>
