@@ -1,4 +1,4 @@
-// Measures single operations, with their allocations: see docs/performance.md.
+// Measures single operations, with their allocations: see docs/reference/performance.md.
 using BenchmarkDotNet.Running;
 using Kv.Micro;
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Calls 'kvctl backup rotate', which takes a backup below BACKUPS, verifies it, and removes older ones (docs/backup.md).
+# Calls 'kvctl backup rotate', which takes a backup below BACKUPS, verifies it, and removes older ones
+# (docs/operate/backup.md).
 #
 #   KVCTL_SEEDS=host:7400,... kvbackup.sh [--points] BACKUPS [KEEP] [METRIC]
 #

@@ -1,4 +1,4 @@
-# Three stores and Prometheus on one machine, without TLS: for development. See docs/containers.md.
+# Three stores and Prometheus on one machine, without TLS: for development. See docs/operate/containers.md.
 name: kvstore
 
 x-store: &store

@@ -1,5 +1,5 @@
 # A restore point every 15 minutes, uploaded through restic. It needs the secrets kvstore-tls, kvstore-backup and
-# kvstore-restic; see docs/containers.md.
+# kvstore-restic; see docs/operate/containers.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: { name: kvstore-backups }

@@ -1,4 +1,4 @@
-# A cluster of three or more stores with TLS. It needs the secret kvstore-tls; see docs/containers.md.
+# A cluster of three or more stores with TLS. It needs the secret kvstore-tls; see docs/operate/containers.md.
 apiVersion: v1
 kind: Service
 metadata: { name: kvstore }

@@ -9,70 +9,70 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not respond"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvstoredown
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvstoredown
       - alert: KvQuorumLost
         expr: kv_regions_without_quorum > 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reaches no quorum for {{ $value }} regions"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvquorumlost
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvquorumlost
       - alert: KvClusterDown
         expr: max by (job) (up{job="kvstore"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "No store responds"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvclusterdown
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvclusterdown
       - alert: KvNotReady
         expr: kv_ready == 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvnotready
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvnotready
       - alert: KvUnderReplicated
         expr: kv_regions_under_replicated > 0 or kv_placement_regions_blocked > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $value }} regions that lack a replica"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvunderreplicated
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvunderreplicated
       - alert: KvReplicationLag
         expr: kv_replication_lag_entries > 10000
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} entries ahead of store {{ $labels.store }}"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvreplicationlag
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvreplicationlag
       - alert: KvDiskFull
         expr: kv_disk_full == 1
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has a full disk"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvdiskfull
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvdiskfull
       - alert: KvDiskLow
         expr: kv_disk_crowded == 1 unless kv_disk_full == 1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is low on disk space"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvdisklow
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvdisklow
       - alert: KvCorruption
         expr: kv_regions_damaged > 0 or kv_regions_stopped > 0 or increase(kv_regions_differing_total[1h]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has found corrupt or stopped replicas"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvcorruption
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvcorruption
       - alert: KvSlowRequests
         expr: histogram_quantile(0.99, sum without (operation) (rate(kv_request_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} takes over 0.5 s for 1 % of its requests"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvslowrequests
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvslowrequests
       - alert: KvErrors
         expr: sum without (kind) (rate(kv_request_errors_total{kind=~"server_is_busy|log_full|deadline_exceeded|undetermined|data_damaged"}[5m]))
           > 0.05 * sum without (operation) (rate(kv_request_duration_seconds_count[5m]))
@@ -80,14 +80,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} fails over 5 % of its requests"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kverrors
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kverrors
       - alert: KvLeaderChanges
         expr: increase(kv_leader_changes_total[10m]) > 3 * kv_regions
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} wins elections again and again"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvleaderchanges
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvleaderchanges
       - alert: KvWriteStalls
         expr: >-
           rate(kv_engine_stall_seconds_total[5m]) > 0.1
@@ -96,28 +96,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} delays writes for compactions"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvwritestalls
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvwritestalls
       - alert: KvMemory
         expr: kv_memory_resident_bytes > 0.95 * kv_memory_budget_bytes
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses over 95 % of its memory budget"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvmemory
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvmemory
       - alert: KvCertificateExpiry
         expr: kv_tls_certificate_expiry_seconds - time() < 14 * 86400
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has a certificate that expires within 14 days"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvcertificateexpiry
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvcertificateexpiry
       - alert: KvAuditFailing
         expr: kv_audit_failing > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvauditfailing
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvauditfailing
       - alert: KvBackupTooOld
         # Only the store that runs placement has the metric, and that store changes.
         expr: time() - max by (job) (max_over_time(kv_placement_last_backup_seconds[10m])) > 26 * 3600
@@ -125,4 +125,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The cluster has no verified backup of the last 26 hours"
-          runbook_url: file:///usr/share/doc/kvstore/docs/runbook.md#kvbackuptooold
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvbackuptooold

@@ -1,4 +1,4 @@
-// Runs one of the recipes of docs/recipes.md:
+// Runs one of the recipes of docs/guide/recipes.md:
 //
 //   dotnet run --project samples/Kv.Recipes -- repository 127.0.0.1:7400
 //

@@ -59,7 +59,7 @@ internal sealed partial class StoreSettings
 
     /// <summary>Puts the application's names in place of the variables that a message of the store names.</summary>
     public string Translate(string message) => Variable().Replace(
-        message.Replace("kvserver --help lists them", "docs/settings.md lists them", StringComparison.Ordinal),
+        message.Replace("kvserver --help lists", "docs/reference/settings.md lists", StringComparison.Ordinal),
         match => _settings.TryGetValue(match.Groups["name"].Value, out var found) ? found.Source : match.Value);
 
     private static bool IsIndex(IConfigurationSection item) => item.Key.All(char.IsAsciiDigit);

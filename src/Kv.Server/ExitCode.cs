@@ -1,6 +1,6 @@
 namespace Kv.Server;
 
-/// <summary>How the process ends; documented in docs/troubleshooting.md.</summary>
+/// <summary>How the process ends; documented in docs/operate/troubleshooting.md.</summary>
 public static class ExitCode
 {
     /// <summary>Stopped because it was asked to.</summary>

@@ -22,4 +22,14 @@ public sealed class ChangelogTests
         Assert.Equal($"{ProtocolVersion.Oldest}", rows[^1][3]);
         Assert.All(rows, row => Assert.Contains($"## {row[0]}", lines));
     }
+
+    [Fact]
+    public void EachRelease_IsSortedIntoTheFourSections()
+    {
+        string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
+
+        Assert.All(text.Split("\n## ").Skip(1), release => Assert.Matches(
+            "^(Upgrade)?Added(Changed)?(Fixed)?$",
+            string.Concat(release.Split("\n### ").Skip(1).Select(section => section.Split('\n')[0]))));
+    }
 }

@@ -12,7 +12,7 @@ namespace Kv.Server.Tests;
 public class OperationsPageTests
 {
     private static readonly string[] Lines =
-        [.. new[] { "settings.md", "monitoring.md" }.SelectMany(page => File.ReadLines($"{Root()}/docs/{page}"))];
+        [.. new[] { "settings", "metrics" }.SelectMany(page => File.ReadLines($"{Root()}/docs/reference/{page}.md"))];
 
     [Fact]
     public void SettingsTable_NamesEveryKeyOnce()
@@ -33,7 +33,7 @@ public class OperationsPageTests
         foreach (string[] cells in Rows("## All settings"))
         {
             Setting setting = SettingTable.All.Single(known => known.Key == cells[0].Trim('`'));
-            string text = cells[1].Replace(" ", "", StringComparison.Ordinal);
+            string text = Ceiling(cells[1]).Replace(" ", "", StringComparison.Ordinal);
             if (setting.IsList || text.StartsWith('`'))
             {
                 continue;
@@ -44,6 +44,22 @@ public class OperationsPageTests
         }
 
         Assert.True(read > 35, $"only {read} defaults were compared");
+    }
+
+    [Theory]
+    [InlineData("limits.rewriteBytesMax", 16)]
+    [InlineData("raft.proposalBytesMax", 32)]
+    [InlineData("raft.proposalBytesPerRegionMax", 32)]
+    public void Help_NamesTheShareOfADefaultThatFollowsTheBudget(string key, int parts)
+    {
+        const long Budget = 1L << 30;
+        ServerOptions fitted = MemoryBudget.Fit(new ServerOptions { MemoryBytesMax = Budget }, new HashSet<string>());
+        Setting setting = SettingTable.All.Single(known => known.Key == key);
+
+        Assert.True(fitted == setting.Apply(fitted, [$"{Budget / parts}"]));
+        Assert.Contains(
+            $"({setting.Variable}); default: 1/{parts} of the memory budget", OptionsReader.Help(),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -69,15 +85,16 @@ public class OperationsPageTests
     }
 
     [Fact]
-    public void EveryAlert_LinksToItsEntryOfTheRunbook()
+    public void EveryAlert_LinksToItsEntry_AlsoByItsReleasedLink()
     {
         string rules = File.ReadAllText($"{Root()}/config/prometheus/alerts.yml");
         static string[] All(string text, string before) =>
             [.. Regex.Matches(text, $@"(?<={before})\w+").Select(match => match.Value.ToLowerInvariant())];
 
         Assert.NotEmpty(All(rules, "alert: "));
-        Assert.Equal(All(rules, "alert: "), All(rules, "runbook.md#"));
-        Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/runbook.md"), "## "));
+        Assert.Equal(All(rules, "alert: "), All(rules, "docs/operate/troubleshooting.md#"));
+        Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/operate/troubleshooting.md"), "### "));
+        Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/runbook.md"), "(?m)^## "));
     }
 
     private static async Task<List<string>> MetricNamesAsync()
@@ -116,6 +133,10 @@ public class OperationsPageTests
         Assert.Equal(
             known.Order(), Rows("## Logs").SelectMany(cells => cells[0].Split(", ")).Select(int.Parse).Order());
     }
+
+    /// <summary>The built-in value of a default that follows the memory budget, the cores or the volume.</summary>
+    private static string Ceiling(string cell) =>
+        Regex.Replace(cell, "^.*?, at (most|least) |, less on .*$", "");
 
     /// <summary>The cells of the first table behind a heading, without its two head lines.</summary>
     private static IEnumerable<string[]> Rows(string heading) => Lines

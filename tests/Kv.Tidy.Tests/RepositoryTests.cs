@@ -96,7 +96,8 @@ public sealed class RepositoryTests
             string.Concat(Tree.CSharp.Where(file => file.IsProduct).Select(file => file.Text)), @"""\s*\+\s*\$?""", "");
         string[] fragments =
         [
-            .. Find("docs/troubleshooting.md").Lines.Where(line => line.StartsWith("| `", StringComparison.Ordinal))
+            .. Find("docs/operate/troubleshooting.md").Lines
+                .Where(line => line.StartsWith("| `", StringComparison.Ordinal))
                 .SelectMany(line => line.Split('|')[1].Split('`').Where((_, i) => i % 2 == 1))
                 .SelectMany(message => message.Split('…', StringSplitOptions.TrimEntries)),
         ];
@@ -123,10 +124,34 @@ public sealed class RepositoryTests
     [Fact]
     public void Laws_ThatCodeCitesAreWrittenDown()
     {
-        IReadOnlySet<string> laws = DocsRule.LawsOf(Find("docs/laws.md").Text);
-        AssertNone(Tree.Files.Where(file => file.Path != "docs/laws.md" && (file.IsCSharp || DocsRule.IsPage(file)))
+        IReadOnlySet<string> laws = Laws();
+        AssertNone(Tree.Files.Where(file => file.IsCSharp || DocsRule.IsPage(file))
             .SelectMany(file => DocsRule.CheckLaws(file, laws)));
     }
+
+    [Fact]
+    public void IndexOfLaws_LinksToEveryLaw() => Assert.Equal(
+        Laws().Order(),
+        Regex.Matches(Find("docs/laws.md").Text, @"\[([\w ]+)\]\([^)]*-law\)").Select(link => link.Groups[1].Value)
+            .Order());
+
+    [Fact]
+    public void Decisions_ThatCodeCitesAreInTheIndex()
+    {
+        string index = Find("docs/internals/README.md").Text;
+        string[] cited =
+            [.. Tree.Files.SelectMany(file => Regex.Matches(file.Text, @"(?<=ecision )\d{4}")).Select(m => m.Value)];
+
+        Assert.NotEmpty(cited);
+        Assert.All(cited, number => Assert.Contains(number, index, StringComparison.Ordinal));
+    }
+
+    /// <summary>Comments, messages and alerts name pages too.</summary>
+    [Fact]
+    public void PagesThatOtherFilesName_Exist() => Assert.All(
+        Tree.Files.Where(file => file.Path != "tests/Kv.Tidy.Tests/RuleTests.cs")
+            .SelectMany(file => Regex.Matches(file.Text, @"\bdocs/[\w/-]+\.md").Select(match => match.Value)),
+        path => Assert.True(Tree.Exists(path), path));
 
     /// <summary>A walk that found next to nothing would pass every rule.</summary>
     [Fact]
@@ -135,6 +160,10 @@ public sealed class RepositoryTests
         Assert.True(Tree.CSharp.Count() > 40, $"only {Tree.CSharp.Count()} C# files under {Tree.Root}");
         Assert.True(Tree.Projects.Count() >= 10, $"only {Tree.Projects.Count()} projects under {Tree.Root}");
     }
+
+    private static IReadOnlySet<string> Laws() => DocsRule.LawsOf(string.Concat(
+        Tree.Files.Where(file => file.Path.StartsWith("docs/internals/", StringComparison.Ordinal))
+            .Select(file => file.Text)));
 
     private static SourceFile Find(string path)
     {

@@ -300,7 +300,7 @@ public sealed class RuleTests
     [Fact]
     public void Laws_CitedButNotWritten_AreFound()
     {
-        IReadOnlySet<string> laws = DocsRule.LawsOf("**Read law.** Text.\n**System region law.** Text.\n");
+        IReadOnlySet<string> laws = DocsRule.LawsOf("## Read law\nText.\n## System region law\nText.\n");
         var good = new SourceFile("src/A.cs", "// Read law, System region law; a law of nature. The law wins.\n");
         var bad = new SourceFile("src/A.cs", "\n// (Re" + "ed law)\n");
         Assert.Empty(DocsRule.CheckLaws(good, laws));

@@ -3,7 +3,7 @@ using Kv.Protocol;
 
 namespace Kv.Ctl.Backup;
 
-/// <summary>What readers and writers of a backup agree on; described in docs/backup-format.md.</summary>
+/// <summary>What readers and writers of a backup agree on; described in docs/internals/backup-format.md.</summary>
 internal static class BackupFormat
 {
     /// <summary>Of a full backup, which earlier releases can restore, and of every file of rows.</summary>

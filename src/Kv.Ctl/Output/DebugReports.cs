@@ -14,7 +14,7 @@ namespace Kv.Ctl.Output;
 /// <summary>Reports on the folder of a store that does not run.</summary>
 internal static class DebugReports
 {
-    /// <summary>Kinds of rows by their letters in docs/on-disk-format.md.</summary>
+    /// <summary>Kinds of rows by their letters in docs/internals/on-disk-format.md.</summary>
     private static readonly (char Letter, string Title, string Name)[] Kinds =
         [('O', "outcome rows", "outcome_rows"), ('P', "installs begun", "installs")];
 

@@ -1,4 +1,4 @@
-// Owns the constants of the log's files (Format law). docs/on-disk-format.md describes the same in words.
+// Owns the constants of the log's files (Format law). docs/internals/on-disk-format.md describes the same in words.
 using System.Buffers.Binary;
 using Kv.Base;
 

@@ -1,4 +1,5 @@
-// Owns the open of a log: which segments live, where the tail ends, what is damage. Read docs/on-disk-format.md first.
+// Owns the open of a log: which segments live, where the tail ends, what is damage.
+// Read docs/internals/on-disk-format.md first.
 // Invariants: frames are synced one by one, so of all frames found only the last can be in doubt, and only a break
 // behind it can be a torn tail. The last frame is therefore copied into a new segment and synced there before the log
 // opens, and the old tail is never written again (Frame law: this covers also a sync that failed before the restart and

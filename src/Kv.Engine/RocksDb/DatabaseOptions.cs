@@ -1,5 +1,5 @@
 // Owns the translation of RocksDbEngineOptions into option objects of the C API. What is set here and is not an option
-// is a decision: see docs/decisions/0002-own-rocksdb-binding.md.
+// is a decision: see docs/internals/engine.md.
 
 namespace Kv.Engine.RocksDb;
 

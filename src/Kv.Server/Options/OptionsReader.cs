@@ -115,7 +115,7 @@ internal static partial class OptionsReader
         return text.ToString();
     }
 
-    /// <summary>From the table in docs/settings.md, which a test compares with the options.</summary>
+    /// <summary>From the table in docs/reference/settings.md, which a test compares with the options.</summary>
     private static ILookup<string, string> DocumentedDefaults()
     {
         using var page = new StreamReader(typeof(OptionsReader).Assembly.GetManifestResourceStream("settings.md")!);

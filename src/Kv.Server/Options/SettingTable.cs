@@ -1,4 +1,4 @@
-// Owns the list of all settings: any other name is rejected. docs/settings.md and config/ list the same
+// Owns the list of all settings: any other name is rejected. docs/reference/settings.md and config/ list the same
 // keys, and a test compares them.
 using System.Globalization;
 using System.Text;
@@ -59,14 +59,14 @@ internal static class SettingTable
             o with { AdvertisePeer = SettingText.Address(v) }),
         One("advertise.http", "address advertised for status and metrics", (o, v) =>
             o with { AdvertiseHttp = SettingText.Address(v) }),
-        One("data", "the data directory", (o, v) => o with { Data = LocalPath(v, "a folder") }),
+        One("data", "the data directory", (o, v) => o with { Data = LocalPath(v, "a directory") }),
         One("engine", "rocksdb or memory", (o, v) => o with
         {
             Engine = SettingText.OneOf(v, "rocksdb", "memory") == "memory" ? EngineKind.Memory : EngineKind.RocksDb,
         }),
         Many("cluster.founders", "peer addresses of the stores that bootstrap the cluster; other stores join them",
             (o, v) => o with { Founders = Founders.Parse(v) }),
-        One("cluster.adminTokenFile", "the founders bootstrap with access control on, and this token for the user root",
+        One("cluster.adminTokenFile", "bootstraps with access control on, and this token for the user root",
             (o, v) => o with { AdminTokenFile = LocalPath(v, "a file") }),
         Many("cluster.join", "peer addresses of stores to join", (o, v) =>
             o with { Join = [.. v.Select(SettingText.Address)] }),

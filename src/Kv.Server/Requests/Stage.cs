@@ -1,6 +1,6 @@
 namespace Kv.Server.Requests;
 
-/// <summary>What a request waits for inside a store; see docs/monitoring.md.</summary>
+/// <summary>What a request waits for inside a store; see docs/operate/monitoring.md.</summary>
 internal enum Stage
 {
     KeyWait,

@@ -1,4 +1,4 @@
-// Owns one request for a lock, by the protocol of the client library (docs/languages.md).
+// Owns one request for a lock, by the protocol of the client library (docs/clients/grpc.md).
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;

@@ -1,4 +1,5 @@
-// Owns the layout of keys in the meta column family (docs/on-disk-format.md). One letter tells the kind; numbers are
+// Owns the layout of keys in the meta column family (docs/internals/on-disk-format.md).
+// One letter tells the kind; numbers are
 // big-endian, so that keys of one region stand together and in order.
 using System.Buffers.Binary;
 using Kv.Base;

@@ -32,7 +32,7 @@ public sealed class OfflineStore
     /// <summary>Every region with a record, dead ones included, by rising id.</summary>
     public IReadOnlyList<OfflinePeer> Peers => _peers;
 
-    /// <summary>Rows of <c>meta</c> by the letter of their kind (docs/on-disk-format.md).</summary>
+    /// <summary>Rows of <c>meta</c> by the letter of their kind (docs/internals/on-disk-format.md).</summary>
     public IReadOnlyDictionary<char, int> Rows => _rows;
 
     /// <summary>Rows that this version cannot read: of an unknown kind, or in an unknown format.</summary>

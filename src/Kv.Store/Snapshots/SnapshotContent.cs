@@ -1,5 +1,5 @@
 // Owns what is known of a snapshot whose files lie on this store's disk, and its form as install marker in meta
-// (docs/on-disk-format.md): all that is needed to finish the install after any crash.
+// (docs/internals/on-disk-format.md): all that is needed to finish the install after any crash.
 using System.Buffers;
 using Google.Protobuf;
 using Kv.Base;

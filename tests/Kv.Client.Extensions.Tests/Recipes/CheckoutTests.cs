@@ -3,7 +3,7 @@ using Kv.Recipes;
 
 namespace Kv.Client.Extensions.Tests.Recipes;
 
-/// <summary>A unit test of code that uses the client, as docs/recipes.md shows it.</summary>
+/// <summary>A unit test of code that uses the client, as docs/guide/recipes.md shows it.</summary>
 public sealed class CheckoutTests
 {
     [Fact]

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Kv.Client.Extensions.Tests.Recipes;
 
-/// <summary>The table of options in docs/client.md has all of them, with the defaults that they have.</summary>
+/// <summary>The table of options in docs/clients/dotnet.md has all of them, with the defaults that they have.</summary>
 public sealed class OptionTableTests
 {
     [Fact]
     public void Table_ListsEveryOptionWithItsDefault()
     {
-        string page = File.ReadAllText(Path.Combine(RecipeTests.Root(), "docs", "client.md"));
+        string page = File.ReadAllText(Path.Combine(RecipeTests.Root(), "docs", "clients", "dotnet.md"));
         string[][] rows =
         [
             .. page[page.IndexOf("| `KvClientOptions` |", StringComparison.Ordinal)..].Split('\n')

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Kv.Client.Extensions.Tests.Recipes;
 
-/// <summary>The programs of docs/recipes.md do what the page says, and the page shows what they are.</summary>
+/// <summary>The programs of docs/guide/recipes.md do what the page says, and the page shows what they are.</summary>
 public sealed partial class RecipeTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
@@ -60,7 +60,7 @@ public sealed partial class RecipeTests
     public void CodeOfThePage_IsThatOfThePrograms()
     {
         string root = Root();
-        string page = File.ReadAllText(Path.Combine(root, "docs", "recipes.md"));
+        string page = File.ReadAllText(Path.Combine(root, "docs", "guide", "recipes.md"));
         string[] files =
         [
             .. Directory.GetFiles(Path.Combine(root, "samples", "Kv.Recipes"), "*.cs"),
@@ -69,7 +69,10 @@ public sealed partial class RecipeTests
         string code = string.Join('\n', files.Select(File.ReadAllText).Select(Plain));
 
         MatchCollection blocks = CodeBlock().Matches(page);
-        Assert.InRange(blocks.Count, 5, 20);
+        MatchCollection recipes = Regex.Matches(page, @"(?<=\| \[`)\w+");
+        Assert.NotEmpty(blocks);
+        Assert.InRange(recipes.Count, 5, 20);
+        Assert.All(recipes, recipe => Assert.Contains($"\"{recipe.Value}\"", code));
         Assert.All(blocks, block => Assert.Contains(Plain(block.Groups[1].Value), code));
     }
 

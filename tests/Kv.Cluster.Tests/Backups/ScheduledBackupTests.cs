@@ -4,7 +4,7 @@ using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Backups;
 
-/// <summary>The schedule of docs/backup.md, mostly through the script that cron and systemd run.</summary>
+/// <summary>The schedule of docs/operate/backup.md, mostly through the script that cron and systemd run.</summary>
 [Long]
 public sealed class ScheduledBackupTests
 {
@@ -325,10 +325,10 @@ public sealed class ScheduledBackupTests
     internal static void RequireRestic() =>
         OptionalTool.Require(File.Exists($"{Tools}/restic"), "restic and rclone are missing: run eng/setup.sh --long");
 
-    /// <summary>The blocks of commands in one section of docs/backup.md, without its subsections.</summary>
+    /// <summary>The blocks of commands in one section of docs/operate/backup.md, without its subsections.</summary>
     internal static string[] Blocks(string title)
     {
-        string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/backup.md")
+        string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/operate/backup.md")
             .Replace("/var/backups/kvstore", "b").Replace("2027-01-05T14:07Z", "$mistake");
         string section = page.Split($"# {title}\n")[1].Split("\n#")[0];
         return [.. section.Split("```bash\n").Skip(1).Select(static block => block.Split("```")[0])];

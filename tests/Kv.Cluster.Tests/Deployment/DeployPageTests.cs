@@ -101,7 +101,7 @@ public sealed class DeployPageTests
 
     private static async Task DeployAsync(Lab lab)
     {
-        foreach (string step in FirstTenMinutesTests.Blocks("docs/deploy.md", "bash"))
+        foreach (string step in FirstTenMinutesTests.Blocks("docs/operate/deploy.md", "bash"))
         {
             await lab.RunAsync(step.Replace(
                 "eng/dist.sh", $"'{Programs.RepositoryRoot}/eng/dist.sh' --built \"$PWD/artifacts/dist\""));
@@ -111,11 +111,11 @@ public sealed class DeployPageTests
     /// <summary>Security, backup and upgrade, without their steps for a new or an empty cluster.</summary>
     private static async Task FollowTheOtherGuidesAsync(Lab lab)
     {
-        IEnumerable<string> security = FirstTenMinutesTests.Blocks("docs/security.md", "bash")
+        IEnumerable<string> security = FirstTenMinutesTests.Blocks("docs/operate/security.md", "bash")
             .Where(step => !step.Contains("kvserver ") && !step.Contains("cluster init"));
         await lab.RunAsync($"(DATA=/run/10.0.0.1/var/lib/kvstore\n{string.Concat(security)})");
 
-        string[] backup = [.. File.ReadLines($"{Programs.RepositoryRoot}/docs/backup.md")
+        string[] backup = [.. File.ReadLines($"{Programs.RepositoryRoot}/docs/operate/backup.md")
             .Where(line => line.StartsWith("kvctl backup", StringComparison.Ordinal))];
         Assert.NotEmpty(backup);
         await lab.RunAsync(string.Join('\n', backup).Replace("/var/backups/kvstore", "backups"));

@@ -5,14 +5,14 @@ using Kv.Cluster.Tests.Packages;
 
 namespace Kv.Cluster.Tests.Deployment;
 
-/// <summary>The tasks of docs/containers.md, against the real API server and controllers, under load.</summary>
+/// <summary>The tasks of docs/operate/containers.md, against the real API server and controllers, under load.</summary>
 [Long]
 public sealed class KubernetesTests : IAsyncLifetime
 {
     private const string Apply = "kubectl apply -f config/kubernetes/kvstore.yaml";
 
     private static readonly string[] Pods = [.. Enumerable.Range(0, 4).Select(n => $"kvstore-{n}.kvstore.default.svc")];
-    private static readonly string[] Steps = FirstTenMinutesTests.Blocks("docs/containers.md", "bash");
+    private static readonly string[] Steps = FirstTenMinutesTests.Blocks("docs/operate/containers.md", "bash");
     private static readonly string Install = string.Concat(Steps[..^1]);
 
     private Lab _lab = null!;

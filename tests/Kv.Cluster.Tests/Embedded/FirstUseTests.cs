@@ -4,7 +4,7 @@ using Kv.Embedded;
 
 namespace Kv.Cluster.Tests.Embedded;
 
-/// <summary>The programs of docs/embedded.md and the README, built from the packages and run in a lab.</summary>
+/// <summary>The programs of docs/guide/embedded.md, built from the packages and run in a lab.</summary>
 [Long]
 [Collection(nameof(Packing))]
 public sealed class FirstUseTests(ITestOutputHelper output)
@@ -16,7 +16,6 @@ public sealed class FirstUseTests(ITestOutputHelper output)
     {
         await using Workshop workshop = await Workshop.OpenAsync();
         await BuildShopAsync(workshop);
-        Assert.Contains(Workshop.Blocks("Start", "csharp")[0], FirstTenMinutesTests.Blocks("README.md", "csharp"));
         await using Lab lab = await StartLabAsync(workshop);
 
         string said = await lab.RunAsync("""
@@ -77,7 +76,7 @@ public sealed class FirstUseTests(ITestOutputHelper output)
     [Fact(Timeout = 1_200_000)]
     public async Task Guide_RunsTheSampleThreeTimes()
     {
-        string[] steps = FirstTenMinutesTests.Blocks("docs/multi-raft.md", "bash");
+        string[] steps = FirstTenMinutesTests.Blocks("docs/guide/multi-raft.md", "bash");
         await using Lab lab = await Lab.StartAsync();
 
         // The tier has built the sample.

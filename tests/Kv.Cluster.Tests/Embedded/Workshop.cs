@@ -50,10 +50,10 @@ internal sealed class Workshop : IAsyncDisposable
         return workshop;
     }
 
-    /// <summary>The blocks of one language in one section of docs/embedded.md.</summary>
+    /// <summary>The blocks of one language in one section of docs/guide/embedded.md.</summary>
     public static string[] Blocks(string title, string language)
     {
-        string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/embedded.md");
+        string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/guide/embedded.md");
         string section = page.Split($"\n## {title}\n")[1].Split("\n## ")[0];
         return [.. Regex.Matches(section, $"(?s)```{language}\n(.*?)```").Select(static one => one.Groups[1].Value)];
     }

@@ -43,7 +43,7 @@ public sealed class GatewayTests(ITestOutputHelper output)
             await cluster.KillAsync((i + 1) % 5);
             cluster.Start((i + 1) % 5);
             foreach ((string language, string code) in
-                Examples.Of("docs/http.md").Concat(Examples.Of("docs/languages.md")))
+                Examples.Of("docs/clients/http.md").Concat(Examples.Of("docs/clients/grpc.md")))
             {
                 await Examples.CheckAsync(language, code, cluster.Stores[i]);
             }

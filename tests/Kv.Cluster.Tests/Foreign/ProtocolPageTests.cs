@@ -5,7 +5,7 @@ using Kv.Client.Admin;
 
 namespace Kv.Cluster.Tests.Foreign;
 
-/// <summary>The examples of routing clients in docs/protocol.md, as they stand there.</summary>
+/// <summary>The examples of routing clients in docs/reference/protocol.md, as they stand there.</summary>
 [Long]
 public sealed partial class ProtocolPageTests : IDisposable
 {
@@ -30,7 +30,7 @@ public sealed partial class ProtocolPageTests : IDisposable
         """;
 
     private static readonly string Page =
-        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/protocol.md"));
+        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/reference/protocol.md"));
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kvpython-").FullName;
 
@@ -60,8 +60,8 @@ public sealed partial class ProtocolPageTests : IDisposable
 
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);
-        string definitions =
-            examples[0][..examples[0].IndexOf("cluster.call(", StringComparison.Ordinal)] + examples[1];
+        string definitions = examples[0][..examples[0].IndexOf("cluster.call(", StringComparison.Ordinal)]
+            + examples.Single(example => example.StartsWith("def transfer"));
         Assert.Equal(
             "raised\nWRITE_OUTCOME_ERROR\nWRITE_OUTCOME_ERROR\n",
             await RunAsync(PythonClientTests.Python.Value!, "-c", definitions + WithoutQuorum, seeds));

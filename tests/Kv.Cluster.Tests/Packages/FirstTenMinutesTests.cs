@@ -70,7 +70,7 @@ public sealed class FirstTenMinutesTests : IDisposable
         string port = $"{FreePorts.Choose(1)[0]}";
         string[] commands = [.. Blocks("docs/start.md", "bash").Select(block => block.Replace("5000", port))];
         string[] programs = Blocks("docs/start.md", "csharp");
-        Assert.Equal((6, 2), (commands.Length, programs.Length));
+        Assert.Equal((4, 1), (commands.Length, programs.Length));
 
         await PasteAsync(shell, commands[0] + commands[1]);
         Assert.Matches("store1  id 1 .*\n  store2  id 2 .*\n  store3  id 3 ", await PasteAsync(shell, "cat *d.log"));
@@ -84,11 +84,13 @@ public sealed class FirstTenMinutesTests : IDisposable
         Assert.Contains("404", await PasteAsync(shell, $"curl -s -w '%{{http_code}}' http://127.0.0.1:{port}/absent"));
         Assert.Contains("Healthy", await PasteAsync(shell, $"curl -s http://127.0.0.1:{port}/health"));
 
-        await PasteAsync(shell, commands[4]);
-        await File.WriteAllTextAsync(_folder["hello/Program.cs"], programs[1], Token);
-        Assert.Matches("(?m)^hello$", await PasteAsync(shell, commands[5]));
+        await PasteAsync(shell, "dotnet new console -o hello\ndotnet add hello package KvStore.Client");
+        string console = Blocks("docs/clients/dotnet.md", "csharp")[0].Replace(
+            "\"127.0.0.1:7400,127.0.0.1:7410\"", "Environment.GetEnvironmentVariable(\"ConnectionStrings__Kv\")!");
+        await File.WriteAllTextAsync(_folder["hello/Program.cs"], console, Token);
+        Assert.Matches("(?m)^apple = red$", await PasteAsync(shell, "dotnet run --project hello"));
         LeaveOutAspNet(_folder["runtime"]);
-        Assert.Matches("(?m)^hello$", await PasteAsync(
+        Assert.Matches("(?m)^apple = red$", await PasteAsync(
             shell, $"DOTNET_ROOT={_folder["runtime"]} runtime/dotnet hello/bin/Debug/net10.0/hello.dll"));
     }
 

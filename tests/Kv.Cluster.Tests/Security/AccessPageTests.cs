@@ -8,13 +8,14 @@ using Kv.Rpc.Client;
 
 namespace Kv.Cluster.Tests.Security;
 
-/// <summary>The examples of docs/security.md on users and roles, typed into a shell.</summary>
+/// <summary>The examples of docs/operate/security.md on users and roles, typed into a shell.</summary>
 [Long]
 public sealed class AccessPageTests(ITestOutputHelper output) : IDisposable
 {
     private const string Canary = "canary-value";
 
-    private static readonly string Page = File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/security.md"));
+    private static readonly string Page =
+        File.ReadAllText(Path.Combine(Programs.RepositoryRoot, "docs/operate/security.md"));
 
     private readonly TemporaryFolder _folder = new();
 

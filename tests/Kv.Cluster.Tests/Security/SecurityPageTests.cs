@@ -3,7 +3,7 @@ using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Security;
 
-/// <summary>What docs/security.md tells people to type, typed in an empty folder. Only the ports are others.</summary>
+/// <summary>The commands of docs/operate/security.md, typed in an empty folder. Only the ports differ.</summary>
 [Collection(nameof(Alone))]
 public sealed class SecurityPageTests
 {
@@ -11,7 +11,7 @@ public sealed class SecurityPageTests
     public async Task FiveCommands_AsTheyStandThere_MakeAStoreThatSpeaksTls()
     {
         string page = await File.ReadAllTextAsync(
-            Path.Combine(Programs.RepositoryRoot, "docs", "security.md"), TestContext.Current.CancellationToken);
+            Path.Combine(Programs.RepositoryRoot, "docs/operate/security.md"), TestContext.Current.CancellationToken);
         string commands = page.Split("```bash\n")[1].Split("```")[0];
         Assert.Equal(5, commands.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
         using var folder = new TemporaryFolder();

@@ -6,13 +6,30 @@ namespace Kv.Ctl.Tests.Commands;
 
 public sealed class DocCommandTests
 {
+    private static readonly string Docs = Path.Combine(AppContext.BaseDirectory, "../../../../../docs");
+
+    [Fact]
+    public void ReferencePage_ListsEveryCommand()
+    {
+        string section = File.ReadAllText($"{Docs}/reference/kvctl.md").Split("## Commands\n")[1].Split("\n\n")[0];
+
+        Assert.Equal(
+            CtlCommandLine.Build(CtlRun.Bare).Subcommands.Where(one => !one.Hidden).Select(one => one.Name).Order(),
+            Regex.Matches(section, "`([a-z-]+)`").Select(match => match.Groups[1].Value).Order());
+    }
+
+    [Fact]
+    public void HelpOfTrace_PromisesNoResult() => Assert.All(
+        CtlCommandLine.Build(CtlRun.Bare).Subcommands.Single(one => one.Name == "trace").Subcommands,
+        traced => Assert.EndsWith("instead of its result.", traced.Description, StringComparison.Ordinal));
+
     [Fact]
     public void CommandsOfTheDocs_UseOnlyExistingSubcommandsAndOptions()
     {
         RootCommand root = CtlCommandLine.Build(CtlRun.Bare);
         string[] lines =
         [
-            .. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "../../../../../docs"), "*.md")
+            .. Directory.GetFiles(Docs, "*.md", SearchOption.AllDirectories)
                 .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>\\]*)"))
                 .Where(match => match.Value[0] is '`' or ' ').Select(match => match.Groups[1].Value),
         ];

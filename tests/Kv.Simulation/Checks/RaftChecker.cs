@@ -1,7 +1,7 @@
 // Owns the invariants of consensus that are checked after every turn of every peer, each in constant time: election
 // safety, append-only leaders, log matching, leader completeness, state-machine safety, commits that are durable on a
 // quorum, marks that never go back, leases that end before another leader commits. The numbers are those of
-// docs/testing.md.
+// tests/Kv.Simulation/README.md.
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Raft;

@@ -9,7 +9,7 @@ namespace Kv.Simulation.Faults;
 
 internal static class BitRot
 {
-    // As docs/on-disk-format.md has them.
+    // As docs/internals/on-disk-format.md has them.
     private const uint FrameMagic = 0x5246564B;
     private const int FrameHeaderBytes = 64;
     private const int FileNumberAt = 8;

@@ -35,5 +35,5 @@ public sealed class ApplyNumbersTests
     public void Number_IsWhatOlderEntriesWereAppliedWith(string name, long now, long applied) => Assert.True(
         now == applied,
         $"{name} is {now}, and entries were applied with {applied}: give the new number to a new entry format, and "
-        + "leave it as it was for the older ones (docs/decisions/0021)");
+        + "leave it as it was for the older ones (docs/internals/network.md)");
 }

@@ -73,7 +73,7 @@ public static partial class DocsRule
         }
     }
 
-    /// <summary>The names in bold that open a law: <c>**Read law.**</c>.</summary>
+    /// <summary>The names in the headings that open a law: <c>## Read law</c>.</summary>
     public static IReadOnlySet<string> LawsOf(string page) =>
         LawTitle().Matches(page).Select(match => match.Groups[1].Value).ToHashSet();
 
@@ -108,6 +108,6 @@ public static partial class DocsRule
     [GeneratedRegex(@"\b(?!The |This |That |Each |Every |No |Any )(System region|[A-Z][a-z]+) laws?\b")]
     private static partial Regex LawCitation();
 
-    [GeneratedRegex(@"\*\*(System region|[A-Z][a-z]+) law\.\*\*")]
+    [GeneratedRegex(@"(?m)^## (System region|[A-Z][a-z]+) law$")]
     private static partial Regex LawTitle();
 }

@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Kv.Tidy.Tests.Rules;
 
 /// <summary>
-/// One word per idea, as docs/style.md lists them: judged are the names that code declares, word by word
+/// One word per idea, as docs/internals/style.md lists them: judged are the names that code declares, word by word
 /// (<c>_regionNodes</c> is region, nodes), and the names in .proto files.
 /// </summary>
 public static partial class NameRule

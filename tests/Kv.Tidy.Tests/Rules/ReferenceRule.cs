@@ -3,7 +3,7 @@ using System.Xml.Linq;
 namespace Kv.Tidy.Tests.Rules;
 
 /// <summary>
-/// Layers by reference: the edges of docs/architecture.md and no others, read from the project files.
+/// Layers by reference: the edges of src/README.md and no others, read from the project files.
 /// </summary>
 public static class ReferenceRule
 {
@@ -40,7 +40,7 @@ public static class ReferenceRule
             if (!IsAllowed(project, name, target))
             {
                 yield return project.At(
-                    LineOf(element), Name, $"{name} may not reference {target} (docs/architecture.md)");
+                    LineOf(element), Name, $"{name} may not reference {target} (src/README.md)");
             }
         }
 
@@ -63,7 +63,7 @@ public static class ReferenceRule
 
         if (project.IsProduct && !Allowed.ContainsKey(name))
         {
-            yield return project.At(1, Name, $"{name} is not a project of docs/architecture.md; add it there and here");
+            yield return project.At(1, Name, $"{name} is not a project of src/README.md; add it there and here");
         }
     }
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Tidy.Tests.Rules;
 
-/// <summary>Docs, help and API comments use the standard terms of docs/style.md.</summary>
+/// <summary>Docs, help and API comments use the standard terms of docs/internals/style.md.</summary>
 public static partial class TermRule
 {
     private static readonly string[] HelpDirectories =
@@ -14,7 +14,7 @@ public static partial class TermRule
         {
             if (Substitute().Match(UserText(file, file.Lines[i])) is { Success: true } match)
             {
-                yield return file.At(i + 1, "terms", $"'{match.Value}': use the standard term of docs/style.md");
+                yield return file.At(i + 1, "terms", $"'{match.Value}': use the term of docs/internals/style.md");
             }
         }
     }

@@ -1,4 +1,4 @@
-// Owns the keys and values of locks, which all clients share (docs/languages.md).
+// Owns the keys and values of locks, which all clients share (docs/clients/grpc.md).
 using System.Buffers;
 using System.Buffers.Text;
 using System.Security.Cryptography;
