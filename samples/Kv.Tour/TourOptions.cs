@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Os;
 
 namespace Kv.Tour;
 
@@ -16,6 +17,9 @@ internal sealed record TourOptions(bool Keep, string Folder, bool IsOwnFolder)
         {
             switch (args[i])
             {
+                case "--keep" when !ThisSystem.Processes.HasSignals:
+                    error = "on this system the stores end with the tour; use --data, and then 'kvctl playground'";
+                    break;
                 case "--keep":
                     keep = true;
                     break;

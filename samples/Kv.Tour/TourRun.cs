@@ -1,6 +1,7 @@
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Playground;
+using Kv.Os;
 using Kv.Protocol.V1;
 
 namespace Kv.Tour;
@@ -13,7 +14,8 @@ namespace Kv.Tour;
 internal sealed class TourRun
 {
     /// <summary>From the repository's root, where run.sh builds it.</summary>
-    private const string Kvctl = "src/Kv.Ctl/bin/Release/net10.0/kvctl";
+    private static readonly string Kvctl =
+        Path.Combine("src", "Kv.Ctl", "bin", "Release", "net10.0", ThisSystem.Platform.ProgramFile("kvctl"));
 
     private const int StoreCount = 3;
 
@@ -216,7 +218,7 @@ internal sealed class TourRun
             _cluster.Stores.Select(store => $"{store.Name} {store.ExitCode?.ToString() ?? "still running"}"));
         _checks.Check(
             running.Count == 0 && _cluster.Stores.All(store => store.ExitCode == 0),
-            $"SIGTERM stopped all stores in {Checks.Seconds(time)}, exit codes: {exits}");
+            $"all stores stopped in {Checks.Seconds(time)}, exit codes: {exits}");
         if (running.Count > 0)
         {
             throw new TourException($"{running[0].Name} does not stop; its log is {running[0].LogPath}");

@@ -2,8 +2,8 @@ using System.Text;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Locking;
-using Kv.Ctl.Output;
 using Kv.Ctl.Text;
+using Kv.Os;
 
 namespace Kv.Ctl;
 
@@ -17,10 +17,11 @@ internal static class Program
             return LockGuard.Run(args[1..]);
         }
 
-        await using Stream outputBytes = StandardStream.OpenOutput();
+        ThisSystem.Processes.PrepareConsole();
+        await using Stream outputBytes = ThisSystem.Processes.OpenOutput();
         var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
         await using var output = new StreamWriter(outputBytes, utf8) { AutoFlush = !Console.IsOutputRedirected };
-        await using var error = new StreamWriter(StandardStream.OpenError(), utf8) { AutoFlush = true };
+        await using var error = new StreamWriter(ThisSystem.Processes.OpenError(), utf8) { AutoFlush = true };
         var environment = new CtlEnvironment
         {
             Input = Console.OpenStandardInput(),
@@ -30,7 +31,7 @@ internal static class Program
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
             IsErrorTerminal = !Console.IsErrorRedirected,
-            IsOutputClosed = StandardStream.IsOutputClosed,
+            IsOutputClosed = ThisSystem.Processes.IsOutputClosed,
             Variable = Environment.GetEnvironmentVariable,
             OpenData = ClientData.OpenAsync,
             OpenAdministration = settings => new KvAdmin(settings.ToOptions()),

@@ -31,7 +31,7 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
         }
 
         IConfigurationSection section = configuration.GetSection(InstancePlan.Section);
-        if (!platform.IsLinux && environment.IsDevelopment())
+        if (!platform.HasStore && environment.IsDevelopment())
         {
             (string seeds, _store) = MemoryStore.Start(platform, loggers);
             _seeds = [seeds];

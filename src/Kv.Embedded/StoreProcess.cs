@@ -1,5 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Text;
+using Kv.Os;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Embedded;
@@ -22,6 +24,9 @@ internal sealed class StoreProcess : IDisposable
     [
         "PATH", "HOME", "TMPDIR", "LD_LIBRARY_PATH", "OPENSSL_CONF", "SSL_CERT_FILE", "SSL_CERT_DIR", "DOTNET_ROOT",
         "OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_PROTOCOL", "OTEL_EXPORTER_OTLP_HEADERS",
+
+        // Windows needs these for sockets, temporary files and key storage.
+        "SystemRoot", "SystemDrive", "windir", "TEMP", "TMP", "USERPROFILE", "APPDATA", "LOCALAPPDATA", "ProgramData",
     ];
 
     private readonly Process _process;
@@ -48,15 +53,15 @@ internal sealed class StoreProcess : IDisposable
     /// <exception cref="InvalidOperationException">The program cannot be run.</exception>
     public static StoreProcess Start(string program, string folder, StoreSettings settings, ILoggerFactory loggers)
     {
-        var start = new ProcessStartInfo(program, ["--supervised"])
-        {
-            UseShellExecute = false,
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (string name in start.Environment.Keys.Except(Inherited, StringComparer.Ordinal).ToArray())
+        ProcessStartInfo start = ProgramStart.Of(program, ["--supervised"]);
+        start.WorkingDirectory = folder;
+        start.CreateNoWindow = true;
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
+        start.StandardOutputEncoding = Encoding.UTF8;
+        start.StandardErrorEncoding = Encoding.UTF8;
+        foreach (string name in start.Environment.Keys.Except(Inherited, StringComparer.OrdinalIgnoreCase).ToArray())
         {
             start.Environment.Remove(name);
         }
@@ -208,7 +213,8 @@ internal sealed class StoreProcess : IDisposable
         _process.WaitForExit();
         const int SignalBase = 128;
         int code = _process.ExitCode;
-        string plain = code > SignalBase ? $"it was ended by signal {code - SignalBase}" : "it has logged no cause";
+        bool isSignal = ThisSystem.Processes.HasSignals && code > SignalBase;
+        string plain = isSignal ? $"it was ended by signal {code - SignalBase}" : "it has logged no cause";
         _exited.SetResult(new StoreExit(code, settings.Translate(log.LastFailure ?? plain)));
     }
 }

@@ -1,23 +1,26 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Kv.Engine;
 using Kv.Engine.Files;
+using Kv.Os;
 using Kv.Server.Hosting;
 using Kv.Server.Logging;
 using Kv.Server.Options;
+using Kv.Server.SelfTest;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server;
 
-internal static partial class Program
+internal static class Program
 {
     private static int _signals;
 
     public static async Task<int> Main(string[] args)
     {
-        if (!OperatingSystem.IsLinux())
+        ThisSystem.Processes.PrepareConsole();
+        if (!ThisSystem.CanRunStore)
         {
-            await Console.Error.WriteLineAsync("kvserver: needs Linux; for tests on this system, use KvTestCluster");
+            await Console.Error.WriteLineAsync(
+                $"kvserver: there is no durable store for {ThisSystem.Platform}; for tests, use KvTestCluster");
             return ExitCode.Environment;
         }
 
@@ -25,14 +28,11 @@ internal static partial class Program
         if (code is ExitCode.Defect or ExitCode.DiskFailed or ExitCode.Refused)
         {
             // The log is written. Libraries would wait for their threads, and the other stores for this one.
-            EndNow(code);
+            ThisSystem.Processes.ExitNow(code);
         }
 
         return code;
     }
-
-    [LibraryImport("libc", EntryPoint = "_exit")]
-    private static partial void EndNow(int code);
 
     /// <summary>
     /// Before anything else: with too few handles the next library may not load, and .NET then ends the process with
@@ -49,48 +49,49 @@ internal static partial class Program
         return true;
     }
 
-    /// <summary>What the process is told; null when it was asked for a text only, or wrongly.</summary>
-    private static ServerOptions? ReadOptions(string[] args, out int exitCode)
-    {
-        exitCode = ExitCode.Stopped;
-        try
-        {
-            CommandLine line = CommandLine.Parse(args);
-            if (!line.Help && !line.Version)
-            {
-                return OptionsReader.Read(line, Environment.GetEnvironmentVariables());
-            }
-
-            Console.Out.Write(line.Help ? OptionsReader.Help() : $"kvserver {ProductVersion.Current}\n");
-        }
-        catch (StartException e)
-        {
-            string priority = Journal.IsStandardError() ? Journal.PrefixOf(LogLevel.Critical) : "";
-            Console.Error.WriteLine($"{priority}kvserver: {e.Message}");
-            exitCode = e.ExitCode;
-        }
-
-        return null;
-    }
-
     /// <summary>Apart from <see cref="Main"/>, so that its types are not looked for before the check.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static async Task<int> RunAsync(string[] args)
     {
         Scheduling.SizePool();
-        if (ReadOptions(args, out int exitCode) is not { } options)
+        ThisSystem.Processes.UsePreciseTimers();
+        ServerOptions options;
+        try
         {
-            return exitCode;
+            CommandLine line = CommandLine.Parse(args);
+            if (line.Help || line.Version)
+            {
+                await Console.Out.WriteAsync(line.Help ? OptionsReader.Help() : $"kvserver {ProductVersion.Current}\n");
+                return ExitCode.Stopped;
+            }
+
+            if (line.SelfTestFolder is { } folder)
+            {
+                return await new SelfTestRun(new PosixFileSystem(), Console.Out).RunAsync(folder);
+            }
+
+            options = OptionsReader.Read(line, Environment.GetEnvironmentVariables());
+        }
+        catch (StartException e)
+        {
+            string priority = Journal.IsStandardError() ? Journal.PrefixOf(LogLevel.Critical) : "";
+            await Console.Error.WriteLineAsync($"{priority}kvserver: {e.Message}");
+            return e.ExitCode;
         }
 
+        return await RunStoreAsync(options);
+    }
+
+    private static async Task<int> RunStoreAsync(ServerOptions options)
+    {
         options.Memory.LimitHeap(options.RocksDbCacheBytes);
 
-        // Before anything starts a thread: threads inherit it.
+        // Before anything starts a thread: threads inherit it. Loops and pool threads wake each other thousands of
+        // times a second. If a woken thread at once takes the CPU from its waker, batches stay small.
         if (options.UsesBatchClass)
         {
-            Scheduling.UseBatch();
+            ThisSystem.Processes.UseBatchScheduling();
         }
-
         using var output = new LogOutput(Console.Error);
         using var loggers = LoggerFactory.Create(builder => builder
             .SetMinimumLevel(LogLevel.Trace)
@@ -103,7 +104,7 @@ internal static partial class Program
         // Never disposed: the supervisor's pipe may close at any time until the process has ended.
         var stop = new CancellationTokenSource();
         StopLimit limit = LimitStop(options, loggers.CreateLogger("server"), output);
-        Action<PosixSignalContext> onSignal = context => OnSignal(context, stop, limit);
+        Action onSignal = () => OnSignal(stop, limit);
         StopOnUnhandledErrors(loggers.CreateLogger("server"), output);
         options = options with
         {
@@ -115,12 +116,11 @@ internal static partial class Program
         if (options.IsSupervised)
         {
             // Ctrl-C and systemd signal the application too, which needs its store until it has stopped.
-            onSignal = static context => context.Cancel = true;
+            onSignal = static () => { };
             options = new Supervision(Console.In, Console.Out, () => Stop(stop, limit)).Begin(options);
         }
 
-        using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, onSignal);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, onSignal);
+        using IDisposable signals = ThisSystem.Processes.OnStopRequest(onSignal);
         return await ServeAsync(options, loggers, limit, stop.Token);
     }
 
@@ -167,7 +167,7 @@ internal static partial class Program
             log.LogCritical(
                 error, "stopped by a defect in thread {Thread}: {Reason}", Thread.CurrentThread.Name, error?.Message);
             output.Dispose();
-            EndNow(ExitCode.Defect);
+            ThisSystem.Processes.ExitNow(ExitCode.Defect);
         };
     }
 
@@ -181,13 +181,12 @@ internal static partial class Program
                 time.TotalSeconds,
                 step);
             output.Dispose();
-            EndNow(ExitCode.Stopped);
+            ThisSystem.Processes.ExitNow(ExitCode.Stopped);
         });
     }
 
-    private static void OnSignal(PosixSignalContext context, CancellationTokenSource stop, StopLimit limit)
+    private static void OnSignal(CancellationTokenSource stop, StopLimit limit)
     {
-        context.Cancel = true;
         if (Interlocked.Increment(ref _signals) > 1)
         {
             // Asked twice: the first stop takes too long for whoever asks.

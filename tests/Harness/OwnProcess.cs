@@ -5,13 +5,22 @@ namespace Kv.Harness;
 /// <summary>Runs programs to their end, among them explicit tests of this assembly.</summary>
 internal static class OwnProcess
 {
+    /// <summary>The command of this assembly. Under Wine it has no launcher, and is run by dotnet.exe.</summary>
+    public static string[] Self { get; } =
+        ProgramBeside(typeof(OwnProcess).Assembly.GetName().Name!) is var launcher && File.Exists(launcher)
+            ? [launcher]
+            : [Environment.ProcessPath!, typeof(OwnProcess).Assembly.Location];
+
+    /// <summary>The path of a program that is built into the tests' directory.</summary>
+    public static string ProgramBeside(string name) =>
+        Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? name + ".exe" : name);
+
     /// <summary>Runs the explicit tests whose full names match <paramref name="pattern"/> in a new process.</summary>
     public static Task<(int ExitCode, string Output)> RunExplicitAsync(
         string pattern, params (string Name, string Value)[] variables)
     {
         var start = new ProcessStartInfo(
-            Path.Combine(AppContext.BaseDirectory, typeof(OwnProcess).Assembly.GetName().Name!),
-            ["-noColor", "-noLogo", "-explicit", "only", "-method", pattern]);
+            Self[0], [.. Self[1..], "-noColor", "-noLogo", "-explicit", "only", "-method", pattern]);
         foreach ((string name, string value) in variables)
         {
             start.Environment[name] = value;

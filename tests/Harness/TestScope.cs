@@ -19,6 +19,7 @@ internal sealed class TestScope
     private static readonly ConcurrentDictionary<string, TestScope> Scopes = new(StringComparer.Ordinal);
 
     private readonly ConcurrentDictionary<string, Func<string>> _diagnostics = new(StringComparer.Ordinal);
+    private readonly ConcurrentBag<Process> _children = [];
     private readonly ITestOutputHelper? _output;
     private readonly TestScope? _ofClass;
     private readonly Lock _ending = new();
@@ -50,8 +51,20 @@ internal sealed class TestScope
     /// <summary>Starts a process that cannot outlive the test.</summary>
     public static Process Start(ProcessStartInfo start)
     {
+        string program = Path.GetFileName(start.FileName);
+        if (program is "sh" or "bash" or "strace" or "unshare" or "mkfifo" || Path.GetExtension(program) == ".sh")
+        {
+            NeedsLinuxAttribute.Require(program);
+        }
+
         start.Environment[OwnerVariable] = Current.Owner;
-        return Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start");
+        Process process = Process.Start(start) ?? throw new InvalidOperationException($"{program} did not start");
+        if (!OperatingSystem.IsLinux())
+        {
+            Current.Adopt(process.Id);
+        }
+
+        return process;
     }
 
     /// <summary>Gives the start of a class fixture, which xUnit does not limit, the time limit of a test.</summary>
@@ -112,10 +125,33 @@ internal sealed class TestScope
             _diagnostics.Clear();
         }
 
-        while (_owner is not null && KillOwnedProcesses() > 0)
+        while (_children.TryTake(out Process? child))
+        {
+            child.Kill(entireProcessTree: true);
+            child.Dispose();
+        }
+
+        while (OperatingSystem.IsLinux() && _owner is not null && KillOwnedProcesses() > 0)
         {
             // A process may have started another one meanwhile.
             Thread.Yield();
+        }
+    }
+
+    /// <summary>Without /proc, the test's children are remembered. The test may dispose its own object.</summary>
+    private void Adopt(int processId)
+    {
+        try
+        {
+            var child = Process.GetProcessById(processId);
+
+            // An open handle keeps Windows from reusing the id.
+            _ = child.SafeHandle;
+            _children.Add(child);
+        }
+        catch (Exception cause) when (cause is ArgumentException or InvalidOperationException)
+        {
+            // It has already exited.
         }
     }
 

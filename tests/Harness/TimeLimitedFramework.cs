@@ -28,10 +28,14 @@ internal sealed class TimeLimitedFramework : XunitTestFramework
         {
             bool isSlow = testMethod.Traits.TryGetValue(TierAttribute.Trait, out IReadOnlyCollection<string>? tiers)
                 && tiers.Any(static tier => tier is LongAttribute.Name or SoakAttribute.Name);
+            NeedsLinuxAttribute? need = testMethod.Method.GetCustomAttribute<NeedsLinuxAttribute>()
+                ?? testMethod.TestClass.Class.GetCustomAttribute<NeedsLinuxAttribute>()
+                ?? testMethod.TestClass.Class.Assembly.GetCustomAttribute<NeedsLinuxAttribute>();
             foreach (FactAttribute fact in testMethod.FactAttributes.Cast<FactAttribute>())
             {
                 int seconds = fact.Timeout > 0 ? fact.Timeout / 1_000 : isSlow ? LongSeconds : DefaultSeconds;
                 fact.Timeout = 1_000 * TestVariables.Number("KV_TEST_LIMIT_SECONDS", seconds);
+                fact.Skip ??= OperatingSystem.IsLinux() ? null : need?.Reason;
             }
 
             return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 namespace Kv.Base.Tests;
 
 /// <summary>The harness that all test projects share, tried on tests that misbehave on purpose.</summary>
+[NeedsLinux("/proc")]
 public sealed class TimeLimitTests
 {
     [Fact]

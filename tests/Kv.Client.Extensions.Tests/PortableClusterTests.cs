@@ -3,7 +3,9 @@ using Kv.Client.Testing;
 
 namespace Kv.Client.Extensions.Tests;
 
-/// <summary>KvTestCluster as on Windows and macOS: no code of KvStore may call a native library.</summary>
+/// <summary>
+/// KvTestCluster as on a system without a durable store: no code of KvStore may call a native library.
+/// </summary>
 public sealed class PortableClusterTests
 {
     [Fact]
@@ -20,7 +22,7 @@ public sealed class PortableClusterTests
         CancellationToken ct = TestContext.Current.CancellationToken;
         AppContext.SetSwitch("KvStore.UsePortableApis", true);
         var called = new System.Collections.Concurrent.ConcurrentBag<string>();
-        foreach (string name in (string[])["kvserver", "Kv.Engine", "Kv.Store", "Kv.Base", "Kv.Rpc", "Kv.Client"])
+        foreach (string name in (string[])["kvserver", "Kv.Engine", "Kv.Store", "Kv.Os", "Kv.Rpc", "Kv.Client"])
         {
             NativeLibrary.SetDllImportResolver(System.Reflection.Assembly.Load(name), (library, _, _) =>
             {

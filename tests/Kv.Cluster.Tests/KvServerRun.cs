@@ -3,6 +3,7 @@
 using System.Diagnostics;
 using System.Text;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests;
 

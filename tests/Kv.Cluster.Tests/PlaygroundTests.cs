@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests;
 

@@ -2,6 +2,7 @@
 // no process and no folder stays behind; a failed test shows the end of every store's log.
 using Kv.Client;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests;
 
@@ -56,11 +57,14 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Lays out a cluster and starts nothing.</summary>
-    public static TestCluster Prepare(int stores, params string[] arguments)
+    public static TestCluster Prepare(int stores, params string[] arguments) =>
+        PrepareWith(Programs.KvServer, stores, arguments);
+
+    public static TestCluster PrepareWith(string program, int stores, string[] arguments)
     {
         string folder = Directory.CreateTempSubdirectory("kvcluster-").FullName;
         return new TestCluster(
-            LocalCluster.Open(folder, stores, Programs.KvServer, ["--log-level", "info", .. arguments]).OwnedByTest());
+            LocalCluster.Open(folder, stores, program, ["--log-level", "info", .. arguments]).OwnedByTest());
     }
 
     /// <summary>Starts what does not run, and founds the cluster.</summary>

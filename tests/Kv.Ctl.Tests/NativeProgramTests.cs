@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Ctl.Tests;
 

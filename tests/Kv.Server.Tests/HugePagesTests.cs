@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Base;
+using Kv.Os;
 using Kv.Server.Hosting;
 
 namespace Kv.Server.Tests;
 
+[NeedsLinux("huge pages")]
 public sealed partial class HugePagesTests
 {
     [Fact]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Kv.Base;
+using Kv.Os;
 using Kv.Server.Hosting;
 
 namespace Kv.Server.Tests;
@@ -86,8 +87,8 @@ public class PumpThreadTests
         bool second = true;
         var thread = new Thread(() =>
         {
-            first = Scheduling.UseBatch();
-            second = Scheduling.UseBatch();
+            first = ThisSystem.Processes.UseBatchScheduling();
+            second = ThisSystem.Processes.UseBatchScheduling();
         });
         thread.Start();
         Assert.True(thread.Join(Patience));

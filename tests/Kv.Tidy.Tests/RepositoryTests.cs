@@ -36,6 +36,9 @@ public sealed class RepositoryTests
     public void Methods_AreSmallEnough() => AssertNone(Tree.CSharp.SelectMany(MethodSizeRule.Check));
 
     [Fact]
+    public void Platforms_AreKnownToOneProject() => AssertNone(Tree.CSharp.SelectMany(PlatformRule.Check));
+
+    [Fact]
     public void Code_IsFinished() => AssertNone(Tree.Files.Where(WordRule.IsCode).SelectMany(WordRule.Check));
 
     [Fact]

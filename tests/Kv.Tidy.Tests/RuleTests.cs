@@ -9,6 +9,14 @@ namespace Kv.Tidy.Tests;
 public sealed class RuleTests
 {
     [Theory]
+    [InlineData("src/Kv.Server/A.cs", "bool a = OperatingSystem.IsLinux();", 1)]
+    [InlineData("src/Kv.Engine/A.cs", "[LibraryImport(\"libc\")]", 1)]
+    [InlineData("src/Kv.Engine/A.cs", "[LibraryImport(RocksDbLibrary.LogicalName)]", 0)]
+    [InlineData("src/Kv.Os/A.cs", "bool a = OperatingSystem.IsLinux();", 0)]
+    public void Platform_TestedOutsideItsProject_IsFound(string path, string code, int count) =>
+        Assert.Equal(count, PlatformRule.Check(new SourceFile(path, code)).Count());
+
+    [Theory]
     [InlineData("src/Kv.Raft/Kv.Raft.csproj", "Kv.Engine")]
     [InlineData("src/Kv.Engine/Kv.Engine.csproj", "Kv.Raft")]
     [InlineData("src/Kv.Engine/Kv.Engine.csproj", "Kv.Protocol")]

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Client.Hosting;
 
@@ -27,7 +28,7 @@ internal sealed class ClientToken(string path, TimeProvider clock)
     {
         try
         {
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = CommonFiles.OpenRead(path);
             return Check(string.Join('\n', TextInput.ReadLines(file, 16 * CharsMax)), $"the token file {path}");
         }
         catch (Exception e) when (

@@ -1,4 +1,5 @@
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Ctl.Backup;
 
@@ -82,7 +83,7 @@ internal static class BackupCatalog
         {
             if (files.FileExists(Path.Combine(folder, BackupFormat.ManifestName))
                 || files.FileExists(Path.Combine(folder, BackupFormat.UnfinishedName))
-                || (Path.GetFileName(folder) != "lost+found" && IsClosed(folder)))
+                || (!CommonFiles.IsSystemEntry(Path.GetFileName(folder)) && IsClosed(folder)))
             {
                 yield return folder;
             }

@@ -1,5 +1,6 @@
 using Kv.Ctl.Text;
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Ctl.Backup;
 
@@ -19,7 +20,7 @@ internal static class BackupFolder
         string[] names = !Directory.Exists(folder) ? [] :
         [
             .. Directory.EnumerateFileSystemEntries(folder).Select(static path => Path.GetFileName(path))
-                .Where(static name => name is not ("lost+found" or PosixFileSystem.LockFileName))
+                .Where(static name => name != PosixFileSystem.LockFileName && !CommonFiles.IsSystemEntry(name))
                 .Order(StringComparer.Ordinal),
         ];
         if (names.Contains(BackupFormat.ManifestName))

@@ -1,6 +1,7 @@
 // Owns the folder in which certificates are made: NAME.crt beside NAME.key, which its user alone may read.
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Os;
 using Kv.Rpc.Tls;
 
 namespace Kv.Ctl.Certificates;
@@ -45,29 +46,28 @@ internal sealed class CertificateFolder(string path)
 
         Directory.CreateDirectory(path);
         using ECDsa key = certificate.GetECDsaPrivateKey()!;
-        Write(KeyPath(name), key.ExportPkcs8PrivateKeyPem(), UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        Write(
-            CertificatePath(name),
-            certificate.ExportCertificatePem(),
-            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+        Write(KeyPath(name), key.ExportPkcs8PrivateKeyPem(), isSecret: true);
+        Write(CertificatePath(name), certificate.ExportCertificatePem(), isSecret: false);
     }
 
-    private static void Write(string target, string text, UnixFileMode mode)
+    private static void Write(string target, string text, bool isSecret)
     {
         string half = target + ".new";
         File.Delete(half);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = mode;
-        }
-
-        using (var writer = new StreamWriter(half, options))
+        FileStream file = isSecret
+            ? ThisSystem.Files.OpenPrivate(half, FileMode.CreateNew)
+            : new FileStream(half, FileMode.CreateNew, FileAccess.Write);
+        using (var writer = new StreamWriter(file))
         {
             writer.Write(text);
             writer.Write('\n');
         }
 
-        File.Move(half, target, overwrite: true);
+        if (!isSecret)
+        {
+            ThisSystem.Files.LetAllRead(half);
+        }
+
+        ThisSystem.Files.Replace(half, target);
     }
 }

@@ -3,6 +3,7 @@ using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Ctl.Commands;
 
@@ -41,7 +42,7 @@ internal sealed class BackupDownloadCommand
 
         // Beside other backups, --at could choose one of those.
         if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder)
-            .Any(static path => Path.GetFileName(path) != "lost+found")))
+            .Any(static path => !CommonFiles.IsSystemEntry(Path.GetFileName(path)))))
         {
             throw CtlException.Failure($"{folder} is not empty; name another directory, or empty it");
         }

@@ -41,7 +41,7 @@ internal static class DebugCommands
 
     private static int Show(CommandContext context, string path)
     {
-        LinuxOnly.Require("kvctl debug");
+        PlatformNeeds.RequireStore("kvctl debug");
         using StoreFolder folder = StoreFolder.Open(path);
         context.Print(DebugReports.Store(folder));
         return ExitCode.Success;
@@ -49,7 +49,7 @@ internal static class DebugCommands
 
     private static int Verify(CommandContext context, string path, CancellationToken cancellationToken)
     {
-        LinuxOnly.Require("kvctl debug");
+        PlatformNeeds.RequireStore("kvctl debug");
         using StoreFolder folder = StoreFolder.Open(path);
         FolderCheckup checkup = FolderCheckup.Run(folder, cancellationToken);
         context.Print(DebugReports.Checkup(folder, checkup));

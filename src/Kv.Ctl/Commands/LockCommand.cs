@@ -4,6 +4,7 @@ using Kv.Client;
 using Kv.Ctl.Data;
 using Kv.Ctl.Locking;
 using Kv.Ctl.Text;
+using Kv.Os;
 
 namespace Kv.Ctl.Commands;
 
@@ -41,7 +42,7 @@ internal static class LockCommand
         };
         runner.Attach(command, async (context, _) =>
         {
-            LinuxOnly.Require("kvctl lock");
+            PlatformNeeds.RequireGuard("kvctl lock");
             var options = new KvLockOptions
             {
                 TimeToLive = context.Parsed.GetValue(ttl) ?? KvLockOptions.Default.TimeToLive,
@@ -62,7 +63,7 @@ internal static class LockCommand
             if (guarded.WasInterrupted)
             {
                 // A shell leaves a loop only if its child has died of the signal.
-                Posix.DieBy(Playground.UnixSignal.Interrupt);
+                Posix.DieBy(UnixSignal.Interrupt);
             }
 
             return exitCode;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Kv.Ctl.Playground;
 using Kv.Ctl.Text;
+using Kv.Os;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
@@ -30,7 +31,7 @@ internal static class PlaygroundCommand
             "playground", "Runs a cluster on this machine until Ctrl-C or SIGTERM.") { stores, folder };
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            LinuxOnly.Require("kvctl playground");
+            PlatformNeeds.RequireStore("kvctl playground");
             string program = KvServerProgram.Find(
                 AppContext.BaseDirectory, context.Environment.Variable(KvServerProgram.Variable));
             using LocalCluster cluster = LocalCluster.Open(
@@ -91,23 +92,26 @@ internal static class PlaygroundCommand
                 + $"http://{store.Addresses.Http}/status  process {store.ProcessId}  log {store.LogPath}");
         }
 
+        ProcessCalls system = ThisSystem.Processes;
+        string api = $"http://{cluster.Stores[0].Addresses.Http}/v1";
+        string stop = system.HasSignals ? $"Ctrl-C or kill {Environment.ProcessId}" : "Ctrl-C";
         await output.WriteLineAsync(
             $"""
 
             dashboard: http://{cluster.Stores[0].Addresses.Http}/dashboard/
             talk to it from another terminal:
-              export {GlobalOptions.SeedsVariable}={seeds}
+              {system.ExportCommand(GlobalOptions.SeedsVariable, seeds)}
               kvctl put greeting hello
               kvctl get greeting
               kvctl cluster status
             by HTTP:
-              export KVAPI=http://{cluster.Stores[0].Addresses.Http}/v1
-              curl $KVAPI/keys/greeting
+              {system.ExportCommand("KVAPI", api)}
+              curl {(system.HasSignals ? "$KVAPI" : api)}/keys/greeting
             from C#:
               await using KvClient client = await KvClient.ConnectAsync("{cluster.Seeds[0]}");
             from a .NET host with AddKvClient("Kv"):
-              export ConnectionStrings__Kv={seeds}
-            stop it with Ctrl-C or kill {Environment.ProcessId}; the same command resumes with the same data
+              {system.ExportCommand("ConnectionStrings__Kv", seeds)}
+            stop it with {stop}; the same command resumes with the same data
             """);
         await output.FlushAsync(CancellationToken.None);
     }

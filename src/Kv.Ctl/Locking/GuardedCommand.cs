@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Client;
-using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Ctl.Locking;
 

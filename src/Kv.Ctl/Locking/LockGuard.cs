@@ -3,7 +3,7 @@
 // command stays in kvctl's process group, and so keeps the terminal; the guard leaves it, and so survives its end.
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Ctl.Locking;
 

@@ -38,7 +38,7 @@ internal static unsafe partial class Posix
         nint[] arguments = [.. words.Select(ToNative), 0];
         nint[] environment =
         [
-            .. ArgumentBytes.ReadList("/proc/self/environ")
+            .. ArgumentBytes.Split(File.ReadAllBytes("/proc/self/environ"))
                 .Where(one => replaced is null || !one.StartsWith(replaced, StringComparison.Ordinal))
                 .Append(variable).OfType<string>().Select(ToNative),
             0,

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Ctl.Locking;
 

@@ -1,7 +1,10 @@
+using Kv.Os;
+
 namespace Kv.Ctl.Playground;
 
 /// <summary>
-/// Finds the kvserver program: beside the program that asks, else where the variable KVSERVER_PATH says.
+/// Finds the kvserver program: a native one beside the program that asks, else where the variable KVSERVER_PATH says,
+/// else the portable one that the .NET tool carries.
 /// </summary>
 internal static class KvServerProgram
 {
@@ -12,7 +15,7 @@ internal static class KvServerProgram
     /// <exception cref="LocalClusterException">There is none; the message says where it was looked for.</exception>
     public static string Find(string besideFolder, string? variable)
     {
-        string name = OperatingSystem.IsWindows() ? "kvserver.exe" : "kvserver";
+        string name = ThisSystem.Platform.ProgramFile("kvserver");
         string beside = Path.Combine(besideFolder, name);
         if (File.Exists(beside))
         {
@@ -21,7 +24,8 @@ internal static class KvServerProgram
 
         if (string.IsNullOrEmpty(variable))
         {
-            throw new LocalClusterException(
+            string portable = Path.Combine(besideFolder, "kvserver.dll");
+            return File.Exists(portable) ? portable : throw new LocalClusterException(
                 $"there is no kvserver at {beside}; put it there, or set {Variable} to its path");
         }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Ctl.Playground;
 
@@ -84,7 +85,7 @@ internal static class LocalClusterFile
         buffer.Write("\n"u8);
         string next = path + ".next";
         File.WriteAllBytes(next, buffer.WrittenSpan.ToArray());
-        File.Move(next, path, overwrite: true);
+        ThisSystem.Files.Replace(next, path);
     }
 
     private static string Text(JsonElement store, string name) =>

@@ -1,24 +1,18 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Ctl.Playground;
 
 /// <summary>
-/// One kvserver process on this machine, with its data folder, addresses and log file. It goes on when the program that
-/// started it ends: its log goes to the file directly, and it has a session of its own, so that Ctrl-C at the terminal
-/// reaches only the program that then stops it in order.
+/// One kvserver process on this machine, with its data folder, addresses and log file. Ctrl-C at the terminal reaches
+/// only the program that has started it, which then stops it in order. Where there are signals, it outlives that
+/// program.
 /// </summary>
 internal sealed class LocalStoreProcess : IDisposable
 {
-    // The shell becomes kvserver, or setsid which becomes kvserver: the process id stays the same.
-    private const string Script =
-        """
-        exec </dev/null >>"$0" 2>&1
-        if command -v setsid >/dev/null 2>&1; then exec setsid "$@"; fi
-        exec "$@"
-        """;
-
     private const int LogTailBytes = 16 * 1024;
 
     private readonly string _program;
@@ -66,18 +60,13 @@ internal sealed class LocalStoreProcess : IDisposable
         RequireNotRunningElsewhere();
         _process?.Dispose();
         _logStart = File.Exists(LogPath) ? new FileInfo(LogPath).Length : 0;
-        var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
-        foreach (string argument in (string[])["-c", Script, LogPath, _program, .. Arguments()])
-        {
-            start.ArgumentList.Add(argument);
-        }
-
+        ProcessStartInfo start = ProgramStart.Of(_program, Arguments());
         foreach ((string name, string value) in Variables)
         {
             start.Environment[name] = value;
         }
 
-        _process = Process.Start(start) ?? throw new LocalClusterException($"{Name} could not be started");
+        _process = ThisSystem.Processes.StartLogged(start, LogPath);
         File.WriteAllText(ProcessIdPath, _process.Id.ToString(CultureInfo.InvariantCulture) + "\n");
     }
 
@@ -86,7 +75,7 @@ internal sealed class LocalStoreProcess : IDisposable
     {
         if (_process is { HasExited: false } process)
         {
-            UnixSignal.Send(process.Id, UnixSignal.Kill);
+            process.Kill();
             await process.WaitForExitAsync(cancellationToken);
         }
 
@@ -98,7 +87,7 @@ internal sealed class LocalStoreProcess : IDisposable
     {
         if (_process is { HasExited: false } process)
         {
-            UnixSignal.Send(process.Id, UnixSignal.Terminate);
+            ThisSystem.Processes.RequestStop(process);
         }
     }
 
@@ -158,6 +147,7 @@ internal sealed class LocalStoreProcess : IDisposable
             "--listen-peer", Addresses.Peer,
             "--listen-http", Addresses.Http,
             "--wait-init",
+            .. ThisSystem.Processes.HasSignals ? [] : (string[])["--supervised"],
             .. _extraArguments,
         ];
 
@@ -170,19 +160,11 @@ internal sealed class LocalStoreProcess : IDisposable
         }
 
         // The id may be another program's by now; its command line tells.
-        string commandLine = $"/proc/{processId.ToString(CultureInfo.InvariantCulture)}/cmdline";
-        try
+        if (ThisSystem.Processes.ReadCommandLine(processId) is { } line
+            && Encoding.UTF8.GetString(line).Contains(DataFolder, StringComparison.Ordinal))
         {
-            if (File.Exists(commandLine)
-                && File.ReadAllText(commandLine).Contains(DataFolder, StringComparison.Ordinal))
-            {
-                throw new LocalClusterException(
-                    $"{Name} in {DataFolder} runs already as process {processId}; stop it first: kill {processId}");
-            }
-        }
-        catch (IOException)
-        {
-            // It has just ended.
+            throw new LocalClusterException(
+                $"{Name} in {DataFolder} runs already as process {processId}; stop it first: kill {processId}");
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Kv.Os;
 
 namespace Kv.Ctl.Text;
 
@@ -13,12 +14,13 @@ internal static class ArgumentBytes
 
     /// <summary>The arguments of this process, with the bytes that the runtime has replaced.</summary>
     public static string[] Restore(string[] args) =>
-        OperatingSystem.IsLinux() && args.Any(static arg => arg.Contains('\uFFFD', StringComparison.Ordinal))
-            ? [.. ReadList("/proc/self/cmdline").TakeLast(args.Length)]
+        args.Any(static arg => arg.Contains('\uFFFD', StringComparison.Ordinal))
+        && ThisSystem.Processes.ReadCommandLine(Environment.ProcessId) is { } line
+            ? [.. Split(line).TakeLast(args.Length)]
             : args;
 
-    /// <summary>The strings of a file in which each ends with a zero byte.</summary>
-    public static string[] ReadList(string path) => Decode(File.ReadAllBytes(path)).Split('\0')[..^1];
+    /// <summary>The strings of a list in which each ends with a zero byte.</summary>
+    public static string[] Split(byte[] list) => Decode(list).Split('\0')[..^1];
 
     public static bool IsUtf8(string argument) => System.Text.Unicode.Utf8.IsValid(Encode(argument));
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Base;
 using Kv.Client;
+using Kv.Os;
 
 namespace Kv.Ctl.Transfer;
 
@@ -34,6 +35,6 @@ internal sealed class CursorFile(string path)
         string target = (File.Exists(path) ? File.ResolveLinkTarget(Path.GetFullPath(path), true)?.FullName : null)
             ?? path;
         File.WriteAllBytes(target + ".next", Encoding.ASCII.GetBytes(cursor + "\n"));
-        File.Move(target + ".next", target, overwrite: true);
+        ThisSystem.Files.Replace(target + ".next", target);
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using Kv.Ctl.Text;
+using Kv.Os;
 
 namespace Kv.Ctl.Transfer;
 
@@ -90,6 +91,6 @@ internal sealed record ImportCheckpoint(long Line, long Offset, string Sha256, l
         buffer.Write("\n"u8);
         string next = path + ".next";
         File.WriteAllBytes(next, buffer.WrittenSpan.ToArray());
-        File.Move(next, path, overwrite: true);
+        ThisSystem.Files.Replace(next, path);
     }
 }

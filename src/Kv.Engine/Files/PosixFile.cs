@@ -1,33 +1,64 @@
-// Owns one open file on Linux. A failed or short write, allocation, truncation or sync is final: the kernel may have
+// Owns one open file. A failed or short write, allocation, truncation or sync is final: the kernel may have
 // dropped the dirty pages and marked them clean, so a later sync that returns 0 proves nothing (Sync law).
-using System.Runtime.InteropServices;
+using System.Text;
 using Kv.Base;
+using Kv.Os;
+using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Engine.Files;
 
 internal sealed class PosixFile : IFile
 {
-    private const int SeekEnd = 2;
-
-    private readonly SafeFileDescriptor _descriptor;
+    private readonly FileCalls _calls = ThisSystem.Files;
+    private readonly SafeFileHandle _handle;
 
     // Set once by the writer when an operation failed; read by every thread that uses the file.
     private volatile StorageException? _failure;
 
-    public PosixFile(string path, SafeFileDescriptor descriptor)
+    private PosixFile(string path, SafeFileHandle handle)
     {
         Path = path;
-        _descriptor = descriptor;
+        _handle = handle;
     }
 
     public string Path { get; }
 
-    public long Length
+    public long Length => _calls.GetLength(_handle, out long length) is { } error
+        ? throw new StorageException(Path, SyncSites.FileRead, error.ToString())
+        : length;
+
+    public static PosixFile Open(string path, OpenMode mode, string site)
     {
-        get
+        Invariant.Require(!path.Contains('\0', StringComparison.Ordinal));
+        if (ThisSystem.Files.Open(path, mode, out SafeFileHandle handle) is { } error)
         {
-            long length = Libc.Seek(_descriptor, 0, SeekEnd);
-            return length >= 0 ? length : throw new StorageException(Path, SyncSites.FileRead, Libc.LastError());
+            handle.Dispose();
+            throw new StorageException(path, site, error.ToString());
+        }
+
+        return new PosixFile(path, handle);
+    }
+
+    /// <summary>
+    /// Opens and locks the lock file of a directory. If another process holds it, the error names that.
+    /// </summary>
+    public static PosixFile Lock(string directory, bool isExclusive)
+    {
+        PosixFile file = Open(
+            System.IO.Path.Combine(directory, PosixFileSystem.LockFileName),
+            isExclusive ? OpenMode.OpenOrCreate : OpenMode.Read,
+            isExclusive ? SyncSites.FolderLock : SyncSites.FileOpen);
+        if (file._calls.TryLock(file._handle, isExclusive) is not { } error)
+        {
+            return file;
+        }
+
+        using (file)
+        {
+            string reason = error.Name == SystemError.WouldBlock
+                ? $"{PosixFileSystem.InUse} {file.ReadHolder()}"
+                : error.ToString();
+            throw new StorageException(directory, SyncSites.FolderLock, reason);
         }
     }
 
@@ -38,13 +69,9 @@ internal sealed class PosixFile : IFile
         int done = 0;
         while (done < destination.Length)
         {
-            nint read;
-            unsafe
+            if (_calls.Read(_handle, destination[done..], offset + done, out int read) is { } error)
             {
-                fixed (byte* buffer = destination[done..])
-                {
-                    read = Libc.Read(_descriptor, buffer, (nuint)(destination.Length - done), offset + done);
-                }
+                throw new StorageException(Path, SyncSites.FileRead, error.ToString());
             }
 
             if (read == 0)
@@ -52,17 +79,7 @@ internal sealed class PosixFile : IFile
                 break;
             }
 
-            if (read < 0)
-            {
-                if (Marshal.GetLastPInvokeError() == Libc.ErrorInterrupted)
-                {
-                    continue;
-                }
-
-                throw new StorageException(Path, SyncSites.FileRead, Libc.LastError());
-            }
-
-            done += (int)read;
+            done += read;
         }
 
         return done;
@@ -77,20 +94,7 @@ internal sealed class PosixFile : IFile
             return;
         }
 
-        nint written;
-        unsafe
-        {
-            fixed (byte* buffer = data)
-            {
-                written = Libc.Write(_descriptor, buffer, (nuint)data.Length, offset);
-            }
-        }
-
-        if (written < 0)
-        {
-            throw Die(site, Libc.LastError());
-        }
-
+        Check(_calls.Write(_handle, data, offset, out int written), site);
         if (written != data.Length)
         {
             throw Die(site, $"{StorageException.ShortWrite}, {written} of {data.Length} bytes at offset {offset}");
@@ -101,43 +105,41 @@ internal sealed class PosixFile : IFile
     {
         ThrowIfDead();
         Invariant.Require(length > 0);
-        if (Libc.Allocate(_descriptor, 0, 0, length) == 0)
-        {
-            return;
-        }
-
-        int error = Marshal.GetLastPInvokeError();
-        if (error == Libc.ErrorNotSupported)
-        {
-            error = Libc.AllocateByWriting(_descriptor, 0, length);
-        }
-
-        if (error != 0)
-        {
-            throw Die(site, Libc.Describe(error));
-        }
+        Check(_calls.Allocate(_handle, length), site);
     }
 
     public void Truncate(long length, string site)
     {
         ThrowIfDead();
         Invariant.Require(length >= 0);
-        if (Libc.Truncate(_descriptor, length) != 0)
-        {
-            throw Die(site, Libc.LastError());
-        }
+        Check(_calls.SetLength(_handle, length), site);
     }
 
     public void SyncData(string site)
     {
         ThrowIfDead();
-        if (Libc.SyncData(_descriptor) != 0)
-        {
-            throw Die(site, Libc.LastError());
-        }
+        Check(_calls.SyncData(_handle), site);
     }
 
-    public void Dispose() => _descriptor.Dispose();
+    /// <summary>For a file that was opened as a directory.</summary>
+    public void SyncDirectory(string site) => Check(_calls.SyncDirectory(_handle), site);
+
+    public void Dispose() => _handle.Dispose();
+
+    private string ReadHolder()
+    {
+        Span<byte> text = stackalloc byte[16];
+        string holder = Encoding.ASCII.GetString(text[..ReadAt(0, text)]).Trim();
+        return holder.Length > 0 && holder.All(char.IsAsciiDigit) ? holder : "unknown";
+    }
+
+    private void Check(SystemError? error, string site)
+    {
+        if (error is not null)
+        {
+            throw Die(site, error.ToString());
+        }
+    }
 
     private StorageException Die(string site, string error)
     {

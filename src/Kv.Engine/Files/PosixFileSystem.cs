@@ -1,24 +1,19 @@
-// Owns folders and files on Linux by direct system calls, each result checked (Sync law). Names become durable by
+// Owns folders and files by direct system calls, each result checked (Sync law). Names become durable by
 // syncing the folder, which .NET cannot do.
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
-using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Engine.Files;
 
 /// <summary>The real file system. Any thread may call it; one opened file has one writer.</summary>
 public sealed class PosixFileSystem : IFileSystem
 {
-    /// <summary>The file whose flock is the folder's lock; it holds the holder's process id as text.</summary>
+    /// <summary>The file whose lock is the folder's; it holds the holder's process id as text.</summary>
     public const string LockFileName = "LOCK";
 
     /// <summary>How the error for a locked directory begins.</summary>
     public const string InUse = "the directory is in use by process";
-
-    private const uint FileMode = 0x1A0; // rw-r-----
-    private const uint FolderMode = 0x1E8; // rwxr-x---
-    private const int ErrorExists = 17;
 
     public void CreateDirectory(string path)
     {
@@ -28,15 +23,15 @@ public sealed class PosixFileSystem : IFileSystem
             return;
         }
 
-        string? parent = Path.GetDirectoryName(full.TrimEnd('/'));
+        string? parent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(full));
         if (!string.IsNullOrEmpty(parent))
         {
             CreateDirectory(parent);
         }
 
-        if (Libc.MakeDirectory(full, FolderMode) != 0 && Marshal.GetLastPInvokeError() != ErrorExists)
+        if (ThisSystem.Files.CreateDirectory(full) is { Name: not SystemError.AlreadyExists } error)
         {
-            throw new StorageException(full, SyncSites.FolderCreate, Libc.LastError());
+            throw new StorageException(full, SyncSites.FolderCreate, error.ToString());
         }
 
         if (!string.IsNullOrEmpty(parent))
@@ -68,59 +63,35 @@ public sealed class PosixFileSystem : IFileSystem
         }
     }
 
-    public IFile Open(string path, bool create)
-    {
-        int flags = Libc.OpenReadWrite | Libc.OpenCloseOnExec;
-        if (create)
-        {
-            flags |= Libc.OpenCreate | Libc.OpenExclusive;
-        }
-
-        return new PosixFile(path, OpenDescriptor(path, flags, create ? SyncSites.FileCreate : SyncSites.FileOpen));
-    }
+    public IFile Open(string path, bool create) => create
+        ? PosixFile.Open(path, OpenMode.CreateNew, SyncSites.FileCreate)
+        : PosixFile.Open(path, OpenMode.ReadWrite, SyncSites.FileOpen);
 
     public void Rename(string from, string to)
     {
-        if (Libc.Rename(from, to) != 0)
+        if (ThisSystem.Files.Rename(from, to) is { } error)
         {
-            throw new StorageException(from, SyncSites.FileRename, Libc.LastError());
+            throw new StorageException(from, SyncSites.FileRename, error.ToString());
         }
     }
 
     public void Delete(string path)
     {
-        if (Libc.Unlink(path) != 0)
+        if (ThisSystem.Files.Delete(path) is { } error)
         {
-            throw new StorageException(path, SyncSites.FileDelete, Libc.LastError());
+            throw new StorageException(path, SyncSites.FileDelete, error.ToString());
         }
     }
 
     public void SyncDirectory(string path, string site)
     {
-        using SafeFileDescriptor folder =
-            OpenDescriptor(path, Libc.OpenReadOnly | Libc.OpenDirectory | Libc.OpenCloseOnExec, site);
-        if (Libc.Sync(folder) != 0)
-        {
-            throw new StorageException(path, site, Libc.LastError());
-        }
+        using var folder = PosixFile.Open(path, OpenMode.Directory, site);
+        folder.SyncDirectory(site);
     }
 
     public IDisposable LockDirectory(string path)
     {
-        string lockPath = Path.Combine(path, LockFileName);
-        SafeFileDescriptor descriptor = OpenDescriptor(
-            lockPath, Libc.OpenReadWrite | Libc.OpenCreate | Libc.OpenCloseOnExec, SyncSites.FolderLock);
-        if (Libc.Lock(descriptor, Libc.LockExclusive | Libc.LockNoWait) != 0)
-        {
-            int error = Marshal.GetLastPInvokeError();
-            using PosixFile taken = new(lockPath, descriptor);
-            string reason = error == Libc.ErrorWouldBlock
-                ? $"{InUse} {ReadHolder(taken)}"
-                : Libc.Describe(error);
-            throw new StorageException(path, SyncSites.FolderLock, reason);
-        }
-
-        PosixFile held = new(lockPath, descriptor);
+        var held = PosixFile.Lock(path, isExclusive: true);
         try
         {
             held.Truncate(0, SyncSites.FolderLock);
@@ -141,39 +112,11 @@ public sealed class PosixFileSystem : IFileSystem
     {
         try
         {
-            return new DriveInfo(Path.GetFullPath(path)).AvailableFreeSpace;
+            return ThisSystem.Machine.SpaceOf(path).FreeBytes;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new StorageException(path, SyncSites.FolderList, exception.Message);
-        }
-    }
-
-    private static string ReadHolder(PosixFile file)
-    {
-        Span<byte> text = stackalloc byte[16];
-        int read = file.ReadAt(0, text);
-        string holder = Encoding.ASCII.GetString(text[..read]).Trim();
-        return holder.Length > 0 && holder.All(char.IsAsciiDigit) ? holder : "unknown";
-    }
-
-    private static SafeFileDescriptor OpenDescriptor(string path, int flags, string site)
-    {
-        Invariant.Require(!path.Contains('\0', StringComparison.Ordinal));
-        while (true)
-        {
-            SafeFileDescriptor descriptor = Libc.Open(path, flags, FileMode);
-            if (!descriptor.IsInvalid)
-            {
-                return descriptor;
-            }
-
-            int error = Marshal.GetLastPInvokeError();
-            descriptor.Dispose();
-            if (error != Libc.ErrorInterrupted)
-            {
-                throw new StorageException(path, site, Libc.Describe(error));
-            }
         }
     }
 }

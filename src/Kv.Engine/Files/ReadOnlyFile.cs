@@ -1,6 +1,7 @@
 // Owns one open file of a ReadOnlyFileSystem: real bytes below, what was written on top. Its users write little, so
 // writes are kept as they came and looked through on each read.
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Engine.Files;
 
@@ -63,7 +64,7 @@ internal sealed class ReadOnlyFile : IFile
         Path = path;
         _content = content;
         _onChanged = onChanged;
-        _real = content.RealPath is { } real ? ReadOnlyFileSystem.OpenReal(real, out _) : null;
+        _real = content.RealPath is { } real ? PosixFile.Open(real, OpenMode.Read, SyncSites.FileOpen) : null;
     }
 
     public string Path { get; }

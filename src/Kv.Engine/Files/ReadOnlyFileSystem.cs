@@ -1,9 +1,6 @@
 // Owns a view of real files that nobody can change through it: opening a raft log writes, and who only wants to look
 // must not. Files are opened for reading; what is written, made, renamed or deleted stays in memory and is seen here
 // alone. Invariant: no call of this file and the next changes anything on a disk.
-using System.Runtime.InteropServices;
-using System.Text;
-
 namespace Kv.Engine.Files;
 
 /// <summary>
@@ -11,8 +8,6 @@ namespace Kv.Engine.Files;
 /// </summary>
 public sealed class ReadOnlyFileSystem : IFileSystem
 {
-    private const int LockShared = 1;
-
     private readonly PosixFileSystem _real = new();
 
     // What differs from the disk: by full path, null = gone.
@@ -91,43 +86,9 @@ public sealed class ReadOnlyFileSystem : IFileSystem
     /// Keeps a store from starting in the folder while somebody looks at it. Several may look at once; a running store
     /// is named. A folder without a lock file was never a running store's, or is a copy: there is nothing to hold.
     /// </summary>
-    public IDisposable LockDirectory(string path)
-    {
-        string lockPath = Path.Combine(path, PosixFileSystem.LockFileName);
-        if (!_real.FileExists(lockPath))
-        {
-            return new MemoryStream();
-        }
-
-        PosixFile file = OpenReal(lockPath, out SafeFileDescriptor descriptor);
-        if (Libc.Lock(descriptor, LockShared | Libc.LockNoWait) == 0)
-        {
-            return file;
-        }
-
-        int error = Marshal.GetLastPInvokeError();
-        using (file)
-        {
-            Span<byte> holder = stackalloc byte[16];
-            string id = Encoding.ASCII.GetString(holder[..file.ReadAt(0, holder)]).Trim();
-            throw new StorageException(path, SyncSites.FolderLock, error != Libc.ErrorWouldBlock
-                ? Libc.Describe(error)
-                : $"the directory is in use by process {(id.Length > 0 ? id : "unknown")}");
-        }
-    }
+    public IDisposable LockDirectory(string path) => _real.FileExists(Path.Combine(path, PosixFileSystem.LockFileName))
+        ? PosixFile.Lock(path, isExclusive: false)
+        : new MemoryStream();
 
     public long FreeBytes(string path) => _real.FreeBytes(path);
-
-    internal static PosixFile OpenReal(string path, out SafeFileDescriptor descriptor)
-    {
-        descriptor = Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloseOnExec, mode: 0);
-        if (!descriptor.IsInvalid)
-        {
-            return new PosixFile(path, descriptor);
-        }
-
-        string error = Libc.LastError();
-        descriptor.Dispose();
-        throw new StorageException(path, SyncSites.FileOpen, error);
-    }
 }

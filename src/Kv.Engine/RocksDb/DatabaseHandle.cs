@@ -224,6 +224,12 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
             return $"engine directory {folder} is already open in this process";
         }
 
+        // Windows does not tell this process from another one.
+        if (error.Contains("Failed to create lock file", StringComparison.Ordinal))
+        {
+            return $"engine directory {folder} is in use by another process or already open in this one ({error})";
+        }
+
         return error.Contains("While lock file", StringComparison.Ordinal)
             ? $"engine directory {folder} is in use by another process ({error})"
             : $"engine open failed: {error} ({folder})";

@@ -1,4 +1,6 @@
 // Owns what has to hold for a directory before RocksDB opens it.
+using Kv.Os;
+
 namespace Kv.Engine.RocksDb;
 
 internal static class DirectoryChecks
@@ -16,7 +18,7 @@ internal static class DirectoryChecks
         long needed = OpenBytesMin;
         try
         {
-            free = new DriveInfo(folder).AvailableFreeSpace;
+            free = ThisSystem.Machine.SpaceOf(folder).FreeBytes;
             needed += new DirectoryInfo(folder).EnumerateFiles("*.log").Sum(static file => file.Length);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -24,7 +24,8 @@ internal static unsafe class EmptyTable
             throw new EngineException($"engine table drop failed: {path} has {length} bytes, less than an empty table");
         }
 
-        files.Delete(path);
+        // The engine has this file open by another name, and Windows may keep a deleted name until it is closed.
+        files.Rename(path, path + ".old");
         using IFile file = files.Open(path, create: true);
         file.WriteAt(0, table.AsSpan(..^FooterBytes), SyncSites.SnapshotWrite);
         file.WriteAt(length - FooterBytes, table.AsSpan(^FooterBytes..), SyncSites.SnapshotWrite);

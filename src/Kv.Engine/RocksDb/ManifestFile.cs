@@ -1,6 +1,7 @@
 // Owns what is read of RocksDB's manifest from outside: which file it is and how long.
 using System.Globalization;
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
@@ -19,7 +20,7 @@ internal static class ManifestFile
             return default;
         }
 
-        string name = File.ReadAllText(current).Trim();
+        string name = CommonFiles.ReadText(current).Trim();
         var file = new FileInfo(Path.Combine(folder, name));
         return file.Exists && name.StartsWith(Prefix, StringComparison.Ordinal) && ulong.TryParse(
             name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)

@@ -4,6 +4,7 @@
 // a block is three lengths (shared with the key before, rest of the key, value), the rest of the key, the value.
 using System.Buffers.Binary;
 using System.Text;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
@@ -38,7 +39,7 @@ internal static class NamelessDamage
     {
         try
         {
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = CommonFiles.OpenRead(path);
             if (file.Length < FooterBytes)
             {
                 return false;

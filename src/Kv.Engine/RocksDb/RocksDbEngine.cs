@@ -7,6 +7,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
@@ -181,6 +182,11 @@ public sealed unsafe class RocksDbEngine : IEngine
         byte* error = null;
         Native.Write(turn.Pointer, how.Pointer, batch.For(turn.Database), &error);
         CheckWrite(error, how == Options.WriteSynced ? "synced write" : "write");
+        if (how == Options.WriteSynced)
+        {
+            SyncFileNames();
+        }
+
         if (batch.Deleted is { } deleted)
         {
             _reclaimer.Add(deleted);
@@ -241,6 +247,25 @@ public sealed unsafe class RocksDbEngine : IEngine
             byte* error = null;
             Native.FlushWal(use.Pointer, sync: 1, &error);
             CheckWrite(error, "WAL sync");
+            SyncFileNames();
+        }
+    }
+
+    /// <summary>
+    /// Where RocksDB does not sync its directory, a power failure could lose the names of synced files.
+    /// </summary>
+    private void SyncFileNames()
+    {
+        try
+        {
+            if (!ThisSystem.Files.RocksDbSyncsDirectories)
+            {
+                new PosixFileSystem().SyncDirectory(_folder, SyncSites.SnapshotFolderSync);
+            }
+        }
+        catch (StorageException e)
+        {
+            throw Fail($"directory sync failed: {e.Error}");
         }
     }
 
@@ -248,6 +273,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     {
         using DatabaseHandle.Use use = EnterWritable();
         CheckWrite(use.TryFlush(), "flush");
+        SyncFileNames();
     }
 
     public ulong FlushedPosition => State.Flushed.Sequence;
@@ -349,6 +375,8 @@ public sealed unsafe class RocksDbEngine : IEngine
             using DatabaseHandle.Use use = Database.Enter();
             throw use.Database.Damage.Explain(use.Database, error, "table ingest", path);
         }
+
+        SyncFileNames();
     }
 
     /// <summary>RocksDB's error; null = done.</summary>
@@ -511,18 +539,19 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private void CheckWrite(byte* error, string operation)
     {
-        if (error is null)
+        if (error is not null)
         {
-            return;
+            throw Fail($"{operation} failed: {RocksDbError.Take(error)}");
         }
+    }
 
-        string failure = $"{operation} failed: {RocksDbError.Take(error)}";
-
+    private EngineException Fail(string failure)
+    {
         // RocksDB answers writes with the error of a failed sync before that sync has returned: the sync is told first.
         lock (_syncing)
         {
             string first = Interlocked.CompareExchange(ref _failure, failure, null) ?? failure;
-            throw new EngineException($"engine {first} ({_folder})");
+            return new EngineException($"engine {first} ({_folder})");
         }
     }
 

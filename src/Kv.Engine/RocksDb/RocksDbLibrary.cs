@@ -3,20 +3,18 @@
 // first open, and never half: either every function the binding needs is there, or the error says what to do.
 using System.Reflection;
 using System.Runtime.InteropServices;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
 /// <summary>Loads librocksdb. Thread-safe.</summary>
-public static partial class RocksDbLibrary
+public static class RocksDbLibrary
 {
     /// <summary>A path or name to load instead of searching.</summary>
     public const string OverrideVariable = "KV_ROCKSDB_LIBRARY";
 
     /// <summary>The name the binding imports from; the resolver maps it to the loaded library.</summary>
     internal const string LogicalName = "kv-rocksdb";
-
-    // One for each C library and system that the package serves; an output folder has the one of its platform.
-    private static readonly string[] FileNames = ["librocksdb.so", "librocksdb-musl.so", "librocksdb.dylib"];
 
     // The youngest functions of the C API that the binding calls: a library that has them has the older ones.
     private static readonly string[] NeededFunctions =
@@ -129,7 +127,8 @@ public static partial class RocksDbLibrary
         string listed = AppContext.GetData("NATIVE_DLL_SEARCH_DIRECTORIES") as string ?? "";
         return listed.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
             .Append(AppContext.BaseDirectory)
-            .SelectMany(static folder => FileNames.Select(name => Path.Combine(folder, name)))
+            .Append(Path.Combine(AppContext.BaseDirectory, ThisSystem.Platform.RocksDbDirectory))
+            .Select(static folder => Path.Combine(folder, ThisSystem.Platform.RocksDbFile))
             .Where(File.Exists);
     }
 
@@ -137,7 +136,7 @@ public static partial class RocksDbLibrary
     /// Has glibc return large blocks to the system when RocksDB frees them. By default it soon keeps blocks of up to
     /// 32 MiB in its arenas, each of which then stays at its own peak.
     /// </summary>
-    public static void ReturnLargeBlocks() => SetMallocOption("MALLOC_MMAP_THRESHOLD_", parameter: -3, 256 << 10);
+    public static void ReturnLargeBlocks() => ThisSystem.Processes.ReturnFreedBlocks(256 << 10);
 
     private static nint Resolve(string libraryName, Assembly assembly, DllImportSearchPath? searchPath) =>
         libraryName == LogicalName ? _library : 0;
@@ -145,27 +144,5 @@ public static partial class RocksDbLibrary
     // glibc gives each thread its own arena, and RocksDB frees on one thread what another allocated: with the default
     // of eight arenas per core the process holds far more than is in use. Two are enough for two writers and cost no
     // measurable time. Only glibc knows the call; elsewhere its absence changes nothing.
-    private static void LimitMallocArenas() => SetMallocOption("MALLOC_ARENA_MAX", parameter: -8, 2);
-
-    private static void SetMallocOption(string variable, int parameter, int value)
-    {
-        if (!OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable(variable) is not null)
-        {
-            return;
-        }
-
-        try
-        {
-            _ = MallocOption(parameter, value);
-        }
-        catch (EntryPointNotFoundException)
-        {
-        }
-        catch (DllNotFoundException)
-        {
-        }
-    }
-
-    [LibraryImport("libc", EntryPoint = "mallopt")]
-    private static partial int MallocOption(int parameter, int value);
+    private static void LimitMallocArenas() => ThisSystem.Processes.LimitAllocatorArenas(2);
 }

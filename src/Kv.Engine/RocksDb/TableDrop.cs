@@ -63,18 +63,35 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         return database;
     }
 
-    /// <summary>Removes what a process left that ended while it made a family anew.</summary>
+    /// <summary>
+    /// Removes the links that were made for a new family, also by a process that ended meanwhile. Windows may keep the
+    /// name of a file that is open, so what cannot be removed stays until the next time.
+    /// </summary>
     internal static void Clean(string engineFolder)
     {
-        // RocksDB fills a folder of the second name first.
-        foreach (string name in (string[])[FolderName, FolderName + ".tmp"])
+        foreach (string folder in Directory.GetDirectories(engineFolder, FolderName + "*"))
         {
-            string folder = Path.Combine(engineFolder, name);
-            if (Directory.Exists(folder))
+            try
             {
                 Directory.Delete(folder, recursive: true);
             }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The next family is made under another name.
+            }
         }
+    }
+
+    private static string FindFreeFolder(string engineFolder)
+    {
+        // RocksDB fills a folder of the second name first.
+        string folder = Path.Combine(engineFolder, FolderName);
+        for (int number = 1; Path.Exists(folder) || Path.Exists(folder + ".tmp"); number++)
+        {
+            folder = Path.Combine(engineFolder, FormattableString.Invariant($"{FolderName}{number}"));
+        }
+
+        return folder;
     }
 
     private static void DeleteFile(DatabaseHandle database, ColumnFamily family, LiveTable file)
@@ -129,12 +146,12 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
 
     private DatabaseHandle MakeAnew(DatabaseHandle database, ColumnFamily family, bool keepsNothing)
     {
-        string folder = Path.Combine(database.Folder, FolderName);
         string name = FamilyNames.Next(database.NameOf(family));
         List<LiveTable> before = TablesOf(database, database.NameOf(family));
         try
         {
             Clean(database.Folder);
+            string folder = FindFreeFolder(database.Folder);
             nint made = keepsNothing
                 ? CreateEmpty(database, family, name)
                 : Import(database, family, name, folder, before.Where(file => _givenUp.Contains(file.File)));

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
@@ -11,15 +12,22 @@ internal static class TableErrors
     /// Whether the text says that what lies on the disk is not what was written there, or cannot be read. Running out
     /// of file handles or memory is no damage.
     /// </summary>
-    internal static bool IsDamage(string text) =>
-        text.StartsWith("Corruption", StringComparison.Ordinal)
-        || (text.StartsWith("IO error", StringComparison.Ordinal)
-            && ((text.Contains("While pread", StringComparison.Ordinal)
-                    && text.Contains("Input/output error", StringComparison.Ordinal))
-                || ((text.Contains("for random read", StringComparison.Ordinal)
-                        || (text.Contains("stat a file", StringComparison.Ordinal) && IsOfBlob(text)))
-                    && (text.Contains("No such file", StringComparison.Ordinal)
-                        || text.Contains("Input/output error", StringComparison.Ordinal)))));
+    internal static bool IsDamage(string text)
+    {
+        if (!text.StartsWith("IO error", StringComparison.Ordinal))
+        {
+            return text.StartsWith("Corruption", StringComparison.Ordinal);
+        }
+
+        bool Has(string part) => text.Contains(part, StringComparison.Ordinal);
+
+        // The second text of each pair is that of RocksDB's port to Windows.
+        bool isRead = Has("While pread") || Has("ReadFile failed");
+        bool isOpen = Has("for random read") || Has("NewRandomAccessFile failed to Create/Open");
+        bool isSizeOfBlob = (Has("stat a file") || Has("Can not get size for")) && IsOfBlob(text);
+        bool isUnreadable = ThisSystem.Files.MediaErrorTexts.Any(Has);
+        return (isRead && isUnreadable) || ((isOpen || isSizeOfBlob) && (isUnreadable || Has("No such file")));
+    }
 
     /// <summary>Whether a text about damage is one of those of RocksDB's reader of blob files.</summary>
     internal static bool IsOfBlob(string text) => text.Contains("blob", StringComparison.OrdinalIgnoreCase)

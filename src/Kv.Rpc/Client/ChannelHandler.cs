@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Grpc.Core;
+using Kv.Os;
 
 namespace Kv.Rpc.Client;
 
@@ -137,18 +138,15 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
 
     private NetworkStream Watch(Socket socket)
     {
-        // Where nothing is sent the system asks by itself, often enough that some lost answers end no connection.
-        const int SilenceSeconds = 1;
-        if (options.AcknowledgeTimeout is not { } timeout || !OperatingSystem.IsLinux())
+        if (options.AcknowledgeTimeout is not { } timeout)
         {
             return new NetworkStream(socket, ownsSocket: true);
         }
 
-        int silences = Math.Max(1, (int)timeout.TotalSeconds / SilenceSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, SilenceSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, SilenceSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, silences);
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        return new WatchedStream(socket, timeout, options.OnSegmentsSent);
+        // Where nothing is sent the system asks by itself, often enough that some lost answers end no connection.
+        ThisSystem.Sockets.KeepAlive(socket, idleSeconds: 1, probes: Math.Max(1, (int)timeout.TotalSeconds));
+        return ThisSystem.Sockets.CanReadState
+            ? new WatchedStream(socket, timeout, options.OnSegmentsSent)
+            : new NetworkStream(socket, ownsSocket: true);
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Kv.Os;
 
 namespace Kv.Rpc.Client;
 
@@ -103,6 +104,7 @@ public static class HostDialer
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
+            ThisSystem.Sockets.ReportRefusalAtOnce(socket);
             await socket.ConnectAsync(point, cancellationToken).ConfigureAwait(false);
             return socket;
         }

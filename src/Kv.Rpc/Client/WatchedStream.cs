@@ -1,28 +1,15 @@
-using System.Buffers.Binary;
 using System.Net.Sockets;
+using Kv.Os;
 
 namespace Kv.Rpc.Client;
 
 /// <summary>
 /// A connection that ends when the other machine has acknowledged nothing for too long. The system's own limit
 /// (TCP_USER_TIMEOUT) would also end one whose other side is there and takes nothing for now, as a paused process does.
-/// Asks the system only while something is on its way. On Linux only.
+/// Asks the system only while something is on its way.
 /// </summary>
 internal sealed class WatchedStream : NetworkStream
 {
-    private const int TcpLevel = 6;
-
-    /// <summary>TCP_INFO, and where in it (struct tcp_info) the numbers lie that are read here.</summary>
-    private const int TcpInfo = 11;
-    private const int RetransmitsAt = 2;
-    private const int ProbesAt = 3;
-    private const int UnacknowledgedAt = 24;
-    private const int MsSinceAcknowledgedAt = 56;
-    private const int RetransmittedAt = 100;
-    private const int UnsentBytesAt = 144;
-    private const int DataSegmentsAt = 156;
-    private const int InfoBytes = 160;
-
     /// <summary>More sent again, or asked, without any answer, than some lost packets explain.</summary>
     private const int UnansweredMin = 3;
 
@@ -30,7 +17,6 @@ internal sealed class WatchedStream : NetworkStream
     private readonly long _timeoutMs;
     private readonly Timer _timer;
     private readonly TimeSpan _period;
-    private readonly byte[] _info = new byte[InfoBytes];
     private readonly Action<uint, uint>? _onSegmentsSent;
     private (uint Sent, uint Retransmitted) _segments;
     private long _watchedSince;
@@ -73,9 +59,10 @@ internal sealed class WatchedStream : NetworkStream
 
     private void Look()
     {
+        TcpState state;
         try
         {
-            _socket.GetRawSocketOption(TcpLevel, TcpInfo, _info);
+            state = ThisSystem.Sockets.ReadState(_socket);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
@@ -84,18 +71,17 @@ internal sealed class WatchedStream : NetworkStream
         }
 
         (uint sent, uint retransmitted) = _segments;
-        _segments = (NumberAt(DataSegmentsAt), NumberAt(RetransmittedAt));
+        _segments = (state.SentSegments, state.RetransmittedSegments);
         _onSegmentsSent?.Invoke(unchecked(_segments.Sent - sent), unchecked(_segments.Retransmitted - retransmitted));
-        bool isUnacknowledged = NumberAt(UnacknowledgedAt) > 0;
-        if (!isUnacknowledged && NumberAt(UnsentBytesAt) == 0)
+        if (!state.HasUnacknowledged && !state.HasUnsent)
         {
             Volatile.Write(ref _isWatching, 0);
             return;
         }
 
-        bool isGone = isUnacknowledged
-            ? _info[RetransmitsAt] >= UnansweredMin && NumberAt(MsSinceAcknowledgedAt) >= _timeoutMs
-            : _info[ProbesAt] >= UnansweredMin;
+        bool isGone = state.HasUnacknowledged
+            ? state.UnansweredRetransmissions >= UnansweredMin && state.MsSinceAcknowledged >= _timeoutMs
+            : state.UnansweredProbes >= UnansweredMin;
         if (isGone && Environment.TickCount64 - _watchedSince >= _timeoutMs)
         {
             _socket.Close(timeout: 0);
@@ -116,6 +102,4 @@ internal sealed class WatchedStream : NetworkStream
             // It has ended.
         }
     }
-
-    private uint NumberAt(int offset) => BinaryPrimitives.ReadUInt32LittleEndian(_info.AsSpan(offset));
 }

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Rpc.Tls;
 
@@ -26,7 +27,7 @@ internal static class PemReader
                 throw new InvalidDataException($"{path} is a directory, not a file");
             }
 
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = CommonFiles.OpenRead(path);
             if (!file.CanSeek)
             {
                 throw new InvalidDataException($"{path} is a pipe: certificates are reloaded, so they need a file");
@@ -102,7 +103,8 @@ internal static class PemReader
         {
             try
             {
-                return Usable(X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key));
+                return ThisSystem.Sockets.ForTls(
+                    X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key));
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
             {
@@ -158,20 +160,6 @@ internal static class PemReader
             : Has("BEGIN TRUSTED CERTIFICATE") ? $": it has trust settings; convert it with 'openssl x509 -in {path}'"
             : Has("CERTIFICATE REQUEST") ? ": it is a signing request, which a CA has yet to sign"
             : "";
-    }
-
-    /// <summary>Windows speaks TLS only with keys that it keeps itself.</summary>
-    private static X509Certificate2 Usable(X509Certificate2 certificate)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            return certificate;
-        }
-
-        using (certificate)
-        {
-            return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
-        }
     }
 
     private static void RefuseContainer(string path, byte[] bytes)

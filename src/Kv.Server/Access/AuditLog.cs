@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Kv.Os;
 using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Store.Access;
@@ -137,11 +138,11 @@ internal sealed class AuditLog(string path, TimeProvider clock, ILogger log, lon
         {
             if ((i == 1 ? path : $"{path}.{i - 1}") is var newer && File.Exists(newer))
             {
-                File.Move(newer, $"{path}.{i}", overwrite: true);
+                ThisSystem.Files.Replace(newer, $"{path}.{i}");
             }
         }
 
-        using FileStream file = PrivateFile.Open(path, FileMode.Append);
+        using FileStream file = ThisSystem.Files.OpenPrivate(path, FileMode.Append);
         foreach ((DateTimeOffset at, AuditEvent one, int count) in lines)
         {
             Write(

@@ -1,5 +1,6 @@
 using System.Text;
 using Kv.Engine;
+using Kv.Os;
 using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
@@ -108,7 +109,7 @@ internal sealed class StoreAccess : IAsyncDisposable
         {
             if (_tokenPath is not null && ReadToken() != policy.StoreToken)
             {
-                using FileStream file = PrivateFile.Open(_tokenPath, FileMode.Create);
+                using FileStream file = ThisSystem.Files.OpenPrivate(_tokenPath, FileMode.Create);
                 file.Write(Encoding.ASCII.GetBytes(policy.StoreToken + "\n"));
                 file.Flush(flushToDisk: true);
             }

@@ -3,6 +3,7 @@
 using System.Globalization;
 using System.Text;
 using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Server.Folder;
 
@@ -24,9 +25,6 @@ internal static class FolderMark
     private const string MarkName = "FORMAT";
     private const string MarkText = "KvStore data folder, format ";
     private const int MarkBytesMax = 256;
-
-    /// <summary>What mkfs puts into a new volume.</summary>
-    private const string LostAndFound = "lost+found";
 
     /// <summary>
     /// Looks at the folder and changes nothing. <paramref name="format"/> is the mark's, 0 without one. What is foreign
@@ -68,8 +66,8 @@ internal static class FolderMark
 
         string? foreign = files.ListFiles(path)
             .Where(static name => name is not (PosixFileSystem.LockFileName or MarkName + ".new"))
-            .Concat(folders.Where(static name => name is not (DataFolder.EngineName or LostAndFound)))
-            .FirstOrDefault();
+            .Concat(folders.Where(static name => name != DataFolder.EngineName))
+            .FirstOrDefault(static name => !CommonFiles.IsSystemEntry(name));
         return foreign is null
             ? FolderKind.Empty
             : throw new StartException(

@@ -3,21 +3,19 @@
 // only use that others decide about, are bounded by what the rest leaves them.
 // .NET raises the soft limit to the hard one before any code of ours runs: what is read here is what can be had.
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Kv.Engine.RocksDb;
+using Kv.Os;
 
 namespace Kv.Server.Hosting;
 
 /// <summary>The shares of one limit (<c>ulimit -n</c>).</summary>
-internal sealed partial record FileHandles
+internal sealed record FileHandles
 {
     /// <summary>Fewer are refused: a store of a cluster starts with them, and dies soon after.</summary>
     public const int LimitMin = 512;
 
     /// <summary>Libraries of .NET and of the program (150 when a store serves), threads, pipes, snapshots.</summary>
     private const int ProgramCount = 256;
-
-    private const int LimitOfFiles = 7;
 
     private FileHandles(int limit, int logSegments)
     {
@@ -56,9 +54,7 @@ internal sealed partial record FileHandles
     public static FileHandles Share(int limit, int logSegments) => new(limit, logSegments);
 
     /// <summary>The limit of this process.</summary>
-    public static int ReadLimit() => HostSystem.HasLinuxCalls && GetLimit(LimitOfFiles, out Limits limits) == 0
-        ? (int)Math.Min(limits.Soft, int.MaxValue)
-        : int.MaxValue;
+    public static int ReadLimit() => ThisSystem.Machine.OpenFilesMax;
 
     /// <summary>One line for people when <paramref name="limit"/> is too low to start with; else null.</summary>
     public static string? WhyTooFew(int limit) => limit >= LimitMin
@@ -67,14 +63,4 @@ internal sealed partial record FileHandles
             CultureInfo.InvariantCulture,
             $"this process may open {limit} files (ulimit -n), and a store needs {LimitMin} or more: "
             + $"raise the hard limit");
-
-    [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int GetLimit(int resource, out Limits limits);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Limits
-    {
-        public nuint Soft;
-        public nuint Hard;
-    }
 }

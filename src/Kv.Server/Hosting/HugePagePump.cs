@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Server.Hosting;
 

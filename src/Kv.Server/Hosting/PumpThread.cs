@@ -1,6 +1,7 @@
 // Owns the thread that drives one pump. It sleeps without spinning until mail comes or the pump's own due time; a wake
 // that comes while the pump runs is never lost: it is a permit, and the next sleep ends at once.
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Server.Hosting;
 

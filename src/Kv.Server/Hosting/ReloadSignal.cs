@@ -1,19 +1,15 @@
-using System.Runtime.InteropServices;
+using Kv.Os;
 
 namespace Kv.Server.Hosting;
 
 /// <summary>SIGHUP, which the hooks of certificate tools and of logrotate send. It never ends the process.</summary>
 internal sealed class ReloadSignal : IDisposable
 {
-    private readonly PosixSignalRegistration _registration;
+    private readonly IDisposable? _registration;
 
-    public ReloadSignal() => _registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
-    {
-        context.Cancel = true;
-        Received?.Invoke();
-    });
+    public ReloadSignal() => _registration = ThisSystem.Processes.OnReloadRequest(() => Received?.Invoke());
 
     public event Action? Received;
 
-    public void Dispose() => _registration.Dispose();
+    public void Dispose() => _registration?.Dispose();
 }

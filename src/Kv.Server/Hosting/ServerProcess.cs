@@ -6,6 +6,7 @@ using Grpc.Health.V1;
 using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
+using Kv.Os;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
 using Kv.Server.Client;

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Kv.Os;
 using Kv.Server.Options;
 
 namespace Kv.Server.Hosting;
@@ -9,9 +9,9 @@ namespace Kv.Server.Hosting;
 /// store: unlike a signal, that also arrives when the supervisor is killed, and never earlier. While the stop waits for
 /// a quorum, the store writes <c>waiting</c> again and again. It waits only while the supervisor lives.
 /// </summary>
-internal sealed partial class Supervision(TextReader input, TextWriter output, Action stop)
+internal sealed class Supervision(TextReader input, TextWriter output, Action stop)
 {
-    private readonly int _supervisorId = GetParentProcessId();
+    private readonly Func<bool> _hasSupervisorDied = ThisSystem.Processes.WatchParent();
     private volatile Readiness? _readiness;
     private int _hasStarted;
 
@@ -23,16 +23,13 @@ internal sealed partial class Supervision(TextReader input, TextWriter output, A
         {
             OnState = OnState,
             OnStopDelayed = options.OnStopDelayed + (() => output.WriteLine("waiting")),
-            HasSupervisorDied = () => GetParentProcessId() != _supervisorId,
+            HasSupervisorDied = _hasSupervisorDied,
             OnReadiness = readiness => _readiness = readiness,
 
             // No cluster can expect a store that has neither founders nor a fixed address.
             ListenFirstMs = options.Seeds.Count == 0 ? 0 : options.ListenFirstMs,
         };
     }
-
-    [LibraryImport("libc", EntryPoint = "getppid")]
-    private static partial int GetParentProcessId();
 
     private void OnState(string? whyNotServing)
     {

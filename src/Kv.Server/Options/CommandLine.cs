@@ -23,10 +23,14 @@ internal sealed record CommandLine(
     /// <summary>The process that started this one controls it through its standard input.</summary>
     public bool IsSupervised { get; init; }
 
+    /// <summary>Where to run the self-test instead of a store; null = nowhere.</summary>
+    public string? SelfTestFolder { get; init; }
+
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         var settings = new List<(string, string, string)>();
         string? file = null;
+        string? selfTest = null;
         bool help = false;
         bool version = false;
         bool isSupervised = false;
@@ -55,6 +59,11 @@ internal sealed record CommandLine(
                 case "--wait-init":
                     settings.Add(("cluster.founding", "wait", name));
                     break;
+                case "--self-test":
+                    selfTest = Value() is { Length: > 0 } folder
+                        ? folder
+                        : throw new StartException(ExitCode.Configuration, $"{name} needs a directory");
+                    break;
                 case "--config":
                     file = Value();
                     break;
@@ -76,7 +85,11 @@ internal sealed record CommandLine(
             }
         }
 
-        return new CommandLine(settings, file, help, version) { IsSupervised = isSupervised };
+        return new CommandLine(settings, file, help, version)
+        {
+            IsSupervised = isSupervised,
+            SelfTestFolder = selfTest,
+        };
     }
 
     private static (string Key, string Value, string Said) KeyAndValue(string pair)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Kv.Base;
+using Kv.Os;
 
 namespace Kv.Server.Options;
 
@@ -13,7 +14,7 @@ internal static class ConfigFile
         byte[] bytes;
         try
         {
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = CommonFiles.OpenRead(path);
             bytes = TextInput.ReadAll(file, FileBytesMax);
         }
         catch (InvalidDataException e)

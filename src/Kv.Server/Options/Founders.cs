@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Kv.Base;
+using Kv.Os;
 using Kv.Placement;
 using Kv.Placement.Founding;
 using Kv.Protocol.Access;
@@ -70,7 +71,7 @@ internal static class Founders
         string token;
         try
         {
-            using FileStream file = File.OpenRead(path);
+            using FileStream file = CommonFiles.OpenRead(path);
             token = string.Join('\n', TextInput.ReadLines(file, 16 * TokenCharsMax)).Trim();
         }
         catch (InvalidDataException e)

@@ -1,9 +1,9 @@
 using Google.Protobuf;
+using Kv.Os;
 using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
-using Kv.Server.Hosting;
 using Kv.Server.Ports;
 
 namespace Kv.Server.Options;

@@ -98,11 +98,13 @@ internal static partial class OptionsReader
         text.AppendLine("         [--tls-cert FILE] [--tls-key FILE] [--tls-ca FILE] [--supervised]");
         text.AppendLine(
             "         [--log-level LEVEL] [--log-format text|json] [--set KEY=VALUE]… [--version] [--help]");
+        text.AppendLine("kvserver --self-test DIR");
         text.AppendLine();
         text.AppendLine("By default a store uses ./data and 127.0.0.1:7400 to 7402, and is a cluster by itself.");
         text.AppendLine("With --wait-init, an empty store waits for 'kvctl cluster init' instead.");
         text.AppendLine("Empty stores with the same cluster.founders bootstrap one cluster, or join the existing one.");
         text.AppendLine("With --supervised, the store ignores SIGINT and SIGTERM, and stops when its input closes.");
+        text.AppendLine("--self-test checks this machine and the disk of DIR, prints a report, and changes no file.");
         text.AppendLine();
         text.AppendLine("Settings, in a file, as environment variable or by --set; later ones win:");
         ILookup<string, string> defaults = DocumentedDefaults();

@@ -3,6 +3,7 @@
 using System.Globalization;
 using System.Text;
 using Kv.Base;
+using Kv.Os;
 using Kv.Placement;
 using Kv.Protocol;
 using Kv.Store;
@@ -266,7 +267,7 @@ internal static class SettingTable
         {
             try
             {
-                using FileStream file = File.OpenRead(path);
+                using FileStream file = CommonFiles.OpenRead(path);
                 values = [.. TextInput.ReadLines(file, SplitKeysBytesMax).Where(static line => line.Length > 0)];
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)

@@ -1,6 +1,7 @@
 // Owns how much of a small volume the raft log, the engine's own files and the reserve may take, and how much stays
 // free for them: defaults that follow the volume. What was set by hand stays as it is.
 using Kv.Engine.RocksDb;
+using Kv.Os;
 using Kv.Protocol.Commands;
 using Kv.Store;
 
@@ -101,7 +102,8 @@ internal static class VolumeSizes
 
         try
         {
-            return folder is not null && new DriveInfo(folder).TotalSize is > 0 and long bytes ? bytes : long.MaxValue;
+            long bytes = folder is null ? 0 : ThisSystem.Machine.SpaceOf(folder).TotalBytes;
+            return bytes > 0 ? bytes : long.MaxValue;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

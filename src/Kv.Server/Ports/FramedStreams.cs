@@ -5,6 +5,7 @@ using System.Diagnostics.Metrics;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using Kv.Os;
 using Kv.Rpc;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -48,9 +49,7 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
     private static void Configure(Socket socket)
     {
         // In the place of HTTP/2's pings.
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        ThisSystem.Sockets.KeepAlive(socket, IdleSeconds, probes: null);
         try
         {
             // The thread that polls the socket also handles its messages, which saves a thread switch for each.

@@ -1,5 +1,5 @@
 using Kv.Cluster.Tests.Monitoring;
-using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests.Deployment;
 

@@ -32,8 +32,6 @@ public sealed class FirstUseTests(ITestOutputHelper output)
 
         Assert.Equal("12", said);
         output.WriteLine(await lab.RunAsync("cat shop/memory"));
-        Assert.Contains("KVSTORE001", await workshop.RunAsync(
-            "dotnet publish shop -r win-x64 -p:UseAppHost=false || true"));
     }
 
     [Fact(Timeout = 1_200_000)]

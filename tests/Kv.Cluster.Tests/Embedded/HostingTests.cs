@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Client;
 using Kv.Client.Testing;
-using Kv.Ctl.Playground;
 using Kv.Embedded;
+using Kv.Os;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -82,7 +82,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("win-x64", "kvserver", "only on Linux, and this is win-x64")]
+    [InlineData("win-arm64", "kvserver", "no durable store for win-arm64, because RocksDB has no library")]
     [InlineData("linux-arm64", "absent", "reference the package KvStore.Embedded.linux-arm64")]
     [InlineData("linux-x64", "kvserver", "lacks the execute bit")]
     public async Task PlatformWithoutAStore_FailsTheStartWithItsCause(string name, string program, string cause)
@@ -99,11 +99,11 @@ public sealed class HostingTests : IDisposable
     public async Task Development_OnAnotherSystem_WarnsAndUsesMemory()
     {
         await using var application = new Application(
-            _folder.Path, "Development", services: static all => all.AddSingleton(new Platform("osx-arm64", "")));
+            _folder.Path, "Development", services: static all => all.AddSingleton(new Platform("win-arm64", "")));
         await application.StartAsync();
 
         Assert.Equal(1, await application.Client.AddAsync("a", Token));
-        Assert.Contains("Warning Kv.Embedded: KvStore has no durable store for osx-arm64", application.Log);
+        Assert.Contains("Warning Kv.Embedded: KvStore has no durable store for win-arm64", application.Log);
     }
 
     [Fact]

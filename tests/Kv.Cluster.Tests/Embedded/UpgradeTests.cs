@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Kv.Cluster.Tests.Releases;
-using Kv.Ctl.Playground;
 using Kv.Embedded;
+using Kv.Os;
 using Kv.Protocol;
 
 namespace Kv.Cluster.Tests.Embedded;

@@ -6,7 +6,7 @@ namespace Kv.Cluster.Tests.Embedded;
 /// <summary>A directory outside the repository, with the packages of this build and a shell that uses them.</summary>
 internal sealed class Workshop : IAsyncDisposable
 {
-    private static readonly string Feed = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-feed");
+    public static readonly string Feed = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-feed");
 
     // The tests that open a workshop are in one collection, so they run one at a time.
     private static bool _isPacked;

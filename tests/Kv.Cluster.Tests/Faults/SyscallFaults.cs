@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests.Faults;
 
@@ -18,6 +18,10 @@ internal sealed class SyscallFaults : IDisposable
 
     public static SyscallFaults Attach(int processId, string file, string calls, string error) => new(Start(
         "-f", "-qq", "-o", "/dev/null", "-P", file, "-e", "trace=" + calls, "-e", $"inject={calls}:error={error}",
+        "-p", processId.ToString(CultureInfo.InvariantCulture)));
+
+    public static SyscallFaults FailSyncs(int processId) => new(Start(
+        "-f", "-qq", "-o", "/dev/null", "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:error=EIO",
         "-p", processId.ToString(CultureInfo.InvariantCulture)));
 
     /// <summary>Makes every sync of the process take longer.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests.Files;
 

@@ -1,6 +1,7 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests.Folders;
 

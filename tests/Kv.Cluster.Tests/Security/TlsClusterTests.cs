@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Playground;
+using Kv.Os;
 
 namespace Kv.Cluster.Tests.Security;
 

@@ -5,7 +5,7 @@ namespace Kv.Ctl.Tests.Commands;
 /// <summary>The program itself, with an output that takes no more: one line says so, and the exit code is 1.</summary>
 public sealed class StandardStreamTests
 {
-    private static string Program => Path.Combine(AppContext.BaseDirectory, "kvctl");
+    private static string Program => OwnProcess.ProgramBeside("kvctl");
 
     [Fact]
     public async Task Output_ReaderHasGone_IsOneLineAndExitCode1()

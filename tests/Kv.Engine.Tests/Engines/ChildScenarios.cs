@@ -66,10 +66,9 @@ public sealed class ChildScenarios
 
     internal static Process Start(string scenario, string folder, params string[] before)
     {
-        string program = Path.Combine(AppContext.BaseDirectory, "Kv.Engine.Tests");
         string[] command =
         [
-            .. before, program, "-noColor", "-explicit", "only", "-showLiveOutput", "-parallel", "none",
+            .. before, .. OwnProcess.Self, "-noColor", "-explicit", "only", "-showLiveOutput", "-parallel", "none",
             "-method", $"{typeof(ChildScenarios).FullName}.{scenario}",
         ];
         var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true };

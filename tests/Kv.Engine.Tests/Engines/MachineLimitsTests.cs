@@ -1,4 +1,5 @@
 using Kv.Engine.RocksDb;
+using Kv.Os;
 
 namespace Kv.Engine.Tests.Engines;
 
@@ -63,7 +64,7 @@ public sealed class MachineLimitsTests
 
     [Fact]
     public void ReadMemory_NothingToRead_IsNoLimit() =>
-        Assert.Equal(long.MaxValue, MachineLimits.ReadMemory(static _ => null));
+        Assert.Equal(long.MaxValue, LinuxMachine.ReadMemory(static _ => null));
 
     [Fact]
     public void Defaults_ThisMachine_AreWithinTheirBounds()
@@ -76,6 +77,6 @@ public sealed class MachineLimitsTests
     {
         var all = files.ToDictionary(static file => file.Path, static file => file.Text);
         all["/proc/meminfo"] = "MemTotal:        4194304 kB\nMemFree:          100 kB\n";
-        return MachineLimits.ReadMemory(all.GetValueOrDefault);
+        return LinuxMachine.ReadMemory(all.GetValueOrDefault);
     }
 }

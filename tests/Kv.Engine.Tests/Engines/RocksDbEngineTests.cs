@@ -22,7 +22,10 @@ public sealed class RocksDbEngineTests : IDisposable
     {
         using RocksDbEngine engine = Open(create: true);
         EngineException e = Assert.Throws<EngineException>(() => Open(create: true));
-        Assert.Equal($"engine directory {Folder} is already open in this process", e.Message);
+        string cause = OperatingSystem.IsWindows()
+            ? "in use by another process or already open in this one"
+            : "already open in this process";
+        Assert.Equal($"engine directory {Folder} is {cause}", e.Message.Split(" (IO error")[0]);
         Put(engine, "k", "v");
     }
 

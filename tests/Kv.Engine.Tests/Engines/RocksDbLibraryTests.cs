@@ -9,7 +9,8 @@ public sealed class RocksDbLibraryTests
     {
         EngineException e = Assert.Throws<EngineException>(
             () => RocksDbLibrary.Find(null, ["/no/such/librocksdb.so", "/nor/such/librocksdb.so"]));
-        Assert.Contains("/no/such/librocksdb.so: cannot open", e.Message, StringComparison.Ordinal);
+        string reason = OperatingSystem.IsLinux() ? ": cannot open" : "";
+        Assert.Contains("/no/such/librocksdb.so" + reason, e.Message, StringComparison.Ordinal);
         Assert.Contains("reinstall KvStore", e.Message, StringComparison.Ordinal);
         Assert.Contains(RocksDbLibrary.OverrideVariable, e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', e.Message);

@@ -43,7 +43,7 @@ public sealed class MemoryFileSystem : IFileSystem
         {
             ThrowIfCut(_generation);
             ThrowOnFault(path, SyncSites.FolderCreate);
-            for (string? folder = Normal(path); !string.IsNullOrEmpty(folder); folder = Path.GetDirectoryName(folder))
+            for (string? folder = Normal(path); !string.IsNullOrEmpty(folder); folder = ParentOf(folder))
             {
                 _folders.Add(folder);
             }
@@ -77,7 +77,7 @@ public sealed class MemoryFileSystem : IFileSystem
             string folder = Normal(directory);
             ThrowIf(!_folders.Contains(folder), directory, SyncSites.FolderList, "ENOENT");
             List<string> names = [];
-            foreach (string path in _names.Keys.Where(path => Path.GetDirectoryName(path) == folder))
+            foreach (string path in _names.Keys.Where(path => ParentOf(path) == folder))
             {
                 names.Add(Path.GetFileName(path));
             }
@@ -98,7 +98,7 @@ public sealed class MemoryFileSystem : IFileSystem
             bool exists = _names.TryGetValue(name, out MemoryInode? inode);
             ThrowIf(exists && create, path, site, "EEXIST");
             ThrowIf(!exists && !create, path, site, "ENOENT");
-            ThrowIf(!_folders.Contains(Path.GetDirectoryName(name)!), path, site, "ENOENT");
+            ThrowIf(!_folders.Contains(ParentOf(name)!), path, site, "ENOENT");
             if (inode is null)
             {
                 inode = new MemoryInode();
@@ -116,7 +116,7 @@ public sealed class MemoryFileSystem : IFileSystem
             ThrowIfCut(_generation);
             ThrowOnFault(from, SyncSites.FileRename);
             ThrowIf(!_names.ContainsKey(Normal(from)), from, SyncSites.FileRename, "ENOENT");
-            Invariant.Require(Path.GetDirectoryName(Normal(from)) == Path.GetDirectoryName(Normal(to)));
+            Invariant.Require(ParentOf(Normal(from)) == ParentOf(Normal(to)));
             Change(new NameChange(Normal(to), Normal(from), _names[Normal(from)]));
         }
     }
@@ -307,14 +307,14 @@ public sealed class MemoryFileSystem : IFileSystem
         lock (Sync)
         {
             _unsyncedNames.Clear();
-            foreach (string name in _names.Keys.Where(name => Path.GetDirectoryName(name) == folder).ToArray())
+            foreach (string name in _names.Keys.Where(name => ParentOf(name) == folder).ToArray())
             {
                 _names.Remove(name);
             }
 
             foreach ((string name, MemoryInode inode) in image._names)
             {
-                if (Path.GetDirectoryName(name) == folder)
+                if (ParentOf(name) == folder)
                 {
                     _names.Add(name, inode.CopyAsDurable());
                 }
@@ -362,7 +362,10 @@ public sealed class MemoryFileSystem : IFileSystem
         Invariant.Require(generation == _generation, $"a file opened before the crash is used after it");
     }
 
-    private static string Normal(string path) => path.Length > 1 ? path.TrimEnd('/') : path;
+    /// <summary>Paths have slashes here, on every system.</summary>
+    private static string Normal(string path) => path.Length > 1 ? path.Replace('\\', '/').TrimEnd('/') : path;
+
+    internal static string? ParentOf(string path) => Path.GetDirectoryName(path)?.Replace('\\', '/');
 
     private static void ThrowIf(bool failed, string path, string site, string error)
     {

@@ -3,7 +3,7 @@ namespace Kv.Testing.Files;
 /// <summary>One created (Inode, no From), renamed (both) or deleted (neither) name in a simulated folder.</summary>
 internal sealed record NameChange(string Name, string? From, MemoryInode? Inode)
 {
-    public bool IsIn(string folder) => Path.GetDirectoryName(Name) == folder;
+    public bool IsIn(string folder) => MemoryFileSystem.ParentOf(Name) == folder;
 
     public void ApplyTo(Dictionary<string, MemoryInode> names)
     {

@@ -1,28 +1,24 @@
+using Kv.Os;
+
 namespace Kv.Ctl.Backup.Schedule;
 
 /// <summary>Writes a small file that holds no secret, so that a reader never sees a part of it.</summary>
 internal static class ReplacedFile
 {
-    /// <summary>Another user's process reads it, whatever this one's umask is.</summary>
-    private const UnixFileMode Mode =
-        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
-
     public static void Write(string path, string text)
     {
         string next = path + ".next";
         File.WriteAllText(next, text);
         LetAllRead(next);
-        File.Move(next, path, overwrite: true);
+        ThisSystem.Files.Replace(next, path);
     }
 
+    /// <summary>Another user's process reads it, whatever this one's umask is.</summary>
     public static void LetAllRead(string path)
     {
         try
         {
-            if (!OperatingSystem.IsWindows())
-            {
-                File.SetUnixFileMode(path, Mode);
-            }
+            ThisSystem.Files.LetAllRead(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

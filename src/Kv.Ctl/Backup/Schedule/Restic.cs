@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Kv.Os;
 
 namespace Kv.Ctl.Backup.Schedule;
 
@@ -25,7 +26,8 @@ internal sealed class Restic
         _variable = variable;
         string path = variable("PATH") ?? "";
         _program = path.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-            .Select(static folder => Path.GetFullPath(Path.Combine(folder, "restic"))).FirstOrDefault(File.Exists)
+            .Select(static folder => Path.GetFullPath(Path.Combine(folder, ThisSystem.Platform.ProgramFile("restic"))))
+            .FirstOrDefault(File.Exists)
             ?? throw CtlException.Failure($"{Repository} is set, and there is no restic in {path}");
     }
 
@@ -34,8 +36,7 @@ internal sealed class Restic
 
     /// <summary>The password's file, if every user of this machine can read it; null otherwise.</summary>
     public string? FindOpenPassword() =>
-        _variable(PasswordFile) is { } path && File.Exists(path) && !OperatingSystem.IsWindows()
-            && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)
+        _variable(PasswordFile) is { } path && File.Exists(path) && ThisSystem.Files.HasModeForAllToRead(path)
             ? path
             : null;
 
@@ -71,9 +72,10 @@ internal sealed class Restic
             return Local + Path.GetFullPath(repository[Local.Length..]);
         }
 
-        return repository.Split('/')[0].Contains(':', StringComparison.Ordinal)
-            ? repository
-            : Path.GetFullPath(repository);
+        // The colon may also be that of a drive.
+        bool hasKind =
+            repository.Split('/')[0].Contains(':', StringComparison.Ordinal) && !Path.IsPathRooted(repository);
+        return hasKind ? repository : Path.GetFullPath(repository);
     }
 
     private void MakePathsAbsolute(IDictionary<string, string?> environment)

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 
-namespace Kv.Ctl.Playground;
+namespace Kv.Os;
 
 /// <summary>Signals to processes that we started.</summary>
-internal static partial class UnixSignal
+public static partial class UnixSignal
 {
     public const int Interrupt = 2;
     public const int Kill = 9;
@@ -12,6 +12,6 @@ internal static partial class UnixSignal
     /// <summary>False when there is no such process any more, or it is not ours.</summary>
     public static bool Send(int processId, int signal) => SendSignal(processId, signal) == 0;
 
-    [LibraryImport("libc", EntryPoint = "kill")]
+    [LibraryImport(Libc.Library, EntryPoint = "kill")]
     private static partial int SendSignal(int processId, int signal);
 }

@@ -6,9 +6,9 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 
-namespace Kv.Server.Hosting;
+namespace Kv.Os;
 
-internal static partial class HugePages
+public static partial class HugePages
 {
     public const int Bytes = 2 << 20;
 
@@ -26,7 +26,7 @@ internal static partial class HugePages
     private const string Settings = "/sys/kernel/mm/transparent_hugepage";
 
     /// <summary>Whether the kernel has huge pages of that size, knows the advice, and nobody turned them off.</summary>
-    public static bool AreOffered() => HostSystem.HasLinuxCalls
+    public static bool AreOffered() => ThisSystem.IsLinux
         && Read($"{Settings}/enabled") is [string mode] && !mode.Contains("[never]", StringComparison.Ordinal)
         && Read($"{Settings}/hpage_pmd_size") is ["2097152"]
         && Advise(0, 0, Collapse) == 0;
@@ -95,9 +95,9 @@ internal static partial class HugePages
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
+    [LibraryImport(Libc.Library, EntryPoint = "madvise", SetLastError = true)]
     private static partial int Advise(nuint start, nuint length, int advice);
 
-    [LibraryImport("libc", EntryPoint = "mincore")]
+    [LibraryImport(Libc.Library, EntryPoint = "mincore")]
     private static partial int FindPresent(nuint start, nuint length, Span<byte> present);
 }

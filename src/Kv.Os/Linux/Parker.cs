@@ -2,12 +2,12 @@
 // would find held by its waker. With a monitor each wake of a loop cost four thread switches on a busy machine.
 using System.Runtime.InteropServices;
 
-namespace Kv.Server.Hosting;
+namespace Kv.Os;
 
 /// <summary>
 /// Lets one thread sleep until another gives it a permit. A permit given while it is awake is kept, and many are one.
 /// </summary>
-internal sealed unsafe partial class Parker
+public sealed unsafe partial class Parker
 {
     private const int Empty = 0;
     private const int Permit = 1;
@@ -19,8 +19,8 @@ internal sealed unsafe partial class Parker
     /// <summary>0 where there is no futex, or its number is not known: then a monitor does the work.</summary>
     private static readonly nint FutexCall = RuntimeInformation.ProcessArchitecture switch
     {
-        Architecture.X64 when HostSystem.HasLinuxCalls => 202,
-        Architecture.Arm64 when HostSystem.HasLinuxCalls => 98,
+        Architecture.X64 when ThisSystem.IsLinux => 202,
+        Architecture.Arm64 when ThisSystem.IsLinux => 98,
         _ => 0,
     };
 
@@ -43,7 +43,7 @@ internal sealed unsafe partial class Parker
         }
         else if (Interlocked.CompareExchange(ref _state[0], Parked, Empty) == Empty)
         {
-            var timeout = new TimeSpec { Seconds = ms / 1000, Nanoseconds = ms % 1000 * 1_000_000 };
+            var timeout = new Libc.TimeSpec { Seconds = ms / 1000, Nanoseconds = ms % 1000 * 1_000_000 };
             fixed (int* address = _state)
             {
                 _ = Futex(FutexCall, address, FutexWaitPrivate, Parked, &timeout);
@@ -77,13 +77,6 @@ internal sealed unsafe partial class Parker
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "syscall")]
-    private static partial nint Futex(nint call, int* address, nint operation, nint value, TimeSpec* timeout);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct TimeSpec
-    {
-        public long Seconds;
-        public long Nanoseconds;
-    }
+    [LibraryImport(Libc.Library, EntryPoint = "syscall")]
+    private static partial nint Futex(nint call, int* address, nint operation, nint value, Libc.TimeSpec* timeout);
 }

@@ -1,0 +1,24 @@
+namespace Kv.Os;
+
+/// <summary>Rules for files that one system needs, and that are the same on all of them.</summary>
+public static class CommonFiles
+{
+    /// <summary>Opens a file without keeping its writer from writing, replacing or deleting it on Windows.</summary>
+    public static FileStream OpenRead(string path) =>
+        new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+
+    /// <summary>Reads a small text file with <see cref="OpenRead"/>.</summary>
+    public static string ReadText(string path)
+    {
+        using var reader = new StreamReader(OpenRead(path));
+        return reader.ReadToEnd();
+    }
+
+    /// <summary>
+    /// Whether a file system or a file manager puts this name into a directory, which then still counts as empty. The
+    /// directory may have been copied from another system.
+    /// </summary>
+    public static bool IsSystemEntry(string name) =>
+        name is "lost+found" or ".DS_Store" or ".fseventsd" or ".Spotlight-V100" or ".Trashes"
+            or "desktop.ini" or "Thumbs.db" or "System Volume Information" or "$RECYCLE.BIN";
+}

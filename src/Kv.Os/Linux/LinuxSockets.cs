@@ -1,0 +1,37 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace Kv.Os;
+
+internal sealed class LinuxSockets : SocketCalls
+{
+    private const int TcpLevel = 6;
+
+    /// <summary>TCP_INFO, and the offsets of the numbers in struct tcp_info of linux/tcp.h.</summary>
+    private const int TcpInfo = 11;
+    private const int RetransmitsAt = 2;
+    private const int ProbesAt = 3;
+    private const int UnacknowledgedAt = 24;
+    private const int MsSinceAcknowledgedAt = 56;
+    private const int RetransmittedAt = 100;
+    private const int UnsentBytesAt = 144;
+    private const int DataSegmentsAt = 156;
+    private const int InfoBytes = 160;
+
+    public override bool CanReadState => true;
+
+    public override TcpState ReadState(Socket socket)
+    {
+        Span<byte> info = stackalloc byte[InfoBytes];
+        info.Clear();
+        socket.GetRawSocketOption(TcpLevel, TcpInfo, info);
+        return new TcpState(
+            HasUnacknowledged: MemoryMarshal.Read<uint>(info[UnacknowledgedAt..]) > 0,
+            HasUnsent: MemoryMarshal.Read<uint>(info[UnsentBytesAt..]) > 0,
+            UnansweredRetransmissions: info[RetransmitsAt],
+            UnansweredProbes: info[ProbesAt],
+            MsSinceAcknowledged: MemoryMarshal.Read<uint>(info[MsSinceAcknowledgedAt..]),
+            SentSegments: MemoryMarshal.Read<uint>(info[DataSegmentsAt..]),
+            RetransmittedSegments: MemoryMarshal.Read<uint>(info[RetransmittedAt..]));
+    }
+}

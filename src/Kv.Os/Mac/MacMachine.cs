@@ -1,0 +1,17 @@
+namespace Kv.Os;
+
+internal sealed class MacMachine : Machine
+{
+    /// <summary>
+    /// CLOCK_MONOTONIC_RAW of Apple's time.h. It is mach_continuous_time, which counts sleep (clock_gettime(3)). .NET's
+    /// own clock stops in sleep.
+    /// </summary>
+    private const int ContinuousClock = 4;
+
+    /// <summary>RLIMIT_NOFILE of XNU's bsd/sys/resource.h.</summary>
+    private const int OpenFiles = 8;
+
+    public override int OpenFilesMax => Libc.ReadLimit(OpenFiles);
+
+    public override long Nanoseconds() => Libc.ReadClock(ContinuousClock);
+}

@@ -1,0 +1,67 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+
+namespace Kv.Os;
+
+/// <summary>What Linux and macOS do alike. The numbers are those of both systems' poll.h.</summary>
+internal class UnixProcesses : ProcessCalls
+{
+    private const int Output = 1;
+    private const int Error = 2;
+
+    private const short PollWritable = 0x4;
+    private const short PollError = 0x8;
+    private const short PollHungUp = 0x10;
+
+    // The shell becomes the program, or setsid which becomes the program: the process id stays the same. macOS has no
+    // setsid, so Ctrl-C reaches the child there too.
+    private const string Script =
+        """
+        exec </dev/null >>"$0" 2>&1
+        if command -v setsid >/dev/null 2>&1; then exec setsid "$@"; fi
+        exec "$@"
+        """;
+
+    public override bool HasSignals => true;
+
+    public override void ExitNow(int code) => Libc.Exit(code);
+
+    public override Func<bool> WatchParent()
+    {
+        int parent = Libc.GetParentProcessId();
+        return () => Libc.GetParentProcessId() != parent;
+    }
+
+    public override IDisposable OnReloadRequest(Action reload) => new SignalHandlers(reload, PosixSignal.SIGHUP);
+
+    public override Stream OpenOutput() => OpenStandard(Output);
+
+    public override Stream OpenError() => OpenStandard(Error);
+
+    public override bool IsOutputClosed()
+    {
+        var output = new Libc.PollRequest { Descriptor = Output, Events = PollWritable };
+        return Libc.Poll(ref output, 1, timeoutMs: 0) > 0 && (output.Found & (PollError | PollHungUp)) != 0;
+    }
+
+    public override Process StartLogged(ProcessStartInfo start, string logPath)
+    {
+        string[] arguments = ["-c", Script, logPath, start.FileName, .. start.ArgumentList];
+        start.FileName = "/bin/sh";
+        start.ArgumentList.Clear();
+        foreach (string argument in arguments)
+        {
+            start.ArgumentList.Add(argument);
+        }
+
+        return Process.Start(start)!;
+    }
+
+    public override void RequestStop(Process child) => UnixSignal.Send(child.Id, UnixSignal.Terminate);
+
+    private static StandardStream OpenStandard(int descriptor) => new(descriptor == Output, (bytes, out count) =>
+    {
+        count = (int)Libc.Write(descriptor, bytes, (nuint)bytes.Length);
+        return Libc.Check(count);
+    });
+}
