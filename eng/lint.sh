@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
-# The dashboard's scripts go through Biome and TypeScript's checker, Python through Ruff and mypy.
+# The dashboard's scripts go through Biome and TypeScript's checker, Python through Ruff and mypy,
+# and the workflow through actionlint.
 # The compiler's analyzers run in every build.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
@@ -13,8 +14,9 @@ eng/setup.sh --lint
 artifacts/browser/node_modules/.bin/biome ci --error-on-warnings
 artifacts/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 \
   --module es2022 src/Kv.Server/Dashboard/{types.d.ts,web/*.js}
-PATH=$PWD/artifacts/tools/lint/bin:$PATH
-hash ruff mypy || stop "install ruff, mypy and types-protobuf, or micromamba"
+PATH=$PWD/artifacts/tools/lint/bin:$PWD/artifacts/tools/workflows/bin:$PATH
+hash ruff mypy actionlint || stop "install ruff, mypy, types-protobuf and actionlint, or micromamba"
+actionlint
 for folder in clients/python bench/turns; do
   (cd "$folder" && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)
 done

@@ -1,44 +1,58 @@
 #!/usr/bin/env bash
-# Makes the packages that people install: a folder that serves as a NuGet feed.
+# Makes the packages that people install: a folder that serves as a NuGet feed. They carry the portable store, which
+# needs only the SDK. On Linux with clang, KvStore.Embedded also depends on a package with this machine's native store.
 #
-#   eng/packages.sh                 as they are published, with symbols and sources: artifacts/packages
-#   eng/packages.sh --built FOLDER  at once, from the Release build and the native kvserver that are there; for tests
+#   eng/packages.sh [OPTION...]  as they are published, with symbols and sources: artifacts/packages
+#
+#   --portable      leaves the native store out
+#   --platform RID  adds the package KvStore.Embedded.RID, for self-contained applications; see eng/publish.sh
+#   --built FOLDER  at once, from the Release build and the programs that are there; for tests
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
-libraries=(Kv.Client Kv.Client.Extensions Kv.Client.AspNetCore Kv.Client.Admin Kv.Client.Testing Kv.Embedded)
 log=artifacts/pack.log
-server=$PWD/artifacts/native
+feed=$PWD/artifacts/packages
+# Apart from other builds: symbols and sources go into these assemblies.
+how=(--artifacts-path "$PWD/artifacts/packing")
+is_built=false
+has_native=false
+platforms=
+if [ "$(uname -s)" = Linux ] && command -v clang >/dev/null; then
+  has_native=true
+fi
+while [ "$#" -gt 0 ]; do
+  case "$1" in
+    --portable) has_native=false ;;
+    --platform) platforms+=" ${2:?a runtime identifier}" && shift ;;
+    --built) feed=${2:?a folder for the packages} how=(--no-build) is_built=true && shift ;;
+    *) stop "unknown argument '$1'; use --portable, --platform RID or --built FOLDER" ;;
+  esac
+  shift
+done
 
 pack() {
-  dotnet pack "$@" -c Release -o "$feed" -v q --nologo -p:RunAnalyzers=false >"$log" 2>&1 </dev/null || {
+  dotnet pack "$@" "${how[@]}" -c Release -o "$feed" -v q --nologo -p:RunAnalyzers=false >"$log" 2>&1 </dev/null || {
     tail -n 20 "$log" >&2
     stop "'$1' cannot be packed (whole output: $log)"
   }
 }
 
 mkdir -p artifacts
-case "${1:-}" in
-  "")
-    feed=$PWD/artifacts/packages
-    # Apart from other builds: symbols and sources go into these assemblies.
-    how=(--artifacts-path "$PWD/artifacts/packing")
-    eng/publish.sh kvserver
-    ;;
-  --built)
-    feed=${2:?a folder for the packages}
-    how=(--no-build)
-    [ -x "$server/kvserver" ] || stop "there is no native kvserver: run eng/publish.sh kvserver"
-    ;;
-  *) stop "unknown argument '$1'; use no argument or --built FOLDER" ;;
-esac
+if [ "$is_built" = false ]; then
+  [ "$has_native" = false ] || eng/publish.sh kvserver
+  for platform in $platforms; do
+    eng/publish.sh --platform "$platform" kvserver
+  done
+fi
 
 rm -rf "$feed"
-for project in "${libraries[@]}"; do
-  pack "src/$project" "${how[@]}"
+pack eng/packages.slnf -p:KvDependsOnNative="$has_native"
+if [ "$has_native" = true ]; then
+  [ -x artifacts/native/kvserver ] || stop "there is no native kvserver: run eng/publish.sh kvserver"
+  pack src/Kv.Embedded -p:KvServerFolder="$PWD/artifacts/native/"
+fi
+for platform in $platforms; do
+  pack src/Kv.Embedded -p:KvServerFolder="$PWD/artifacts/platforms/$platform/" -p:KvPlatform="$platform"
 done
-pack src/Kv.Ctl "${how[@]}" -p:KvServerFolder="$server/"
-pack src/Kv.Embedded "${how[@]}" -p:KvServerFolder="$server/"
-pack src/Kv.Server "${how[@]}" -p:KvServerTool="$server/"
-say "$(find "$feed" -name '*.nupkg' -printf '%f\n' | sort | paste -sd' ' -) in $feed, after $SECONDS s"
+say "$(cd "$feed" && echo *.nupkg) in $feed, after $SECONDS s"

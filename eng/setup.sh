@@ -5,21 +5,24 @@
 #
 #   eng/setup.sh             everything that building and testing needs
 #   eng/setup.sh --run-only  only what ./run.sh needs
-#   eng/setup.sh --native    only what eng/publish.sh needs to make a native program
+#   eng/setup.sh --native    only what eng/publish.sh needs to make a native program; a platform may follow
 #   eng/setup.sh --long      only what the long test tier needs besides
+#   eng/setup.sh --emulated  only what eng/platforms.sh needs besides
 #   eng/setup.sh --lint      only what eng/lint.sh needs besides
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
 purpose=all
+platform=${2:-}
 case "${1:-}" in
   "") ;;
   --run-only) purpose=run ;;
   --native) purpose=native ;;
   --long) purpose=long ;;
+  --emulated) purpose=emulated ;;
   --lint) purpose=lint ;;
-  *) stop "unknown argument '$1'; use no argument, --run-only, --native, --long or --lint" ;;
+  *) stop "unknown argument '$1'; use no argument, --run-only, --native, --long, --emulated or --lint" ;;
 esac
 
 check_sdk() {
@@ -43,9 +46,25 @@ has_python_module() {
 
 # Prints the Debian packages that are missing, one a line.
 missing_packages() {
-  if [ "$purpose" = native ]; then
-    command -v clang >/dev/null 2>&1 || echo clang
-    [ -e /usr/include/zlib.h ] || echo zlib1g-dev
+  case "$purpose:$platform" in
+    native:win-x64) command -v zip >/dev/null 2>&1 || echo zip ;;
+    native:linux-musl-x64) ;;
+    native:*)
+      command -v clang >/dev/null 2>&1 || echo clang
+      [ -e /usr/include/zlib.h ] || echo zlib1g-dev
+      ;;
+    emulated:*)
+      command -v qemu-aarch64 >/dev/null 2>&1 || echo qemu-user
+      command -v musl-gcc >/dev/null 2>&1 || echo musl-tools
+      command -v unzip >/dev/null 2>&1 || echo unzip
+      command -v wine >/dev/null 2>&1 || printf '%s\n' wine wine64
+      [ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ] || echo libstdc++6-arm64-cross
+      ;;
+  esac
+  if [ "$platform" = linux-arm64 ]; then
+    command -v aarch64-linux-gnu-objcopy >/dev/null 2>&1 || echo binutils-aarch64-linux-gnu
+    [ -e /usr/aarch64-linux-gnu/lib/crt1.o ] || echo libc6-dev-arm64-cross
+    [ -d /usr/lib/gcc-cross/aarch64-linux-gnu ] || echo "libgcc-$(gcc -dumpversion)-dev-arm64-cross"
   fi
   if [ "$purpose" = long ] || [ "$purpose" = lint ]; then
     command -v npm >/dev/null 2>&1 || echo npm
@@ -61,6 +80,7 @@ missing_packages() {
     command -v ssh-keygen >/dev/null 2>&1 || echo openssh-client
     command -v socat >/dev/null 2>&1 || echo socat
     command -v systemd-analyze >/dev/null 2>&1 || echo systemd
+    command -v wine >/dev/null 2>&1 || printf '%s\n' wine wine64
   fi
   if [ "$purpose" = all ]; then
     has_python_module grpc || echo python3-grpcio
@@ -82,7 +102,7 @@ report_missing() {
 
 install_packages() {
   local missing
-  mapfile -t missing < <(missing_packages)
+  read -ra missing <<<"$(missing_packages | xargs)"
   if [ "${#missing[@]}" -eq 0 ]; then
     return
   fi
@@ -104,7 +124,7 @@ install_packages() {
     return
   }
 
-  mapfile -t missing < <(missing_packages)
+  read -ra missing <<<"$(missing_packages | xargs)"
   [ "${#missing[@]}" -eq 0 ] || report_missing "installed, yet still not found: ${missing[*]}"
 }
 
@@ -147,6 +167,16 @@ install_programs() {
   fi
 }
 
+# The same for libraries and programs of another platform, without what they depend on.
+install_foreign() {
+  local folder=$PWD/artifacts/tools/$1 platform=$2 log=artifacts/micromamba.log
+  shift 2
+  if [ ! -d "$folder/conda-meta" ] && command -v micromamba >/dev/null; then
+    micromamba create -y -p "$folder" --platform "$platform" --no-deps --override-channels -c conda-forge "$@" \
+      >"$log" 2>&1 </dev/null || report_missing "micromamba could not install $* (whole output: $log)"
+  fi
+}
+
 check_sdk
 install_packages
 case "$purpose" in
@@ -160,10 +190,13 @@ case "$purpose" in
     install_programs backup restic rclone
     install_programs kubernetes etcd kubernetes-server kubernetes-client
     install_programs python python 'grpcio>=1.83' protobuf aiohttp gevent gunicorn
+    install_foreign windows win-64 dotnet-runtime=10 dotnet-aspnetcore=10
     ;;
+  emulated) install_foreign arm64 linux-aarch64 openssl=3 ;;
   lint)
     install_node_modules tests/browser artifacts/browser
     install_programs lint ruff=0.16 mypy=2 types-protobuf
+    install_programs workflows actionlint
     ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.
