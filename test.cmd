@@ -1,0 +1,16 @@
+@echo off
+rem test.sh for Windows: builds, and runs the default tier of the tests. Tests that need Linux are skipped.
+rem
+rem   .\test.cmd [PROJECT...]
+setlocal
+cd /d "%~dp0"
+set DOTNET_NOLOGO=1
+set DOTNET_CLI_TELEMETRY_OPTOUT=1
+if "%~1"=="--long" (
+  echo test.cmd: the long tier needs Linux 1>&2
+  exit /b 1
+)
+call dotnet build KvStore.sln -c Release -v q --nologo --disable-build-servers
+if errorlevel 1 exit /b 1
+tests\Kv.Runner\bin\Release\net10.0\Kv.Runner.exe %*
+exit /b %errorlevel%
