@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using Kv.Cluster.Tests.Faults;
+
+namespace Kv.Cluster.Tests.Platforms;
+
+public sealed class SelfTestTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task SoundMachine_Passes_WhateverTheSettingsSay_AndLeavesTheDirectoryAsItWas()
+    {
+        File.WriteAllText(_folder["mine"], "kept");
+        string[] example = Packages.FirstTenMinutesTests.Blocks("docs/reference/platforms.md", "bash")[0].Split(' ');
+        var start = new ProcessStartInfo(Programs.KvServer, [.. example[1..^1], _folder.Path]);
+        start.Environment["KV_CLUSTER_FOUNDING"] = "wait";
+
+        (int exitCode, string report) = await OwnProcess.RunAsync(start);
+
+        Assert.True(exitCode == 0, report);
+        Assert.Matches("ok +store +100 acknowledged writes have survived a kill\n", report);
+        Assert.Contains("\n12 passed, 0 failed;", report);
+        Assert.Equal([_folder["mine"]], Directory.GetFileSystemEntries(_folder.Path));
+    }
+
+    [Fact]
+    public async Task FailingSyncs_AreReportedWithTheirCause()
+    {
+        OptionalTool.Require(SyscallFaults.Missing is null, SyscallFaults.Missing);
+
+        (int exitCode, string report) = await OwnProcess.RunAsync(new ProcessStartInfo(
+            "strace",
+            [
+                "-f", "--seccomp-bpf", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync", "-e",
+                "inject=fdatasync:error=EIO", Programs.KvServer, "--self-test", _folder.Path,
+            ]));
+
+        Assert.Equal(4, exitCode);
+        Assert.Matches("FAILED +sync .*EIO", report);
+        Assert.Matches("FAILED +store +the store does not start: .*(EIO|Input/output)", report);
+        Assert.Matches("ok +lock ", report);
+    }
+
+    [Fact]
+    public async Task PathOfAFile_FailsWithOneLine()
+    {
+        File.WriteAllText(_folder["file"], "");
+
+        (int exitCode, string report) =
+            await OwnProcess.RunAsync(new ProcessStartInfo(Programs.KvServer, ["--self-test", _folder["file"]]));
+
+        Assert.Equal(4, exitCode);
+        Assert.Matches("FAILED +directory .*ENOTDIR.*\n5 passed, 1 failed", report);
+    }
+}
