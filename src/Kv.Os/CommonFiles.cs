@@ -7,6 +7,17 @@ public static class CommonFiles
     public static FileStream OpenRead(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
+    /// <summary>
+    /// The full path without the prefix for long paths of Windows. After that prefix, the slashes with which RocksDB
+    /// joins names would be no separators.
+    /// </summary>
+    public static string FullPath(string path) => Path.GetFullPath(path) switch
+    {
+        ['\\', '\\', '?', '\\', 'U', 'N', 'C', '\\', .. var share] => @"\\" + share,
+        ['\\', '\\', '?', '\\', _, ':', ..] and var onDrive => onDrive[4..],
+        var full => full,
+    };
+
     /// <summary>Reads a small text file with <see cref="OpenRead"/>.</summary>
     public static string ReadText(string path)
     {

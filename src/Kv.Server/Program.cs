@@ -67,7 +67,9 @@ internal static class Program
 
             if (line.SelfTestFolder is { } folder)
             {
-                return await new SelfTestRun(new PosixFileSystem(), Console.Out).RunAsync(folder);
+                using var stop = new CancellationTokenSource();
+                using IDisposable signals = ThisSystem.Processes.OnStopRequest(stop.Cancel);
+                return await new SelfTestRun(new PosixFileSystem(), Console.Out, stop.Token).RunAsync(folder);
             }
 
             options = OptionsReader.Read(line, Environment.GetEnvironmentVariables());

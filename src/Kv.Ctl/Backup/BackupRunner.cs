@@ -95,7 +95,9 @@ internal sealed class BackupRunner(
         }
 
         string path = Path.GetRelativePath(RealPath.Of(options.Folder), RealPath.Of(full.Folder));
-        return new BackupBase(full.Manifest.Id, full.Manifest.Checksum, path);
+
+        // Every system reads a path with slashes.
+        return new BackupBase(full.Manifest.Id, full.Manifest.Checksum, path.Replace(Path.DirectorySeparatorChar, '/'));
     }
 
     private BackupManifest GoOn(BackupManifest? left, BackupManifest now)

@@ -23,6 +23,7 @@ internal static class ManifestJson
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         Indented = true,
+        NewLine = "\n",
     };
 
     private static ReadOnlySpan<byte> ChecksumName => "manifest_checksum"u8;

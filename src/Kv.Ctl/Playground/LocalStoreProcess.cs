@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Kv.Base;
 using Kv.Os;
+using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Ctl.Playground;
 
@@ -159,12 +160,24 @@ internal sealed class LocalStoreProcess : IDisposable
             return;
         }
 
-        // The id may be another program's by now; its command line tells.
-        if (ThisSystem.Processes.ReadCommandLine(processId) is { } line
-            && Encoding.UTF8.GetString(line).Contains(DataFolder, StringComparison.Ordinal))
+        // The id may be another program's by now. Its command line tells, or else the lock of the directory.
+        bool isRunning = ThisSystem.Processes.ReadCommandLine(processId) is { } line
+            ? Encoding.UTF8.GetString(line).Contains(DataFolder, StringComparison.Ordinal)
+            : IsLocked(Path.Combine(DataFolder, "LOCK"));
+        if (isRunning)
         {
+            string how = ThisSystem.Processes.HasSignals ? $"kill {processId}" : "end its playground";
             throw new LocalClusterException(
-                $"{Name} in {DataFolder} runs already as process {processId}; stop it first: kill {processId}");
+                $"{Name} in {DataFolder} runs already as process {processId}; stop it first: {how}");
+        }
+    }
+
+    private static bool IsLocked(string path)
+    {
+        SystemError? error = ThisSystem.Files.Open(path, OpenMode.Read, out SafeFileHandle file);
+        using (file)
+        {
+            return error is null && ThisSystem.Files.TryLock(file, isExclusive: false) is not null;
         }
     }
 }

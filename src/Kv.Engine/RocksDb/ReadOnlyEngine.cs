@@ -4,6 +4,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
 
@@ -57,7 +58,7 @@ public sealed unsafe class ReadOnlyEngine : IEngineReader, IDisposable
     public static ReadOnlyEngine Open(string folder, bool lenient = false)
     {
         RocksDbLibrary.EnsureLoaded();
-        var engine = new ReadOnlyEngine(Path.GetFullPath(folder), lenient);
+        var engine = new ReadOnlyEngine(CommonFiles.FullPath(folder), lenient);
         try
         {
             engine.Open();

@@ -90,7 +90,23 @@ internal sealed unsafe class WindowsFiles : FileCalls
     public override SystemError? Rename(string from, string target) => Retry(() =>
         Win32.MoveFileExW(Long(from), Long(target), Win32.MoveReplaceExisting | Win32.MoveWriteThrough));
 
-    public override SystemError? Delete(string path) => Retry(() => Win32.DeleteFileW(Long(path)));
+    public override SystemError? Delete(string path)
+    {
+        try
+        {
+            // Unlike Unix, Windows refuses to delete a read-only file.
+            if (new FileInfo(path) is { Exists: true, IsReadOnly: true } file)
+            {
+                file.IsReadOnly = false;
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The deletion names the cause.
+        }
+
+        return Retry(() => Win32.DeleteFileW(Long(path)));
+    }
 
     public override SystemError? CreateDirectory(string path)
     {

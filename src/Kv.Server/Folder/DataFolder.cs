@@ -6,6 +6,7 @@ using Kv.Engine.Files;
 using Kv.Engine.Log;
 using Kv.Engine.Memory;
 using Kv.Engine.RocksDb;
+using Kv.Os;
 using Kv.Protocol.Placement.V1;
 using Kv.Server.Hosting;
 using Kv.Server.Options;
@@ -67,7 +68,7 @@ internal sealed class DataFolder : IDisposable
     /// <summary>Opens or makes the folder. Throws <see cref="StartException"/> with one line.</summary>
     public static DataFolder Open(ServerOptions options, IFileSystem files, Maintenance maintenance)
     {
-        string path = Path.GetFullPath(options.Data);
+        string path = CommonFiles.FullPath(options.Data);
         if (options.Engine == EngineKind.Memory)
         {
             var memory = new MemoryFiles();

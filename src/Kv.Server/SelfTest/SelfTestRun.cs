@@ -9,7 +9,7 @@ namespace Kv.Server.SelfTest;
 /// <c>kvserver --self-test</c>: checks what a store relies on, and prints a line for each check. It works in a new
 /// subdirectory, which it removes, and connects only to its own ports on the loopback address.
 /// </summary>
-internal sealed class SelfTestRun(IFileSystem files, TextWriter report)
+internal sealed class SelfTestRun(IFileSystem files, TextWriter report, CancellationToken stop)
 {
     private const double Mebibyte = 1 << 20;
 
@@ -33,8 +33,14 @@ internal sealed class SelfTestRun(IFileSystem files, TextWriter report)
             await CheckAsync("names", checks.CheckNames);
             await CheckAsync("sync", checks.TimeSyncs);
             await CheckAsync("lock", checks.CheckLock);
-            await CheckAsync("store", new StoreCheck(files, Path.Combine(folder, "données")).RunAsync);
-            await CheckAsync("cleanup", () => Remove(folder));
+            await CheckAsync("store", new StoreCheck(files, Path.Combine(folder, "données"), stop).RunAsync);
+            await RunCheckAsync("cleanup", () => Task.FromResult(Remove(folder)));
+        }
+
+        if (stop.IsCancellationRequested)
+        {
+            await report.WriteLineAsync("the self-test was interrupted");
+            return ExitCode.Environment;
         }
 
         await report.WriteLineAsync(Invariant($"{_passed} passed, {_failed} failed; power failures are not tested"));
@@ -63,14 +69,20 @@ internal sealed class SelfTestRun(IFileSystem files, TextWriter report)
 
     private string Create(string folder)
     {
+        // With a mistyped path, another disk would be tested.
+        string parent = Path.GetDirectoryName(folder)!;
+        SelfTestException.ThrowUnless(files.DirectoryExists(parent), $"{parent} is not an existing directory");
         files.CreateDirectory(folder);
         return Invariant($"{folder}, {files.FreeBytes(folder) / Mebibyte:0} MiB free");
     }
 
     private Task<bool> CheckAsync(string name, Func<string> check) => CheckAsync(name, () => Task.FromResult(check()));
 
+    private async Task<bool> CheckAsync(string name, Func<Task<string>> check) =>
+        !stop.IsCancellationRequested && await RunCheckAsync(name, check);
+
     /// <summary>A check returns what it has seen, or throws.</summary>
-    private async Task<bool> CheckAsync(string name, Func<Task<string>> check)
+    private async Task<bool> RunCheckAsync(string name, Func<Task<string>> check)
     {
         try
         {

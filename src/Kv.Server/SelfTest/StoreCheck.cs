@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Kv.Client;
 using Kv.Engine.Files;
 using Kv.Os;
@@ -8,7 +9,7 @@ using static Kv.Server.SelfTest.SelfTestException;
 namespace Kv.Server.SelfTest;
 
 /// <summary>Runs this program as a store, kills it after some writes, and reads them from its next run.</summary>
-internal sealed class StoreCheck(IFileSystem files, string folder)
+internal sealed class StoreCheck(IFileSystem files, string folder, CancellationToken stop)
 {
     private const int KeyCount = 100;
 
@@ -24,7 +25,7 @@ internal sealed class StoreCheck(IFileSystem files, string folder)
         {
             for (int i = 0; i < KeyCount; i++)
             {
-                await client.PutAsync(Invariant($"key/{i}"), Invariant($"value {i}"));
+                await client.PutAsync(Invariant($"key/{i}"), Invariant($"value {i}"), stop);
             }
 
             FileChecks.RequireLockedBy(files, folder, store.Id);
@@ -33,12 +34,12 @@ internal sealed class StoreCheck(IFileSystem files, string folder)
         {
             for (int i = 0; i < KeyCount; i++)
             {
-                string? value = await client.GetTextAsync(Invariant($"key/{i}"));
+                string? value = await client.GetTextAsync(Invariant($"key/{i}"), stop);
                 ThrowUnless(value == Invariant($"value {i}"), Invariant($"the acknowledged write of key/{i} is lost"));
             }
 
             store.StandardInput.Close();
-            await store.WaitForExitAsync().WaitAsync(StepTimeout);
+            await store.WaitForExitAsync(stop).WaitAsync(StepTimeout, stop);
             ThrowUnless(store.ExitCode == ExitCode.Stopped, Invariant($"the store stopped with code {store.ExitCode}"));
         });
         return Invariant($"{KeyCount} acknowledged writes have survived a kill");
@@ -48,22 +49,22 @@ internal sealed class StoreCheck(IFileSystem files, string folder)
     private async Task WithStoreAsync(Func<Process, KvClient, Task> use)
     {
         using Process store = Process.Start(DescribeStart())!;
-        Task<string> log = store.StandardError.ReadToEndAsync();
+        Task<string> log = store.StandardError.ReadToEndAsync(CancellationToken.None);
         try
         {
-            if (await store.StandardOutput.ReadLineAsync().WaitAsync(StepTimeout) is null)
+            if (await store.StandardOutput.ReadLineAsync(stop).AsTask().WaitAsync(StepTimeout, stop) is null)
             {
                 throw new SelfTestException($"the store does not start: {(await log).Trim().Split('\n')[^1]}");
             }
 
             await using KvClient client = await KvClient.ConnectAsync(
-                new KvClientOptions { Seeds = [_addresses[0]], OperationTimeout = StepTimeout });
+                new KvClientOptions { Seeds = [_addresses[0]], OperationTimeout = StepTimeout }, stop);
             await use(store, client);
         }
         finally
         {
             store.Kill();
-            await store.WaitForExitAsync();
+            await store.WaitForExitAsync(CancellationToken.None);
         }
     }
 
@@ -78,6 +79,7 @@ internal sealed class StoreCheck(IFileSystem files, string folder)
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
+        start.StandardErrorEncoding = Encoding.UTF8;
 
         // The user's settings could make this store join a real cluster, or report to a collector or to systemd.
         foreach (string name in start.Environment.Keys.Where(IsSetting).ToArray())

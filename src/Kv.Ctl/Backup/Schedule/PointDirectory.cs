@@ -131,11 +131,16 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
     /// <summary>The file that marks it as unfinished goes last.</summary>
     private void DeleteUnfinished(string path)
     {
-        foreach (string name in files.ListFiles(path).Where(static name => name != BackupFormat.UnfinishedName))
+        foreach (string inner in Directory.GetDirectories(path))
+        {
+            Directory.Delete(inner, recursive: true);
+        }
+
+        foreach (string name in files.ListFiles(path).OrderBy(static name => name == BackupFormat.UnfinishedName))
         {
             files.Delete(Path.Combine(path, name));
         }
 
-        Directory.Delete(path, recursive: true);
+        Directory.Delete(path);
     }
 }
