@@ -10,7 +10,7 @@ if "%~1"=="--long" (
   echo test.cmd: the long tier needs Linux 1>&2
   exit /b 1
 )
-call dotnet build KvStore.sln -c Release -v q --nologo --disable-build-servers
+call dotnet build KvStore.sln -c Release -v q --nologo
 if errorlevel 1 exit /b 1
 tests\Kv.Runner\bin\Release\net10.0\Kv.Runner.exe %*
 exit /b %errorlevel%

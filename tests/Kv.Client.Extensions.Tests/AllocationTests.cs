@@ -19,6 +19,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
 
     /// <summary>The count covers the whole process, so timers that earlier tests left behind would add to it.</summary>
     [Fact]
+    [NeedsLinux("the bytes were measured with its sockets")]
     public async Task Client_InAProcessOfItsOwn_AllocatesNoMoreThanItDid()
     {
         (int exitCode, string text) = await OwnProcess.RunExplicitAsync(

@@ -71,6 +71,7 @@ public sealed class KvTestClusterTests
     }
 
     [Fact]
+    [NeedsLinux("/proc")]
     public async Task Stores_LeaveTheThreadPoolOfTheProgramAlone()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(storeCount: 1, cancellationToken: Ct);

@@ -50,13 +50,13 @@ public sealed class ReleasedProgramTests : IDisposable
 
         // For the embedded store.
         start.Environment["KVSERVER_PATH"] = Path.GetFullPath(
-            Path.Combine(AppContext.BaseDirectory, "../../../../../src/Kv.Server/bin/Release/net10.0/kvserver"));
+            Path.Combine(AppContext.BaseDirectory, "../../../../../src/Kv.Server/bin/Release/net10.0/kvserver.dll"));
         (int exitCode, string output) = await OwnProcess.RunAsync(start);
         Assert.True(exitCode == 0, output);
-        return output;
+        return output.ReplaceLineEndings("\n");
     }
 
-    /// <summary>Unpacks the program and links today's libraries into its output directory.</summary>
+    /// <summary>Unpacks the program and copies today's libraries into its output directory.</summary>
     private async Task ExtractAsync(string version)
     {
         await Archive.ExtractAsync(
@@ -64,7 +64,7 @@ public sealed class ReleasedProgramTests : IDisposable
         foreach (string library in Directory.GetFiles(AppContext.BaseDirectory, "*.dll")
             .Where(static path => !path.EndsWith(".Tests.dll", StringComparison.Ordinal)))
         {
-            File.CreateSymbolicLink(Path.Combine(Built, Path.GetFileName(library)), library);
+            File.Copy(library, Path.Combine(Built, Path.GetFileName(library)));
         }
     }
 }

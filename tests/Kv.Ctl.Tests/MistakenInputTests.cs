@@ -98,7 +98,7 @@ public sealed class MistakenInputTests
     [InlineData("/ is a directory", "put", "k", "--file", "/")]
     [InlineData("name of a file is empty", "import", "")]
     public async Task File_ThatCannotBeUsed_IsReportedWithItsCause(string cause, params string[] args) =>
-        (await _ctl.RunAsync(args)).FailedWith(1, cause);
+        (await _ctl.RunAsync(args)).FailedWith(1, OperatingSystem.IsWindows() ? cause.TrimStart('/') : cause);
 
     [Fact]
     public async Task Import_TextThatBreaksOffInItsFirstLine_IsNoDefect()

@@ -158,7 +158,8 @@ public sealed class CancellationTests
         RpcException e = await Assert.ThrowsAsync<RpcException>(
             async () => await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token));
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
-        Assert.Equal($"{unused.LocalEndPoint}: cannot connect: Connection refused", e.Detail);
+        string refused = new SocketException((int)SocketError.ConnectionRefused).Message;
+        Assert.Equal($"{unused.LocalEndPoint}: cannot connect: {refused}", e.Detail);
         using GrpcDuplexCall<EchoRequest, EchoResponse> call = channel.OpenDuplex(EchoMethods.Chat, Token);
         e = await Assert.ThrowsAsync<RpcException>(async () => await call.OpenAsync());
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);

@@ -100,7 +100,7 @@ internal sealed class ForeignPeer : IDisposable
                     return candidate;
                 }
             }
-            catch (Win32Exception)
+            catch (Exception e) when (e is Win32Exception or InvalidOperationException)
             {
                 // No such program.
             }

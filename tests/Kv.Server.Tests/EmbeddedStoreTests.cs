@@ -9,6 +9,7 @@ public sealed class EmbeddedStoreTests
 {
     /// <summary>In a process of its own, since the fault and the count of threads are the process's.</summary>
     [Fact]
+    [NeedsLinux("/proc")]
     public async Task FailedSync_IsReported_AndThreadsPortsAndDirectoryAreReleased()
     {
         (int exitCode, string output) = await OwnProcess.RunExplicitAsync(

@@ -65,7 +65,7 @@ public sealed class IdleSettingsTests
     [Fact]
     public void Help_HasTheDefaultOfEverySetting()
     {
-        string[] lines = [.. OptionsReader.Help().Split('\n').Where(line => line.Contains("default: "))];
+        string[] lines = [.. OptionsReader.Help().Split(Environment.NewLine).Where(line => line.Contains("default: "))];
 
         Assert.Equal(SettingTable.All.Count, lines.Length);
         Assert.Contains(lines, line => line.Contains("KV_STOP_DRAINMS") && line.EndsWith("default: 5 s"));

@@ -81,6 +81,7 @@ public class PumpThreadTests
     }
 
     [Fact]
+    [NeedsLinux("its scheduling classes")]
     public void BatchClass_IsTakenOnce_AndLeftAloneThen()
     {
         bool first = false;

@@ -44,14 +44,29 @@ public sealed class SelfTestTests : IDisposable
     }
 
     [Fact]
-    public async Task PathOfAFile_FailsWithOneLine()
+    public async Task MissingDirectory_Fails_AndIsNotCreated()
     {
-        File.WriteAllText(_folder["file"], "");
-
         (int exitCode, string report) =
-            await OwnProcess.RunAsync(new ProcessStartInfo(Programs.KvServer, ["--self-test", _folder["file"]]));
+            await OwnProcess.RunAsync(new ProcessStartInfo(Programs.KvServer, ["--self-test", _folder["absent"]]));
 
+        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
         Assert.Equal(4, exitCode);
-        Assert.Matches("FAILED +directory .*ENOTDIR.*\n5 passed, 1 failed", report);
+        Assert.Matches("FAILED +directory .*is not an existing directory\n5 passed, 1 failed", report);
+    }
+
+    [Fact]
+    public async Task Interrupted_RemovesItsFiles()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using Process test = TestScope.Start(
+            new ProcessStartInfo(Programs.KvServer, ["--self-test", _folder.Path]) { RedirectStandardOutput = true });
+        while (await test.StandardOutput.ReadLineAsync(token) is { } line && !line.Contains(" directory "))
+        {
+        }
+
+        Os.UnixSignal.Send(test.Id, Os.UnixSignal.Terminate);
+        await test.WaitForExitAsync(token);
+
+        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
     }
 }

@@ -35,18 +35,14 @@ internal sealed class Wine : IAsyncDisposable
         // The server of Wine stays until the test's end kills it. The overrides keep Wine from downloading add-ons.
         await wine.Workshop.RunAsync($"""
             cat >variables <<'END'
-            export WINEPREFIX='{Programs.RepositoryRoot}/artifacts/wine' WINEDEBUG=-all LC_ALL=C.UTF-8
+            export WINEPREFIX='{wine.Workshop["wine"]}' WINEDEBUG=-all LC_ALL=C.UTF-8
             export DOTNET_EnableWriteXorExecute=0
             unset DOTNET_ROOT DISPLAY KVSERVER_PATH
             END
             . ./variables
-            if [ ! -e "$WINEPREFIX/ready" ]; then
-              WINEDLLOVERRIDES='mscoree=;mshtml=' wine winecfg -v win10 &>wine.log
-              wineserver -w
-              touch "$WINEPREFIX/ready"
-            fi
+            mkdir wine
             wineserver -p &>wine.log
-            wine cmd /c exit &>wine.log
+            WINEDLLOVERRIDES='mscoree=;mshtml=' wine winecfg -v win10 &>wine.log
             printf '%s\n' '#!/bin/sh' ". '$PWD/variables'" 'exec wine "{Dotnet}" "$@"' >dotnet.sh
             printf '%s\n' '#!/bin/sh' 'test -e "$2.linux" && exec "{Programs.KvServer}" "$@"' \
               'exec "{wine.DotnetScript}" "{wine.Tool}/kvserver.dll" "$@"' >kvserver.sh

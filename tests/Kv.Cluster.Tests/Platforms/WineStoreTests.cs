@@ -145,8 +145,9 @@ public sealed class WineStoreTests(ITestOutputHelper output)
     public async Task SelfTest_PassesExceptForTls_WhichWineLacks()
     {
         await using Wine wine = await Wine.OpenAsync();
+        string longPath = @"\\?\Z:" + Directory.CreateDirectory(wine.Workshop["Jürgen 数据"]).FullName.Replace('/', '\\');
 
-        (_, string report) = await wine.RunAsync($"{wine.Tool}/kvserver.dll", "--self-test", "Jürgen 数据");
+        (_, string report) = await wine.RunAsync($"{wine.Tool}/kvserver.dll", "--self-test", longPath);
 
         output.WriteLine(report);
         Assert.Contains("win-x64", report);

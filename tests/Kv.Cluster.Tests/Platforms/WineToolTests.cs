@@ -30,13 +30,21 @@ public sealed class WineToolTests
             await KvctlAsync("put", "city/1", "Zürich");
             await KvctlAsync("backup", backup);
             await KvctlAsync("backup", "verify", backup);
+            await KvctlAsync("backup", wine.Workshop["days/monday"], "--base", backup);
+            (await KvctlProcess.RunAsync(seeds, "backup", "verify", wine.Workshop["days/monday"])).Succeeded();
             await KvctlAsync("backup", "rotate", scheduled, "--keep", "1");
+            string older = Directory.GetDirectories(scheduled).Single();
+            new FileInfo(Path.Combine(older, "manifest.json")).IsReadOnly = true;
+            await KvctlAsync("backup", "rotate", scheduled, "--keep", "1");
+            Assert.False(Directory.Exists(older));
             await KvctlAsync("backup", "rotate", scheduled, "--keep", "1", "--points");
             await KvctlAsync("delete", "city/1");
             await KvctlAsync("restore", backup, "--missing");
             Assert.Equal("Zürich", (await KvctlAsync("get", "city/1")).Trim());
             Assert.NotEmpty(Directory.GetFiles(scheduled, "manifest.json", SearchOption.AllDirectories));
             (await wine.KvctlAsync(seeds, "lock", "a", "--", "cmd")).FailedWith(1, "needs Linux");
+            (await wine.KvctlAsync(seeds, "playground", "-d", wine.Workshop["playground"]))
+                .FailedWith(1, "runs already");
             playground.Kill();
         }
 

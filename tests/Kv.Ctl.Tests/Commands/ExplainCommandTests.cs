@@ -137,7 +137,7 @@ public sealed class ExplainCommandTests
     [Fact]
     public void LongLines_AreFoldedBetweenWords_AndLongWordsStayWhole()
     {
-        using var output = new StringWriter();
+        using var output = new StringWriter { NewLine = "\n" };
         Report report = new Report()
             .Fact("why", "text", Cell.Of("one two three"))
             .Fact("next", "next", Cell.Of("a 127.0.0.1:7400,127.0.0.1:7401 b"));

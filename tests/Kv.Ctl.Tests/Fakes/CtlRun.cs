@@ -35,8 +35,8 @@ internal sealed class CtlRun
     public async Task<CtlResult> RunAsync(params string[] args)
     {
         using var outputBytes = new MemoryStream();
-        await using var output = new StreamWriter(outputBytes, new UTF8Encoding(false));
-        using var error = new StringWriter();
+        await using var output = new StreamWriter(outputBytes, new UTF8Encoding(false)) { NewLine = "\n" };
+        using var error = new StringWriter { NewLine = "\n" };
         var environment = new CtlEnvironment
         {
             Input = new MemoryStream(Input),

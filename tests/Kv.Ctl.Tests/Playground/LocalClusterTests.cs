@@ -28,12 +28,17 @@ public sealed class LocalClusterTests : IDisposable
     public void Find_Program_IsTakenFromBesideThenFromTheVariable()
     {
         string other = Directory.CreateDirectory(Path.Combine(_folder, "other")).FullName;
-        string elsewhere = Path.Combine(other, "kvserver");
+        string elsewhere = Path.Combine(other, Os.ThisSystem.Platform.ProgramFile("kvserver"));
         File.WriteAllText(elsewhere, "");
         Assert.Equal(elsewhere, KvServerProgram.Find(_folder, elsewhere));
         Assert.Equal(elsewhere, KvServerProgram.Find(_folder, other));
 
-        string beside = Path.Combine(_folder, "kvserver");
+        string portable = Path.Combine(_folder, "kvserver.dll");
+        File.WriteAllText(portable, "");
+        Assert.Equal(portable, KvServerProgram.Find(_folder, variable: null));
+        Assert.Equal(elsewhere, KvServerProgram.Find(_folder, elsewhere));
+
+        string beside = Path.Combine(_folder, Path.GetFileName(elsewhere));
         File.WriteAllText(beside, "");
         Assert.Equal(beside, KvServerProgram.Find(_folder, elsewhere));
     }

@@ -40,7 +40,10 @@ public sealed class SnapshotTransferTests
         LogGroupState log = rig[2].Log.Find(2)!.Value;
         Assert.Equal((900UL, 2UL, 900UL), (log.TruncatedIndex, log.TruncatedTerm, log.LastIndex));
         Assert.Equal(new LogHardState(3, 9, 900), log.HardState);
-        Assert.Equal((0, 0), (rig[1].CountFiles(), rig[2].CountFiles()));
+        Assert.Equal(0, rig[1].CountFiles());
+
+        // Windows may list a deleted link for as long as the engine has the table open.
+        Assert.True(rig[2].CountFiles() == 0 || (rocksDb && OperatingSystem.IsWindows()));
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public static partial class DocsRule
     /// <summary>A link to a section needs a heading of that name.</summary>
     public static IEnumerable<Finding> CheckSections(SourceFile page, Func<string, SourceFile?> find)
     {
-        string directory = Path.GetDirectoryName(page.Path)!;
+        string directory = Path.GetDirectoryName(page.Path)!.Replace('\\', '/');
         for (int i = 0; i < page.Lines.Length; i++)
         {
             foreach (string link in Link().Matches(page.Lines[i]).Select(match => match.Groups[1].Value))

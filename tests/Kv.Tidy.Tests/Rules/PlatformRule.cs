@@ -19,6 +19,8 @@ public static partial class PlatformRule
             file.Text.AsSpan(0, use.Index).Count('\n') + 1, "platform", $"'{use.Value}' belongs in Kv.Os"));
     }
 
-    [GeneratedRegex(@"OperatingSystem\.Is\w+|RuntimeInformation\.\w+|(Library|Dll)Import\(""\w+|UnixFileMode\b|Set(Raw)?SocketOption")]
+    [GeneratedRegex(
+        @"OperatingSystem\.Is\w+|RuntimeInformation\.\w+|(Library|Dll)Import\(""\w+|UnixFileMode\b"
+        + "|Set(Raw)?SocketOption")]
     private static partial Regex PlatformUse();
 }
