@@ -1,3 +1,5 @@
+using Kv.Os;
+
 namespace Kv.Ctl.Backup;
 
 /// <summary>A path without symbolic links, so that <c>..</c> means the same however the directory was named.</summary>
@@ -6,7 +8,7 @@ internal static class RealPath
     /// <summary>The end of the path need not exist.</summary>
     public static string Of(string path)
     {
-        string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        string full = Path.TrimEndingDirectorySeparator(CommonFiles.FullPath(path));
         if (Path.GetDirectoryName(full) is not { } parent)
         {
             return full;

@@ -148,6 +148,12 @@ internal static class PlaygroundCommand
 
     private static async Task StopAsync(LocalCluster cluster, CtlEnvironment environment)
     {
+        if (cluster.Stores.All(static store => store.ProcessId == 0))
+        {
+            // The start was refused.
+            return;
+        }
+
         IReadOnlyList<LocalStoreProcess> running = await cluster.StopAsync(LocalCluster.StopTimeout);
         if (running.Count == 0)
         {
