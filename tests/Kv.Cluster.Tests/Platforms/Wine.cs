@@ -33,6 +33,7 @@ internal sealed class Wine : IAsyncDisposable
             Directory.GetFiles(Workshop.Feed, "kvctl.*").Single(), wine.Workshop["tool"]);
 
         // The server of Wine stays until the test's end kills it. The overrides keep Wine from downloading add-ons.
+        // Its loader needs fixed addresses, which a randomized heap can take; setarch turns that off.
         await wine.Workshop.RunAsync($"""
             cat >variables <<'END'
             export WINEPREFIX='{wine.Workshop["wine"]}' WINEDEBUG=-all LC_ALL=C.UTF-8
@@ -43,7 +44,7 @@ internal sealed class Wine : IAsyncDisposable
             mkdir wine
             wineserver -p &>wine.log
             WINEDLLOVERRIDES='mscoree=;mshtml=' wine winecfg -v win10 &>wine.log
-            printf '%s\n' '#!/bin/sh' ". '$PWD/variables'" 'exec wine "{Dotnet}" "$@"' >dotnet.sh
+            printf '%s\n' '#!/bin/sh' ". '$PWD/variables'" 'exec setarch -R wine "{Dotnet}" "$@"' >dotnet.sh
             printf '%s\n' '#!/bin/sh' 'test -e "$2.linux" && exec "{Programs.KvServer}" "$@"' \
               'exec "{wine.DotnetScript}" "{wine.Tool}/kvserver.dll" "$@"' >kvserver.sh
             chmod +x ./*.sh
