@@ -35,6 +35,11 @@ public interface ISharedLog : IDisposable
     /// <summary>Bytes of segments in use on disk (without recycled spares).</summary>
     long SizeBytes { get; }
 
+    /// <summary>
+    /// Whether restarts or growth have left short segments, which a purge frees also below its target.
+    /// </summary>
+    bool IsFragmented { get; }
+
     /// <summary>Syncs made since open.</summary>
     long SyncCount { get; }
 

@@ -308,7 +308,9 @@ internal sealed class LogRecovery
         List<Found> live = WithoutPurged(chain, header);
         List<LogDamage> damaged = _replay.Finish();
         header = MarkDamaged(header, damaged, fresh);
-        _folder.Create(fresh, header, frameBytes: 0);
+
+        // In proportion to the log, so that many restarts do not leave a large one with many files.
+        _folder.Create(fresh, header, frameBytes: 0, wantedBytes: live.Sum(found => found.Segment.Length) / 16);
         CollectDead(live);
         return new RecoveredLog
         {

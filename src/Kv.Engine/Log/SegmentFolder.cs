@@ -54,14 +54,14 @@ internal sealed class SegmentFolder(IFileSystem fileSystem, string path, SharedL
     /// <summary>
     /// Makes the segment's file with its opening block, durable in bytes and name before it returns, with room for a
     /// frame of
-    /// <paramref name="frameBytes"/>.
+    /// <paramref name="frameBytes"/>. Its length is <paramref name="wantedBytes"/>, within the options' bounds.
     /// </summary>
-    public void Create(Segment segment, SegmentHeader header, long frameBytes)
+    public void Create(Segment segment, SegmentHeader header, long frameBytes, long wantedBytes)
     {
         byte[] block = header.Encode();
         long needed = block.Length + frameBytes;
-        long length = Math.Max(
-            options.SegmentBytes, (needed + LengthUnitBytes - 1) / LengthUnitBytes * LengthUnitBytes);
+        long usual = Math.Min(options.SegmentBytes, InUnits(Math.Max(options.FirstSegmentBytes, wantedBytes)));
+        long length = Math.Max(usual, InUnits(needed));
         IFile file = OpenNew(segment.Name, out bool wasUsed);
         try
         {
@@ -117,6 +117,8 @@ internal sealed class SegmentFolder(IFileSystem fileSystem, string path, SharedL
 
         fileSystem.SyncDirectory(path, SyncSites.LogPurgeFolderSync);
     }
+
+    private static long InUnits(long bytes) => (bytes + LengthUnitBytes - 1) / LengthUnitBytes * LengthUnitBytes;
 
     private IFile OpenNew(string name, out bool wasUsed)
     {

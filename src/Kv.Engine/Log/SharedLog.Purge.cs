@@ -16,10 +16,13 @@ public sealed partial class SharedLog
     // States of groups move freely while all of them together are at most this part of the log.
     private const int StatesPart = 8;
 
+    // Every open begins a segment. Beyond this many, short ones are purged whatever the log's size.
+    private const int ShortSegmentsMax = 4;
+
     public bool Purge(long targetBytes)
     {
         ThrowIfDead();
-        if (SizeBytes <= targetBytes || _segments.Count < 2)
+        if (!IsWorthAPurge(targetBytes))
         {
             return false;
         }
@@ -54,8 +57,10 @@ public sealed partial class SharedLog
         UpdateSize();
         Recycle([.. _superseded, oldest]);
         _superseded.Clear();
-        return SizeBytes > targetBytes && _segments.Count >= 2;
+        return IsWorthAPurge(targetBytes);
     }
+
+    private bool IsWorthAPurge(long targetBytes) => (SizeBytes > targetBytes && _segments.Count >= 2) || IsFragmented;
 
     /// <summary>
     /// What must be rewritten before the segment can go; false when that is too much, so that a group pins the log.

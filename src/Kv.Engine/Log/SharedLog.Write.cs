@@ -129,7 +129,7 @@ public sealed partial class SharedLog
             Carried = [],
         };
         Segment next = new(number, SegmentFolder.NameOf(number));
-        _folder.Create(next, header, frameBytes);
+        _folder.Create(next, header, frameBytes, wantedBytes: 2 * full.Length);
         Invariant.Require(next.End + frameBytes <= next.Length);
         _segments.Add(next);
         _chain = header.Crc;

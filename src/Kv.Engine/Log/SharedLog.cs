@@ -30,6 +30,7 @@ public sealed partial class SharedLog : ISharedLog
 
     private Exception? _failure;
     private long _sizeBytes;
+    private bool _isFragmented;
     private long _syncCount;
 
     private SharedLog(SegmentFolder folder, SharedLogOptions options, RecoveredLog recovered)
@@ -60,6 +61,8 @@ public sealed partial class SharedLog : ISharedLog
     }
 
     public long SizeBytes => Volatile.Read(ref _sizeBytes);
+
+    public bool IsFragmented => Volatile.Read(ref _isFragmented);
 
     public long SyncCount => Volatile.Read(ref _syncCount);
 
@@ -170,5 +173,7 @@ public sealed partial class SharedLog : ISharedLog
         }
 
         Volatile.Write(ref _sizeBytes, size);
+        Volatile.Write(
+            ref _isFragmented, _segments.Count > ShortSegmentsMax && _segments[0].Length < _options.SegmentBytes);
     }
 }

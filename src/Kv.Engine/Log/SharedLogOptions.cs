@@ -10,6 +10,11 @@ public sealed record SharedLogOptions
     /// <summary>Length of a segment. A frame that does not fit in one gets a segment of its own length.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>
+    /// Segments begin at this length and double up to the full one, so that a small log takes little disk.
+    /// </summary>
+    public int FirstSegmentBytes { get; init; } = 1024 * 1024;
+
     /// <summary>So many bytes of the newest frames are kept in memory.</summary>
     public int CacheBytesMax { get; init; } = 8 * 1024 * 1024;
 
@@ -37,7 +42,7 @@ public sealed record SharedLogOptions
 
     internal void Check()
     {
-        Invariant.Require(SegmentBytes >= 4096);
+        Invariant.Require(SegmentBytes >= 4096 && FirstSegmentBytes >= 4096);
         Invariant.Require(EntryBytesMax > 0 && EntryBytesMax < FrameBytesMax);
         Invariant.Require(FrameBytesMax <= 1024 * 1024 * 1024);
         Invariant.Require(CacheBytesMax >= 0 && SparesMax >= 0 && RewriteBytesMax >= 0);

@@ -53,7 +53,8 @@ internal sealed class LogCuts(LoopParts loop)
 
     public void Tick()
     {
-        if (loop.Context.Log.SizeBytes > PurgedBytes || Buggify.At("store.purge.eager"))
+        bool hasExcess = loop.Context.Log.SizeBytes > PurgedBytes || loop.Context.Log.IsFragmented;
+        if (hasExcess || Buggify.At("store.purge.eager"))
         {
             loop.Log.Purge(PurgedBytes);
         }
