@@ -58,6 +58,21 @@ public sealed class DiskReserveTests : IDisposable
         Assert.True(File.Exists(Path));
     }
 
+    [Fact]
+    public void Reserve_GrowsWithTheStore_AndItsFullLengthAlwaysCountsAsTaken()
+    {
+        var reserve = new DiskReserve(_folder["."], 4 * Bytes, Tight, () => _free, TimeProvider.System);
+        Directory.CreateDirectory(_folder["log"]);
+        foreach ((long used, long held) in new[] { (1L, 4L), (9, 12), (2, 12), (100, 16) })
+        {
+            using FileStream file = File.Create(_folder["log/segment"]);
+            file.SetLength(used * Mebi);
+            reserve.RunOnce();
+
+            Assert.Equal((held * Mebi, (16 - held) * Mebi), (new FileInfo(Path).Length, reserve.MissingBytes));
+        }
+    }
+
     /// <summary>A failed allocation would be the end of the log's file (Sync law).</summary>
     [Fact]
     public void SegmentWithoutSpace_TakesTheReserveFirst()

@@ -1,6 +1,7 @@
 // Owns the reserve of a data folder: a file that holds space and nothing else. It goes when the volume has no space
 // left, so that what is under way can end in order and a full store can start, and is made again when there is room.
-// Invariant: its space counts as taken also while it is given back, so that making it again makes no store full.
+// It is as long as the store's other files, up to its full length, because a small store needs little room.
+// Invariant: its full length always counts as taken, so that making it or growing it makes no store full.
 using Kv.Base;
 using Kv.Engine;
 
@@ -10,7 +11,9 @@ internal sealed class DiskReserve : Pump
 {
     private const string FileName = "RESERVE";
     private const int IntervalMs = 1_000;
+    private const long StepBytes = 4L << 20;
 
+    private readonly string _folder;
     private readonly string _path;
     private readonly long _bytes;
     private readonly long _tightBytes;
@@ -20,21 +23,22 @@ internal sealed class DiskReserve : Pump
     private Instant _next = Instant.Zero;
 
     // Changed under the lock, read by any thread.
-    private volatile bool _isHeld;
+    private long _heldBytes;
 
     /// <param name="folder">The data folder; its lock is held.</param>
-    /// <param name="bytes">Length of the file; 0 = there is none.</param>
+    /// <param name="bytes">Full length of the file; 0 = there is none.</param>
     /// <param name="tightBytes">Free space that engine and log need to go on.</param>
     /// <param name="freeBytes">Free space now.</param>
     /// <param name="clock">For its rhythm.</param>
     public DiskReserve(string folder, long bytes, long tightBytes, Func<long> freeBytes, TimeProvider clock)
     {
+        _folder = folder;
         _path = Path.Combine(folder, FileName);
         _bytes = bytes;
         _tightBytes = tightBytes;
         _freeBytes = freeBytes;
         _clock = clock;
-        _isHeld = File.Exists(_path);
+        _heldBytes = File.Exists(_path) ? new FileInfo(_path).Length : 0;
     }
 
     public Maintenance Maintenance { get; init; } = Maintenance.Unreported;
@@ -43,13 +47,15 @@ internal sealed class DiskReserve : Pump
 
     public override Instant NextDue => _next;
 
-    /// <summary>What the reserve will take as soon as it can.</summary>
-    public long MissingBytes => _isHeld ? 0 : _bytes;
+    /// <summary>What the reserve may still take.</summary>
+    public long MissingBytes => Math.Max(0, _bytes - Volatile.Read(ref _heldBytes));
+
+    public bool IsHeld => Volatile.Read(ref _heldBytes) > 0;
 
     /// <summary>Before anything else writes to the folder: a store that was full needs room to start.</summary>
     public void GiveBackIfTight()
     {
-        if (_isHeld && (_freeBytes() < _tightBytes || new FileInfo(_path).Length != _bytes))
+        if (IsHeld && (_freeBytes() < _tightBytes || _heldBytes > Math.Min(_bytes, 2 * WantedBytes())))
         {
             GiveBack();
         }
@@ -61,14 +67,14 @@ internal sealed class DiskReserve : Pump
         lock (_lock)
         {
             File.Delete(_path);
-            _isHeld = false;
+            Volatile.Write(ref _heldBytes, 0);
         }
     }
 
     /// <summary>Has the reserve's own thread look now, when so little is free that it may have to go.</summary>
     public void Consider(long freeBytes)
     {
-        if (_isHeld && IsGone(freeBytes))
+        if (IsHeld && IsGone(freeBytes))
         {
             Wake();
         }
@@ -84,33 +90,56 @@ internal sealed class DiskReserve : Pump
     private void Adjust()
     {
         long free = _freeBytes();
-        if (_isHeld && IsGone(free))
+        if (IsHeld && IsGone(free))
         {
             GiveBack();
         }
-        else if (!_isHeld && _bytes > 0 && free - _bytes >= _tightBytes + _bytes)
+        else if (MissingBytes > 0)
         {
-            Make();
+            long held = Volatile.Read(ref _heldBytes);
+            long wanted = WantedBytes();
+            if (wanted > held && free + held - wanted >= _tightBytes + wanted)
+            {
+                Make(wanted);
+            }
         }
+    }
+
+    private long WantedBytes()
+    {
+        long used = 0;
+        var everywhere = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 3 };
+        foreach (FileInfo file in new DirectoryInfo(_folder).EnumerateFiles("*", everywhere))
+        {
+            // The engine deletes files at any time.
+            used += file.Name != FileName && file.Exists ? file.Length : 0;
+            if (used >= _bytes)
+            {
+                break;
+            }
+        }
+
+        return Math.Min(_bytes, ((used / StepBytes) + 1) * StepBytes);
     }
 
     private bool IsGone(long freeBytes) => freeBytes < _tightBytes / 4;
 
-    private void Make()
+    private void Make(long bytes)
     {
         lock (_lock)
         {
             try
             {
+                Volatile.Write(ref _heldBytes, 0);
                 using FileStream file = new(_path, new FileStreamOptions
                 {
                     Mode = FileMode.Create,
                     Access = FileAccess.Write,
-                    PreallocationSize = _bytes,
+                    PreallocationSize = bytes,
                     BufferSize = 0,
                 });
-                file.SetLength(_bytes);
-                _isHeld = true;
+                file.SetLength(bytes);
+                Volatile.Write(ref _heldBytes, bytes);
             }
             catch (IOException)
             {

@@ -40,7 +40,7 @@ internal sealed class ReservedLogFiles(IFileSystem inner, DiskReserve reserve) :
         /// <remarks>Looked for first: after a failed allocation the file would be given up (Sync law).</remarks>
         public void Allocate(long length, string site)
         {
-            if (reserve.MissingBytes == 0
+            if (reserve.IsHeld
                 && files.FreeBytes(System.IO.Path.GetDirectoryName(Path)!) < 2 * (length - file.Length))
             {
                 reserve.GiveBack();
