@@ -26,10 +26,11 @@ public static class CommonFiles
     }
 
     /// <summary>
-    /// Whether a file system or a file manager puts this name into a directory, which then still counts as empty. The
-    /// directory may have been copied from another system.
+    /// Whether a file system, a file manager or a user of git puts this name into a directory, which then still counts
+    /// as empty. The directory may have been copied from another system.
     /// </summary>
     public static bool IsSystemEntry(string name) =>
         name is "lost+found" or ".DS_Store" or ".fseventsd" or ".Spotlight-V100" or ".Trashes"
-            or "desktop.ini" or "Thumbs.db" or "System Volume Information" or "$RECYCLE.BIN";
+            or "desktop.ini" or "Thumbs.db" or "System Volume Information" or "$RECYCLE.BIN"
+            or ".gitkeep" or ".keep" or ".gitignore";
 }

@@ -1,6 +1,7 @@
 // Owns the names that a host's configuration has for the client's options. What is misspelt or of the wrong form is
 // refused by name: a setting that is silently left out shows only under load.
 using System.Globalization;
+using Kv.Os;
 using Microsoft.Extensions.Configuration;
 
 namespace Kv.Client.Services;
@@ -20,7 +21,7 @@ internal static class ClientConfiguration
             ["InFlightPerStoreMax"] = Number(static (options, value) => options.InFlightPerStoreMax = value),
             ["InFlightBytesPerStoreMax"] = Number(static (options, value) => options.InFlightBytesPerStoreMax = value),
             ["Token"] = Text(static (options, value) => options.Token = value),
-            ["TokenFile"] = Text(static (options, value) => options.TokenFile = value),
+            ["TokenFile"] = Text(static (options, value) => options.TokenFile = PathOf(value, "TokenFile")),
         };
 
     /// <summary>Sets what the configuration says about the client called <paramref name="name"/>.</summary>
@@ -66,13 +67,13 @@ internal static class ClientConfiguration
         switch (setting.Key.ToUpperInvariant())
         {
             case "CAFILE":
-                tls.CaFile = value;
+                tls.CaFile = PathOf(value, setting.Path);
                 break;
             case "CERTIFICATEFILE":
-                tls.CertificateFile = value;
+                tls.CertificateFile = PathOf(value, setting.Path);
                 break;
             case "KEYFILE":
-                tls.KeyFile = value;
+                tls.KeyFile = PathOf(value, setting.Path);
                 break;
             case "STORENAME":
                 tls.StoreName = value;
@@ -80,6 +81,18 @@ internal static class ClientConfiguration
             default:
                 throw new InvalidOperationException(
                     $"{setting.Path}: no such setting; there are CaFile, CertificateFile, KeyFile, StoreName");
+        }
+    }
+
+    private static string? PathOf(string? text, string setting)
+    {
+        try
+        {
+            return text is null ? null : TypedPath.Expand(text, Environment.CurrentDirectory);
+        }
+        catch (FormatException e)
+        {
+            throw new InvalidOperationException($"{setting}: '{text}' is not {e.Message}", e);
         }
     }
 

@@ -229,7 +229,7 @@ internal static class SettingTable
             throw new FormatException($"{what} on this machine, not a URL");
         }
 
-        return text.Length > 0 ? text : throw new FormatException(what);
+        return text.Length > 0 ? TypedPath.Expand(text, Environment.CurrentDirectory) : throw new FormatException(what);
     }
 
     private static string Host(string text) => Uri.CheckHostName(text) != UriHostNameType.Unknown
