@@ -30,8 +30,8 @@ public sealed partial class KvClient
     internal ValueTask RunAsync(ClientOperation operation, CancellationToken cancellationToken)
     {
         RequireUsable(cancellationToken);
-        return _pump.Limits.MayBeTooLowFor(operation)
-            ? LearnLimitsAndRunAsync(operation, cancellationToken)
+        return StoreStart.IsAwaited(this) ? StoreStart.ThenRunAsync(this, operation, cancellationToken)
+            : _pump.Limits.MayBeTooLowFor(operation) ? LearnLimitsAndRunAsync(operation, cancellationToken)
             : SubmitAsync(operation, cancellationToken);
     }
 

@@ -9,6 +9,7 @@ public sealed partial class KvClient
     public IAsyncEnumerable<KvChanges> WatchAsync(
         KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
         WatchReader.ReadAsync(
+            this,
             watch => (_closing is null ? _pump : throw KvUnavailableException.Closed()).Submit(watch),
             KeyInterval.Of(range.Start.Span, range.End.Span),
             options ?? new KvWatchOptions(),

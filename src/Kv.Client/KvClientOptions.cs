@@ -43,6 +43,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>For the client inside a store.</summary>
     internal Func<string>? TokenSource { get; init; }
 
+    /// <summary>The start of an embedded store. Operations wait for it, and throw its failure.</summary>
+    internal Task? StoreStarted { get; set; }
+
     /// <summary>
     /// Gets or sets how long the client waits for a response before it tries another store. The time doubles with each
     /// attempt. A retried write is still applied once.

@@ -19,9 +19,11 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
     private readonly IReadOnlyList<string> _seeds = [];
     private readonly string? _caFile;
     private readonly IAsyncDisposable? _store;
+    private readonly bool _isTemporary;
 
     public HostedStore(
-        IConfiguration configuration, IHostEnvironment environment, ILoggerFactory loggers, Platform platform)
+        IConfiguration configuration, IHostEnvironment environment, ILoggerFactory loggers, Platform platform,
+        TemporaryUse temporary)
     {
         ILogger log = loggers.CreateLogger(StoreLog.Category);
         if (NamesACluster(configuration))
@@ -31,14 +33,24 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
         }
 
         IConfigurationSection section = configuration.GetSection(InstancePlan.Section);
-        if (!platform.HasStore && environment.IsDevelopment())
+        if (temporary.FindReason(configuration) is { } reason)
+        {
+            _isTemporary = true;
+            log.Log(
+                section[TemporaryUse.Key] is null ? LogLevel.Information : LogLevel.Warning,
+                "{Reason}, so its store is in memory, and loses all data at the exit", reason);
+        }
+
+        if (!platform.HasStore && (_isTemporary || environment.IsDevelopment()))
         {
             (string seeds, _store) = MemoryStore.Start(platform, loggers);
             _seeds = [seeds];
             return;
         }
 
-        var plan = InstancePlan.Read(section, environment.IsDevelopment(), environment.ContentRootPath);
+        InstancePlan plan = _isTemporary
+            ? InstancePlan.Temporary(section, environment.ContentRootPath)
+            : InstancePlan.Read(section, environment.IsDevelopment(), environment.ContentRootPath);
         _seeds = plan.Seeds;
         _caFile = plan.CaFile;
         if (plan.Store is null)
@@ -66,6 +78,15 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
         if (_seeds.Count > 0)
         {
             options.Seeds = _seeds;
+        }
+
+        options.StoreStarted = Supervisor?.Started;
+        if (_isTemporary)
+        {
+            // These are for the deployed cluster, and their files may be missing here.
+            options.Tls = null;
+            options.Token = null;
+            options.TokenFile = null;
         }
 
         if (_caFile is not null)

@@ -12,7 +12,16 @@ internal sealed record InstancePlan
     private const string DevelopmentFolder = ".kvstore";
 
     private static readonly string[] Required = ["Data", "Self", "Members"];
-    private static readonly string[] OwnKeys = [.. Required, "FinalizeVersion", "Labels"];
+    private static readonly string[] OwnKeys = [.. Required, "FinalizeVersion", "Labels", TemporaryUse.Key];
+
+    /// <summary>
+    /// The settings that a temporary store leaves out: they name the deployment's machines and files.
+    /// </summary>
+    private static readonly string[] DeploymentKeys =
+    [
+        "data", "tls", "listen", "advertise", "access", "engine", "stop", "recovery", "disk", "rocksdb", "log",
+        "cluster.join", "cluster.founders", "cluster.founding", "cluster.adminTokenFile",
+    ];
 
     /// <summary>The release of this package and of its store, such as 0.4.0.</summary>
     public static string Release { get; } = typeof(InstancePlan).Assembly
@@ -30,6 +39,9 @@ internal sealed record InstancePlan
     /// <summary>The CA of the stores; null = they have no TLS.</summary>
     public string? CaFile { get; init; }
 
+    /// <summary>The ports that were chosen for the store; null = the configuration names them.</summary>
+    public PortClaim? Ports { get; init; }
+
     /// <exception cref="InvalidOperationException">A setting is missing or wrong.</exception>
     public static InstancePlan Read(IConfigurationSection section, bool isDevelopment, string baseFolder)
     {
@@ -46,7 +58,8 @@ internal sealed record InstancePlan
                 $"KvStore needs {string.Join(" and ", missing.Select(static key => $"{Section}:{key}"))}: a "
                     + "persistent directory (Data), this instance's name (Self) and the names of all instances with a "
                     + "store (Members). Only the environment Development runs without them. For a separate cluster, "
-                    + "set the connection string 'Kv'");
+                    + "set the connection string 'Kv'. For a test or a tool, "
+                    + $"{Section}:{TemporaryUse.Key}=true gives a store that loses its data at the exit");
         }
 
         MemberAddress[] members =
@@ -55,7 +68,7 @@ internal sealed record InstancePlan
                 .Select(static text => Parse(text, "Members")),
         ];
         MemberAddress? self = FindSelf(Value("Self")!, members);
-        StoreSettings settings = SettingsOf(section, Value("Data")!);
+        StoreSettings settings = SettingsOf(section, Value("Data")!, baseFolder);
         if (self is not null)
         {
             AddAddresses(settings, self);
@@ -75,32 +88,61 @@ internal sealed record InstancePlan
     /// <summary>A cluster of one store, on free loopback ports.</summary>
     public static InstancePlan Private(string data, string baseFolder, IConfigurationSection? section = null)
     {
-        MemberAddress address = MemberAddress.FindFree();
-        StoreSettings settings = SettingsOf(section, data);
+        StoreSettings settings = SettingsOf(section, data, baseFolder);
         if (section is not null && section.GetSection("Listen").GetChildren().Any(IsAddress))
         {
             throw new InvalidOperationException(
                 $"{Section}:Listen needs {Section}:Members; for fixed ports, set Self and Members to 127.0.0.1:7400");
         }
 
-        AddAddresses(settings, address);
-        return new InstancePlan
-        {
-            Seeds = [address.Client],
-            Store = settings,
-            BaseFolder = baseFolder,
-            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
-        };
+        return OnFreePorts(settings, baseFolder);
 
         static bool IsAddress(IConfigurationSection setting) =>
             !setting.Key.Equals("AllowPlaintext", StringComparison.OrdinalIgnoreCase);
     }
 
+    /// <summary>A cluster of one store in memory, with the application's limits and regions.</summary>
+    public static InstancePlan Temporary(IConfigurationSection section, string baseFolder)
+    {
+        var settings = new StoreSettings();
+        AddConfigured(settings, section);
+        settings.RemoveAll(DeploymentKeys);
+        settings.Add("engine", "memory");
+        settings.Add("log.segmentBytes", "4MiB");
+        settings.Add("log.bytesTarget", "16MiB");
+        return OnFreePorts(settings, baseFolder);
+    }
+
+    private static InstancePlan OnFreePorts(StoreSettings settings, string baseFolder)
+    {
+        var ports = PortClaim.Take();
+        AddAddresses(settings, ports.Address);
+        return new InstancePlan
+        {
+            Seeds = [ports.Address.Client],
+            Store = settings,
+            BaseFolder = baseFolder,
+            CaFile = settings.Find("tls.ca") is { } ca ? Path.GetFullPath(ca, baseFolder) : null,
+            Ports = ports,
+        };
+    }
+
     private static string MakeDevelopmentFolder(string baseFolder)
     {
-        string folder = Directory.CreateDirectory(Path.Combine(baseFolder, DevelopmentFolder)).FullName;
-        File.WriteAllText(Path.Combine(folder, ".gitignore"), "*\n");
-        return Path.Combine(folder, "data");
+        string folder = Path.GetFullPath(DevelopmentFolder, baseFolder);
+        try
+        {
+            Directory.CreateDirectory(folder);
+            GitIgnore.AddTo(folder);
+            return Path.Combine(folder, "data");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new InvalidOperationException(
+                $"KvStore cannot create the directory {folder}: {e.Message.TrimEnd('.')}; set {Section}:Data to a "
+                    + "directory that this user may write",
+                e);
+        }
     }
 
     private static MemberAddress Parse(string text, string key) => MemberAddress.Parse(text)
@@ -137,10 +179,34 @@ internal sealed record InstancePlan
                 $"{Section}:Self is '{text}', which fits several members; write it as it is in {Section}:Members");
     }
 
-    private static StoreSettings SettingsOf(IConfigurationSection? section, string data)
+    private static StoreSettings SettingsOf(IConfigurationSection? section, string data, string baseFolder)
     {
         var settings = new StoreSettings();
-        settings.Add("data", data, $"{Section}:Data");
+        settings.Add("data", data, section is null ? "the argument 'directory'" : $"{Section}:Data");
+        AddConfigured(settings, section);
+        settings.ExpandPaths(baseFolder);
+        if (section is not null)
+        {
+            RequireOutsideWebRoot(Path.GetFullPath(settings.Find("data")!, baseFolder), baseFolder);
+        }
+
+        return settings;
+    }
+
+    /// <summary>A directory that exists already stays in use, because it may hold data.</summary>
+    private static void RequireOutsideWebRoot(string data, string baseFolder)
+    {
+        string webRoot = Path.GetFullPath("wwwroot", baseFolder) + Path.DirectorySeparatorChar;
+        if (data.StartsWith(webRoot, StringComparison.Ordinal) && !Directory.Exists(data))
+        {
+            throw new InvalidOperationException(
+                $"{Section}:Data is {data}, whose files the application would serve to anyone; use a directory outside "
+                    + "wwwroot");
+        }
+    }
+
+    private static void AddConfigured(StoreSettings settings, IConfigurationSection? section)
+    {
         settings.Add("logging.format", "json");
         foreach (IConfigurationSection child in section?.GetChildren() ?? [])
         {
@@ -154,7 +220,6 @@ internal sealed record InstancePlan
         settings.Add("memory.bytesMax", "512MiB");
         settings.Add("cpu.scheduling", "normal");
         settings.Add("labels", LabelsOf(section), $"{Section}:Labels");
-        return settings;
     }
 
     /// <summary>Without the hold, a package update would finalize itself, and no rollback could start.</summary>

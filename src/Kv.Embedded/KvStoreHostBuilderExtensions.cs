@@ -13,11 +13,12 @@ public static class KvStoreHostBuilderExtensions
     /// <summary>
     /// Runs a store as a child process, with the settings of the configuration section <c>KvStore</c>. Registers
     /// <see cref="IKvClient"/>, and the health checks <c>kv</c> and <c>kv-store</c> with the tag <c>ready</c>. With the
-    /// connection string <c>Kv</c>, the client uses that cluster, and no store runs.
+    /// connection string <c>Kv</c>, the client uses that cluster, and no store runs. Under a
+    /// <c>WebApplicationFactory</c> or a build-time tool, the store is in memory.
     /// </summary>
     /// <remarks>
     /// The host's start throws <see cref="InvalidOperationException"/> if a setting is missing or wrong, or if the
-    /// store cannot use its ports, its directory or this platform.
+    /// store cannot use its ports, its directory or this platform. So does an operation before the host's start.
     /// </remarks>
     /// <param name="builder">The application's builder.</param>
     /// <returns>The same builder.</returns>
@@ -31,6 +32,7 @@ public static class KvStoreHostBuilderExtensions
         }
 
         services.TryAddSingleton(Platform.Current);
+        services.AddSingleton(new TemporaryUse(services, builder.Environment));
         services.AddSingleton<HostedStore>();
 
         // First, so that hosted services which were added earlier find the store running too.

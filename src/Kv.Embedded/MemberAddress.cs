@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 
 namespace Kv.Embedded;
 
@@ -14,11 +13,6 @@ internal sealed record MemberAddress(string Host, int Port)
     public const int PortMax = IPEndPoint.MaxPort - PortCount + 1;
 
     private const int DefaultPort = 7400;
-
-    /// <summary>Below the ports that Linux gives to outgoing connections, which could take one in a restart.</summary>
-    private const int FreePortMin = 20_000;
-    private const int FreePortMax = 32_000;
-    private const int FreeAttemptsMax = 100;
 
     public string Client => At(Host, 0);
 
@@ -44,21 +38,6 @@ internal sealed record MemberAddress(string Host, int Port)
         return isHost && port is > 0 and <= PortMax ? new MemberAddress(host, port) : null;
     }
 
-    /// <exception cref="InvalidOperationException">No ports are free.</exception>
-    public static MemberAddress FindFree()
-    {
-        for (int attempt = 0; attempt < FreeAttemptsMax; attempt++)
-        {
-            int port = Random.Shared.Next(FreePortMin, FreePortMax);
-            if (Enumerable.Range(port, PortCount).All(IsFree))
-            {
-                return new MemberAddress("127.0.0.1", port);
-            }
-        }
-
-        throw new InvalidOperationException($"KvStore finds no free loopback ports from {FreePortMin} on");
-    }
-
     public string At(string host, int offset) => string.Create(CultureInfo.InvariantCulture, $"{host}:{Port + offset}");
 
     /// <summary>Whether a machine's own name means this member. It may be the first label of the member's.</summary>
@@ -67,18 +46,4 @@ internal sealed record MemberAddress(string Host, int Port)
 
     public bool SharesAPortWith(MemberAddress other) =>
         this != other && Host == other.Host && Math.Abs(Port - other.Port) < PortCount;
-
-    private static bool IsFree(int port)
-    {
-        try
-        {
-            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
 }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Kv.Os;
 using Microsoft.Extensions.Configuration;
 
 namespace Kv.Embedded;
@@ -9,6 +10,9 @@ namespace Kv.Embedded;
 /// </summary>
 internal sealed partial class StoreSettings
 {
+    private static readonly string[] PathKeys =
+        ["data", "tls.certificate", "tls.key", "tls.ca", "access.auditFile", "cluster.adminTokenFile"];
+
     private readonly Dictionary<string, (string Value, string Source)> _settings = new(StringComparer.Ordinal);
 
     public IEnumerable<(string Variable, string Value)> Variables =>
@@ -57,10 +61,54 @@ internal sealed partial class StoreSettings
         }
     }
 
-    /// <summary>Puts the application's names in place of the variables that a message of the store names.</summary>
-    public string Translate(string message) => Variable().Replace(
-        message.Replace("kvserver --help lists", "docs/reference/settings.md lists", StringComparison.Ordinal),
-        match => _settings.TryGetValue(match.Groups["name"].Value, out var found) ? found.Source : match.Value);
+    /// <summary>Removes these settings, and all settings below them.</summary>
+    public void RemoveAll(IEnumerable<string> keys)
+    {
+        foreach (string group in keys.Select(VariableOf))
+        {
+            foreach (string variable in _settings.Keys.ToArray())
+            {
+                if (variable == group || variable.StartsWith(group + "_", StringComparison.Ordinal))
+                {
+                    _settings.Remove(variable);
+                }
+            }
+        }
+    }
+
+    /// <summary>Expands paths here, because the store does not inherit the variables that they may name.</summary>
+    /// <exception cref="InvalidOperationException">A path has no meaning on this machine.</exception>
+    public void ExpandPaths(string baseFolder)
+    {
+        foreach (string variable in PathKeys.Select(VariableOf).Where(_settings.ContainsKey))
+        {
+            (string text, string source) = _settings[variable];
+            try
+            {
+                _settings[variable] = (TypedPath.Expand(text, baseFolder), source);
+            }
+            catch (FormatException e)
+            {
+                throw new InvalidOperationException($"KvStore cannot use '{text}': {source} must be {e.Message}", e);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Rewrites a message of the store for an application, which has neither its options nor its variables.
+    /// </summary>
+    public string Translate(string message)
+    {
+        // An empty member joins by itself.
+        string advice = message
+            .Replace("kvserver --help lists", "docs/reference/settings.md lists", StringComparison.Ordinal)
+            .Replace("with --join and an empty", "with an empty", StringComparison.Ordinal)
+            .Replace("with --join", $"with {InstancePlan.Section}:Cluster:Join", StringComparison.Ordinal)
+            .Replace("with --data", $"with {VariableOf("data")}", StringComparison.Ordinal);
+        return Variable().Replace(
+            advice,
+            match => _settings.TryGetValue(match.Groups["name"].Value, out var found) ? found.Source : match.Value);
+    }
 
     private static bool IsIndex(IConfigurationSection item) => item.Key.All(char.IsAsciiDigit);
 

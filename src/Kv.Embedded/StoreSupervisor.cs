@@ -1,3 +1,4 @@
+using Kv.Os;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Embedded;
@@ -16,7 +17,11 @@ internal sealed class StoreSupervisor : IAsyncDisposable
 
     private readonly Func<StoreProcess> _start;
     private readonly bool _isOnlyStore;
-    private readonly string _data;
+    private readonly StoreSettings _settings;
+    private readonly PortClaim? _ports;
+
+    // Null = the store is in memory.
+    private readonly string? _data;
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
@@ -31,7 +36,9 @@ internal sealed class StoreSupervisor : IAsyncDisposable
         platform.RequireProgram();
         _start = () => StoreProcess.Start(platform.Program, plan.BaseFolder, plan.Store!, loggers);
         _isOnlyStore = plan.Seeds.Count == 1;
-        _data = Path.GetFullPath(plan.Store!.Find("data")!, plan.BaseFolder);
+        _settings = plan.Store!;
+        _ports = plan.Ports;
+        _data = _settings.Find("data") is { } data ? Path.GetFullPath(data, plan.BaseFolder) : null;
         _clock = clock;
         _log = loggers.CreateLogger(StoreLog.Category);
         _running = RunAsync();
@@ -55,13 +62,14 @@ internal sealed class StoreSupervisor : IAsyncDisposable
         }
 
         string state = await process.AskAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        return state == "ready" ? null : $"the store is {state}";
+        return state == "ready" ? null : $"the store is {_settings.Translate(state)}";
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+        _ports?.Dispose();
     }
 
     private async Task RunAsync()
@@ -106,6 +114,7 @@ internal sealed class StoreSupervisor : IAsyncDisposable
             await Task.WhenAny(process.Started, ended).ConfigureAwait(false);
             if (process.Started.IsCompleted)
             {
+                KeepDataOutOfGit();
                 _started.TrySetResult();
             }
 
@@ -133,7 +142,7 @@ internal sealed class StoreSupervisor : IAsyncDisposable
     /// <summary>The only store would bootstrap an empty cluster, which the application's client rejects.</summary>
     private void RequireOwnData()
     {
-        if (_isOnlyStore && Started.IsCompleted && IsAbsentOrEmpty(_data))
+        if (_isOnlyStore && Started.IsCompleted && _data is not null && IsAbsentOrEmpty(_data))
         {
             throw new InvalidOperationException(
                 $"the directory {_data} has lost its files, and no other member has the data; bring the directory "
@@ -141,11 +150,28 @@ internal sealed class StoreSupervisor : IAsyncDisposable
         }
     }
 
+    /// <summary>Only once the directory is the store's: the rule would hide the files of a wrong one.</summary>
+    private void KeepDataOutOfGit()
+    {
+        try
+        {
+            if (Directory.Exists(_data))
+            {
+                GitIgnore.AddTo(_data);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.LogWarning("git may track the store's files in {Directory}: {Reason}", _data, e.Message);
+        }
+    }
+
     private static bool IsAbsentOrEmpty(string folder)
     {
         try
         {
-            return !Path.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any();
+            return !Path.Exists(folder) || new DirectoryInfo(folder).EnumerateFileSystemInfos()
+                .All(static entry => CommonFiles.IsSystemEntry(entry.Name));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

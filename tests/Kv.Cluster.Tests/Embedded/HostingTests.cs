@@ -19,7 +19,7 @@ public sealed class HostingTests : IDisposable
     private const int Terminate = 15;
 
     private readonly TemporaryFolder _folder = new();
-    private readonly int _port = MemberAddress.FindFree().Port;
+    private readonly int _port = PortClaim.Take().Address.Port;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -153,7 +153,7 @@ public sealed class HostingTests : IDisposable
     [Long]
     public async Task Members_ThatOnceRanAlone_AreNotReady()
     {
-        int other = Enumerable.Range(0, 100).Select(static _ => MemberAddress.FindFree().Port)
+        int other = Enumerable.Range(0, 100).Select(static _ => PortClaim.Take().Address.Port)
             .First(port => Math.Abs(port - _port) > 20);
         int[] ports = [_port, other, _port + 10];
         foreach (int port in ports[..2])

@@ -8,11 +8,14 @@ namespace Kv.Client.Core;
 internal static class WatchReader
 {
     public static async IAsyncEnumerable<KvChanges> ReadAsync(
+        KvClient client,
         Action<ClientOperation> submit,
         KeyInterval range,
         KvWatchOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        await StoreStart.WaitAsync(client, cancellationToken).ConfigureAwait(false);
+
         // The operation bounds it by bytes.
         var batches = Channel.CreateUnbounded<KvChanges>();
         var watch = new WatchOperation(range, options, batch => batches.Writer.TryWrite(batch))
