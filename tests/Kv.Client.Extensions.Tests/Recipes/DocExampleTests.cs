@@ -1,4 +1,6 @@
 using System.Reflection;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Kv.Client.Testing;
 using Microsoft.CodeAnalysis;
@@ -18,7 +20,8 @@ public sealed partial class DocExampleTests
         using System; using System.Linq; using System.Threading; using System.Threading.Tasks;
         using Kv.Client; using Kv.Client.Admin; using Kv.Client.Testing;
         using Microsoft.AspNetCore.Builder; using Microsoft.AspNetCore.Http; using Microsoft.AspNetCore.OutputCaching;
-        using Microsoft.Extensions.DependencyInjection;
+        using Microsoft.AspNetCore.DataProtection; using Microsoft.Extensions.DependencyInjection;
+        using System.Security.Cryptography.X509Certificates;
 
         public record Shop(IKvClient Kv);
         public class Examples(IKvClient client)
@@ -43,6 +46,7 @@ public sealed partial class DocExampleTests
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(storeCount: 1, cancellationToken: ct);
         await cluster.Client.PutAsync("acct/1", "100", ct);
         string root = RecipeTests.Root();
+        WriteCertificate(Path.Combine(AppContext.BaseDirectory, "keys"));
         string[] examples =
         [
             .. Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
@@ -52,7 +56,8 @@ public sealed partial class DocExampleTests
                 .Order(StringComparer.Ordinal)
                 .SelectMany(path => Example().Matches(File.ReadAllText(path)))
                 .Where(match => !match.Value.Contains("AddKvStore()", StringComparison.Ordinal))
-                .Select(match => Seeds().Replace(match.Groups[1].Value, cluster.Seeds).Replace("using Kv.Client;", "")),
+                .Select(match => Seeds().Replace(match.Groups[1].Value, cluster.Seeds).Replace("using Kv.Client;", ""))
+                .Select(code => code.Replace("\"keys.", $"@\"{AppContext.BaseDirectory}keys.")),
         ];
         Type compiled = Compile(
             Surroundings + string.Concat(
@@ -65,6 +70,16 @@ public sealed partial class DocExampleTests
             await (Task)compiled.GetMethod($"E{index}")!.Invoke(
                 Activator.CreateInstance(compiled, cluster.Client), [])!;
         }
+    }
+
+    private static void WriteCertificate(string name)
+    {
+        using var key = RSA.Create(2048);
+        using X509Certificate2 certificate = new CertificateRequest(
+            "CN=keys", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        File.WriteAllText($"{name}.crt", certificate.ExportCertificatePem());
+        File.WriteAllText($"{name}.key", key.ExportPkcs8PrivateKeyPem());
     }
 
     private static Type Compile(string source)
