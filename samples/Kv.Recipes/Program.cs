@@ -33,6 +33,9 @@ switch (recipe)
     case "cache":
         await PriceCache.RunAsync(kv, Console.Out);
         return 0;
+    case "hybrid":
+        await ProductPages.RunAsync(kv, Console.Out);
+        return 0;
     case "web":
         await using (WebApplication app = WebApi.Build([], builder => builder.Services.AddSingleton<IKvClient>(kv)))
         {
@@ -42,6 +45,6 @@ switch (recipe)
         return 0;
     default:
         Console.Error.WriteLine(
-            "usage: Kv.Recipes repository|counter|accounts|index|queue|worker|cache|web [HOST:PORT,...]");
+            "usage: Kv.Recipes repository|counter|accounts|index|queue|worker|cache|hybrid|web [HOST:PORT,...]");
         return 2;
 }

@@ -20,6 +20,7 @@ public sealed partial class RecipeTests
     [InlineData("index", "Oslo: 1 2, Rome: 0, same address: False\n")]
     [InlineData("queue", "refund\nparcel\ninvoice\n")]
     [InlineData("cache", "price 0.50 after 1 look-up\n")]
+    [InlineData("hybrid", "apple: rendered by the first instance\npear: rendered by the second instance\n")]
     public async Task Recipe_PrintsWhatItDid(string name, string expected)
     {
         await using var fake = new KvFake();
@@ -32,6 +33,7 @@ public sealed partial class RecipeTests
             "index" => UserDirectory.RunAsync(fake.Client, output),
             "queue" => WorkQueue.RunAsync(fake.Client, output),
             "counter" => Counters.RunAsync(fake.Client, output),
+            "hybrid" => ProductPages.RunAsync(fake.Client, output),
             _ => PriceCache.RunAsync(fake.Client, output),
         });
 
