@@ -187,6 +187,7 @@ case "$purpose" in
   long)
     install_node_modules tests/browser artifacts/browser
     install_programs long grpcurl
+    install_programs valkey valkey-server
     install_programs backup restic rclone
     install_programs kubernetes etcd kubernetes-server kubernetes-client
     install_programs python python 'grpcio>=1.83' protobuf aiohttp gevent gunicorn

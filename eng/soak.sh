@@ -31,6 +31,7 @@ kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                    
 large       | KV_TEST_LARGE_KEYS   | 20000000 | Kv.Bench                               | keys on three stores of 1 GiB, and a lost disk; needs root
 locks       | KV_TEST_HANDOVERS    | 10000   | *.GuardedOperationTests.*               | lock handovers under kills
 memory      |                      |         | *.MemoryBudgetTests.*                   | 200 callers in 512 MiB
+orleans     | KV_TEST_KILLS        | 30      | *.ManyKills_LoseNoClick*                | kills of silos and their stores
 overload    |                      |         | *.AllFloods_*                           | every flood against three stores of 512 MiB
 partitions  | KV_TEST_PARTITIONS   | 5       | *.PartitionTests.*                      | rounds of each network fault; needs root and nftables
 pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                          | failovers of each kind
@@ -86,6 +87,7 @@ for project in "${projects[@]}"; do
   build_release "tests/$project"
 done
 [ "${projects[0]}" != Kv.Cluster.Tests ] || use_native_server
+[ "$name" != orleans ] || build_release samples/Kv.Clicker
 if [ "$name" = embedded ]; then
   build_release KvStore.sln
   eng/publish.sh kvctl

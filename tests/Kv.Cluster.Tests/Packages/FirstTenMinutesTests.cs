@@ -51,7 +51,7 @@ public sealed class FirstTenMinutesTests : IDisposable
         Assert.Equal(3, commands.Length);
         string pack = $"{Programs.RepositoryRoot}/eng/packages.sh --built {_folder["artifacts/packages"]}";
         await PasteAsync(shell, commands[1].Replace("eng/packages.sh", pack));
-        Assert.Equal(9, Directory.GetFiles(_folder["artifacts/packages"], "*.nupkg").Length);
+        Assert.Equal(10, Directory.GetFiles(_folder["artifacts/packages"], "*.nupkg").Length);
         await PasteAsync(shell, "grep -q proto/kv/v1/kv.proto artifacts/packages/KvStore.Client.[0-9]*.nupkg");
 
         LocalStoreAddresses at = KvServerRun.FreeAddresses();

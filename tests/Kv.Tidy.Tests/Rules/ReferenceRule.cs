@@ -26,6 +26,7 @@ public static class ReferenceRule
         ["Kv.Client.Extensions"] = ["Kv.Client"],
         ["Kv.Client.Testing"] = ["Kv.Client", "Kv.Server"],
         ["Kv.Embedded"] = ["Kv.Client"],
+        ["Kv.Orleans"] = ["Kv.Client"],
         ["Kv.Ctl"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
         ["Kv.Server"] = ["Kv.Store", "Kv.Placement", "Kv.Engine", "Kv.Protocol", "Kv.Rpc", "Kv.Client"],
     };
@@ -83,7 +84,8 @@ public static class ReferenceRule
 
         if (project.Path.StartsWith("samples/", StringComparison.Ordinal))
         {
-            return target is "Kv.Client" or "Kv.Client.Extensions" or "Kv.Client.Testing" or "Kv.Embedded";
+            return target is "Kv.Client" or "Kv.Client.Extensions" or "Kv.Client.Testing" or "Kv.Embedded"
+                or "Kv.Client.AspNetCore" or "Kv.Orleans";
         }
 
         return target == "Kv.Base"

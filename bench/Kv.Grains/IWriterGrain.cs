@@ -1,0 +1,6 @@
+namespace Kv.Grains;
+
+public interface IWriterGrain : IGrainWithIntegerKey
+{
+    Task WriteAsync();
+}

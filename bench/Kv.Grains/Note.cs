@@ -1,0 +1,4 @@
+namespace Kv.Grains;
+
+[GenerateSerializer]
+public sealed record Note(string Text);

@@ -1,0 +1,4 @@
+namespace Kv.Orleans;
+
+/// <summary>The options of <c>UseKvClustering</c>.</summary>
+public sealed class KvClusteringOptions : KvProviderOptions;

@@ -1,0 +1,4 @@
+namespace Kv.Orleans;
+
+/// <summary>The options of <c>UseKvReminders</c>.</summary>
+public sealed class KvReminderOptions : KvProviderOptions;
