@@ -33,6 +33,12 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
         }
 
         IConfigurationSection section = configuration.GetSection(InstancePlan.Section);
+        IsStoreOnly = StoreSettings.FlagOf(section.GetSection(StoreOnlyStart.Key)) == true;
+        if (IsStoreOnly)
+        {
+            log.LogWarning("KvStore:StoreOnly is true, so the application does not start, and only its store runs");
+        }
+
         if (temporary.FindReason(configuration) is { } reason)
         {
             _isTemporary = true;
@@ -70,6 +76,9 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
     /// <summary>Null = this instance runs no store process.</summary>
     public StoreSupervisor? Supervisor { get; }
 
+    /// <summary>See <see cref="StoreOnlyStart"/>.</summary>
+    public bool IsStoreOnly { get; }
+
     /// <summary>Why the members are not one cluster; null = nothing says so. See <see cref="MemberWatch"/>.</summary>
     public string? ClusterConflict { get; set; }
 
@@ -80,7 +89,8 @@ internal sealed class HostedStore : IHostedLifecycleService, IHealthCheck, IAsyn
             options.Seeds = _seeds;
         }
 
-        options.StoreStarted = Supervisor?.Started;
+        // With StoreOnly, code before the host's start must not write either.
+        options.StoreStarted = IsStoreOnly ? new TaskCompletionSource().Task : Supervisor?.Started;
         if (_isTemporary)
         {
             // These are for the deployed cluster, and their files may be missing here.

@@ -12,7 +12,8 @@ internal sealed record InstancePlan
     private const string DevelopmentFolder = ".kvstore";
 
     private static readonly string[] Required = ["Data", "Self", "Members"];
-    private static readonly string[] OwnKeys = [.. Required, "FinalizeVersion", "Labels", TemporaryUse.Key];
+    private static readonly string[] OwnKeys =
+        [.. Required, "FinalizeVersion", "Labels", TemporaryUse.Key, StoreOnlyStart.Key];
 
     /// <summary>
     /// The settings that a temporary store leaves out: they name the deployment's machines and files.

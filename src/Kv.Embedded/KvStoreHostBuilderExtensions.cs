@@ -38,6 +38,7 @@ public static class KvStoreHostBuilderExtensions
         // First, so that hosted services which were added earlier find the store running too.
         services.Insert(
             0, ServiceDescriptor.Singleton<IHostedService>(static all => all.GetRequiredService<HostedStore>()));
+        services.Insert(1, ServiceDescriptor.Singleton<IHostedService, StoreOnlyStart>());
         services.AddKvClient();
         services.AddOptions<KvClientOptions>()
             .PostConfigure<HostedStore>(static (options, store) => store.Configure(options));

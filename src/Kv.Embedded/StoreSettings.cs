@@ -34,6 +34,20 @@ internal sealed partial class StoreSettings
         return items.Length > 0 ? string.Join(',', items) : null;
     }
 
+    /// <summary>Null = it is not set.</summary>
+    /// <exception cref="InvalidOperationException">It is neither true nor false.</exception>
+    public static bool? FlagOf(IConfigurationSection setting)
+    {
+        if (string.IsNullOrEmpty(setting.Value))
+        {
+            return null;
+        }
+
+        return bool.TryParse(setting.Value, out bool flag)
+            ? flag
+            : throw new InvalidOperationException($"{setting.Path} is '{setting.Value}'; use true or false");
+    }
+
     /// <param name="key">A setting of kvserver, such as memory.bytesMax.</param>
     public string? Find(string key) => _settings.TryGetValue(VariableOf(key), out var found) ? found.Value : null;
 

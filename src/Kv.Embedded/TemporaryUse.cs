@@ -32,13 +32,8 @@ internal sealed class TemporaryUse(IServiceCollection services, IHostEnvironment
     public string? FindReason(IConfiguration configuration)
     {
         IConfigurationSection setting = configuration.GetSection($"{InstancePlan.Section}:{Key}");
-        if (!string.IsNullOrEmpty(setting.Value))
+        if (StoreSettings.FlagOf(setting) is { } isTemporary)
         {
-            if (!bool.TryParse(setting.Value, out bool isTemporary))
-            {
-                throw new InvalidOperationException($"{setting.Path} is '{setting.Value}'; use true or false");
-            }
-
             return isTemporary ? $"{setting.Path} is true" : null;
         }
 

@@ -8,6 +8,7 @@ namespace Kv.Cluster.Tests.Clicker;
 internal sealed class ClickerInstance(string folder) : IDisposable
 {
     private const int KillSignal = 9;
+    private const int TerminateSignal = 15;
 
     private readonly PortClaim _store = PortClaim.Take();
     private readonly PortClaim _application = PortClaim.Take();
@@ -19,7 +20,7 @@ internal sealed class ClickerInstance(string folder) : IDisposable
 
     public bool HasExited => _process!.HasExited;
 
-    public void Start(string addresses)
+    public void Start(string addresses, params string[] settings)
     {
         Directory.CreateDirectory(folder);
         string sample = $"{Programs.RepositoryRoot}/samples/Kv.Clicker";
@@ -30,7 +31,7 @@ internal sealed class ClickerInstance(string folder) : IDisposable
                 $"--contentRoot={sample}",
                 $"--urls={Url}", $"--Orleans:Endpoints:SiloPort={_application.Address.Port + 1}",
                 $"--KvStore:Data={folder}/data", $"--KvStore:Self={Address}", $"--KvStore:Members={addresses}",
-                "--Reminders:MinimumReminderPeriod=00:00:01",
+                "--Reminders:MinimumReminderPeriod=00:00:01", .. settings,
             ])
         {
             WorkingDirectory = folder,
@@ -45,6 +46,14 @@ internal sealed class ClickerInstance(string folder) : IDisposable
     {
         _process!.Kill();
         await _process.WaitForExitAsync();
+    }
+
+    /// <summary>Returns the exit code.</summary>
+    public async Task<int> StopAsync()
+    {
+        Assert.True(UnixSignal.Send(_process!.Id, TerminateSignal));
+        await _process.WaitForExitAsync(TestContext.Current.CancellationToken);
+        return _process.ExitCode;
     }
 
     public void KillStore()

@@ -37,6 +37,28 @@ public sealed class ClickerTests(ITestOutputHelper output)
     [Fact]
     public Task ManyKills_LoseNoClick_AndStopNoReminder() => SurviveAsync(TestVariables.Number("KV_TEST_KILLS", 30));
 
+    [Long]
+    [Fact(Timeout = 1_200_000)]
+    public async Task Backup_IsRestoredWhileOnlyTheStoreRuns_AndUsersStaySignedIn()
+    {
+        using var folder = new TemporaryFolder();
+        using ClickerInstance lost = new(folder["lost"]), next = new(folder["next"]);
+        using var player = new Player("ann");
+        lost.Start(lost.Address);
+        await Wait.UntilAsync(async () => (await Record.ExceptionAsync(() => player.SignInAsync(lost.Url)))?.Message);
+        await player.ClickAsync(lost.Url);
+        (await KvctlProcess.RunAsync([lost.Address], "backup", folder["backup"])).Succeeded();
+        await lost.KillSiloAsync();
+
+        next.Start(next.Address, "--KvStore:StoreOnly=true");
+        (await KvctlProcess.RunAsync([next.Address], "restore", folder["backup"], "--timeout", "2m")).Succeeded();
+        Assert.Equal(0, await next.StopAsync());
+        next.Start(next.Address);
+
+        Assert.Equal(1, player.Acknowledged);
+        await Wait.UntilAsync(async () => await player.CheckAsync(next.Url) > 5 ? null : "too few bonuses");
+    }
+
     private static async Task ClickAsync(Player player, ClickerInstance[] instances, CancellationToken stop)
     {
         for (int turn = 0; !stop.IsCancellationRequested; turn++)
