@@ -26,8 +26,7 @@ public static class KvDataProtectionBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         IServiceCollection services = builder.Services;
-        services.Replace(ServiceDescriptor.Singleton(
-            provider => new KeyRingRepository(provider.GetRequiredService<IKvClient>(), prefix)));
+        services.Replace(ServiceDescriptor.Singleton(provider => new KeyRingRepository(ClientOf(provider), prefix)));
         services.AddOptions<KeyManagementOptions>()
             .Configure<KeyRingRepository>(static (options, repository) => options.XmlRepository = repository);
         services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>(IsolateByName);
@@ -44,6 +43,11 @@ public static class KvDataProtectionBuilderExtensions
 
         return builder;
     }
+
+    private static IKvClient ClientOf(IServiceProvider provider) => provider.GetService<IKvClient>()
+        ?? throw new InvalidOperationException(
+            "PersistKeysToKvStore needs a client: call builder.AddKvStore() for an embedded cluster, or "
+                + "services.AddKvClient() for a separate one");
 
     /// <summary>The default is the content root, which differs between instances and between deployments.</summary>
     private static void IsolateByName(DataProtectionOptions options, IServiceProvider provider)

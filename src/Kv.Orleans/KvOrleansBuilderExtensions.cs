@@ -6,6 +6,7 @@ using Kv.Orleans.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Messaging;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
@@ -31,6 +32,7 @@ public static class KvOrleansBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         AddMembershipTable(builder.Services, configure);
         builder.Services.AddSingleton<IMembershipTable>(static all => all.GetRequiredService<MembershipTable>());
+        builder.Services.Configure<ClusterMembershipOptions>(ShortenHeartbeats);
         return builder;
     }
 
@@ -93,12 +95,24 @@ public static class KvOrleansBuilderExtensions
         return builder;
     }
 
+    /// <summary>
+    /// A starting silo waits for each listed one until that has missed three heartbeats. The last embedded silo to stop
+    /// has no quorum, and always stays listed.
+    /// </summary>
+    private static void ShortenHeartbeats(ClusterMembershipOptions options)
+    {
+        if (options.IAmAliveTablePublishTimeout == new ClusterMembershipOptions().IAmAliveTablePublishTimeout)
+        {
+            options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
+        }
+    }
+
     private static void AddMembershipTable(IServiceCollection services, Action<KvClusteringOptions>? configure)
     {
         AddOptions(services, Options.DefaultName, configure);
         services.AddSingleton(static all => new MembershipTable(
             KeySpace.Of(all, all.GetRequiredService<IOptions<KvClusteringOptions>>().Value),
-            all.GetRequiredService<IOptions<Configuration.ClusterOptions>>().Value.ClusterId,
+            all.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
             all.GetRequiredService<ILogger<MembershipTable>>()));
     }
 
@@ -109,6 +123,6 @@ public static class KvOrleansBuilderExtensions
 
         // Orleans sends only exceptions of known namespaces to a grain's caller.
         services.Configure<ExceptionSerializationOptions>(
-            static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
+            static options => options.SupportedNamespacePrefixes.UnionWith(["Kv.Client", "Newtonsoft.Json"]));
     }
 }

@@ -84,9 +84,9 @@ public sealed class DataProtectionTests : IAsyncDisposable
 
     private async Task<IHost> StartAsync(Action<IDataProtectionBuilder>? configure = null)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
-            new() { ApplicationName = "shop", ContentRootPath = _folder.CreateSubdirectory($"{Guid.NewGuid()}")
-                .FullName });
+        string root = _folder.CreateSubdirectory($"{Guid.NewGuid()}").FullName;
+        HostApplicationBuilder builder =
+            Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "shop", ContentRootPath = root });
         builder.Services.AddSingleton<IKvClient>(_fake.Client);
         IDataProtectionBuilder keys = builder.Services.AddDataProtection();
         configure?.Invoke(keys);

@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Client.Testing;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Kv.Orleans.Tests;
 
@@ -104,6 +105,20 @@ public sealed class GrainStorageTests : IAsyncDisposable
         Assert.False(state.RecordExists);
     }
 
+    [Fact]
+    public async Task StateThatCouldNotBeReadBack_IsNotWritten()
+    {
+        await using var silo = new Providers(builder => builder
+            .AddKvGrainStorageAsDefault(options => options.GrainStorageSerializer = new OnlyWrites())
+            .Services.AddSingleton<IKvClient>(_fake.Client));
+
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => silo.Storage.WriteStateAsync("s", Ann, new GrainState<Cart>(new Cart())));
+
+        Assert.Contains("[GenerateSerializer]", error.Message);
+        Assert.Empty(await _fake.Client.ScanPrefixAsync("").ToListAsync());
+    }
+
     private async Task<GrainState<Cart>> ReadAsync(GrainId grain)
     {
         var state = new GrainState<Cart>();
@@ -115,6 +130,13 @@ public sealed class GrainStorageTests : IAsyncDisposable
     {
         state.State!.Items = items;
         return _silo.Storage.WriteStateAsync("s", grain, state);
+    }
+
+    private sealed class OnlyWrites : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => new("{}");
+
+        public T Deserialize<T>(BinaryData input) => throw new NotSupportedException("the type is not allowed");
     }
 
     private sealed class LosesOutcomes(IKvClient inner) : DelegatingKvClient(inner)

@@ -7,6 +7,8 @@ namespace Kv.Client.AspNetCore.DataProtection;
 /// <summary>The key ring: one key for each XML element, which is written once and never replaced.</summary>
 internal sealed class KeyRingRepository(IKvClient client, string prefix) : IDeletableXmlRepository
 {
+    public IKvClient Client => client;
+
     public string Prefix => prefix;
 
     public IReadOnlyCollection<XElement> GetAllElements() => [.. Wait(ReadAsync).Select(static row => row.Element)];

@@ -9,13 +9,12 @@ namespace Kv.Client.AspNetCore.DataProtection;
 /// Reloads the key ring when it changes. ASP.NET Core caches it for a day, and instances that start together each
 /// create a first key. Without the watch, one of them could reject the cookies of another for that day.
 /// </summary>
-internal sealed class KeyRingWatch(
-    IKvClient client, KeyRingRepository repository, WatchedKeys keys, IDataProtectionProvider protection)
+internal sealed class KeyRingWatch(KeyRingRepository repository, WatchedKeys keys, IDataProtectionProvider protection)
     : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        using var work = new BackgroundWork(client, "key ring", repository.Prefix);
+        using var work = new BackgroundWork(repository.Client, "key ring", repository.Prefix);
         try
         {
             await work.RetryAsync(() =>
@@ -33,7 +32,7 @@ internal sealed class KeyRingWatch(
     {
         var options = new KvWatchOptions { KeysOnly = true };
         await foreach (KvChanges changes in
-            client.WatchAsync(KvRange.Prefix(repository.Prefix), options, stop).ConfigureAwait(false))
+            repository.Client.WatchAsync(KvRange.Prefix(repository.Prefix), options, stop).ConfigureAwait(false))
         {
             if (changes.Count > 0)
             {

@@ -16,7 +16,10 @@ internal sealed class MembershipTable(KeySpace keys, string ownCluster, ILogger 
     private readonly string _tableKey = TableKey(keys, ownCluster);
     private readonly string _heartbeatPrefix = HeartbeatPrefix(keys, ownCluster);
 
-    /// <summary>Waits for the cluster: the first embedded silo starts before there is a quorum.</summary>
+    /// <summary>
+    /// Waits for the cluster: the first embedded silo starts before there is a quorum. It also waits for a missing
+    /// right, which nobody could grant if the silos took their embedded stores down.
+    /// </summary>
     public async Task InitializeMembershipTableAsync(
         bool tryInitTableVersion, CancellationToken cancellationToken = default)
     {
@@ -28,7 +31,7 @@ internal sealed class MembershipTable(KeySpace keys, string ownCluster, ILogger 
                 await ReadTableAsync(cancellationToken);
                 return;
             }
-            catch (KvException e) when (e is KvTimeoutException or KvUnavailableException)
+            catch (KvException e) when (e is KvTimeoutException or KvUnavailableException or KvAccessDeniedException)
             {
                 log.LogWarning("Orleans waits for the KvStore cluster with its membership table: {Reason}", e.Message);
                 await Task.Delay(RetryPause, cancellationToken);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Kv.Client;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -12,6 +13,7 @@ internal sealed class GrainStorage(
     string name, KeySpace keys, IGrainStorageSerializer serializer, IActivatorProvider activators) : IGrainStorage
 {
     private readonly string _prefix = keys.KeyOf($"state/{KeySpace.Escape(name)}/");
+    private readonly ConcurrentDictionary<Type, bool> _readableTypes = new();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -25,15 +27,15 @@ internal sealed class GrainStorage(
     public async Task ReadStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        ValueWithRevision? stored =
-            await keys.Client.GetWithRevisionAsync(KeyOf(stateName, grainId), cancellationToken);
+        string key = KeyOf(stateName, grainId);
+        ValueWithRevision? stored = await keys.Client.GetWithRevisionAsync(key, cancellationToken);
         if (stored is not { } found)
         {
             Reset(grainState);
             return;
         }
 
-        grainState.State = serializer.Deserialize<T>(new BinaryData(found.Value)) ?? NewState<T>();
+        grainState.State = Deserialize<T>(key, found.Value) ?? NewState<T>();
         grainState.ETag = ETags.Of(found.Revision);
         grainState.RecordExists = true;
     }
@@ -43,6 +45,13 @@ internal sealed class GrainStorage(
     {
         string key = KeyOf(stateName, grainId);
         ReadOnlyMemory<byte> value = serializer.Serialize(grainState.State).ToMemory();
+        if (!_readableTypes.ContainsKey(typeof(T)))
+        {
+            // Orleans's serializer writes types that it refuses to read, which would show only after a restart.
+            Deserialize<T>(key, value);
+            _readableTypes[typeof(T)] = true;
+        }
+
         KvExpectation expected = ExpectationOf(key, grainState.ETag);
         ConditionalReceipt receipt = await keys.Client.CompareAndPutAsync(key, expected, value, cancellationToken);
         if (!receipt.Applied)
@@ -86,6 +95,21 @@ internal sealed class GrainStorage(
 
     private string KeyOf(string stateName, GrainId grainId) =>
         $"{_prefix}{KeySpace.Escape(grainId)}/{KeySpace.Escape(stateName)}";
+
+    private T? Deserialize<T>(string key, ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            return serializer.Deserialize<T>(new BinaryData(value));
+        }
+        catch (Exception e)
+        {
+            throw new InvalidOperationException(
+                $"the serializer cannot read the state for the key {key} as {typeof(T)}; does each of its types have "
+                    + $"[GenerateSerializer]? {e.GetBaseException().Message}",
+                e);
+        }
+    }
 
     private T NewState<T>() => activators.GetActivator<T>().Create();
 
