@@ -74,7 +74,9 @@ internal sealed class StoreRoom(LoopParts loop)
             return true;
         }
 
-        if (_takenWhileTight + bytes > loop.Options.DiskTightBytes / TakenPartWhenTight)
+        // A small store on a disk that others have filled has only short segments, and a reserve of their size.
+        long backed = Math.Min(loop.Options.DiskTightBytes, room.FreeBytes + loop.Context.Log.SizeBytes);
+        if (_takenWhileTight + bytes > backed / TakenPartWhenTight)
         {
             return false;
         }

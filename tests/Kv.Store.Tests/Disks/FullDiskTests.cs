@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Engine.Log;
 using Kv.Protocol.V1;
 using Kv.Store.Tests.Loops;
 
@@ -135,7 +136,8 @@ public sealed class FullDiskTests
     [Fact]
     public void FollowerWithoutRoom_TakesLittleUserData_AndCatchesUpLater()
     {
-        using var group = new StoreGroup(3, configure: WithMarks);
+        var grown = new SharedLogOptions { FirstSegmentBytes = SharedLogOptions.Default.SegmentBytes };
+        using var group = new StoreGroup(3, configure: WithMarks, log: grown);
         ulong leader = Spread(group);
         ulong full = (leader % 3) + 1;
         Fill(group, full);
@@ -166,6 +168,28 @@ public sealed class FullDiskTests
         group.Pass(2_000);
         Assert.Equal(group[leader].Show().LogLast, group[full].Show().LogLast);
         Assert.True(group[full].Show().LogLast > held);
+    }
+
+    [Fact]
+    public void SmallFollowerWithoutRoom_TakesNoMoreThanItsShortSegmentHolds_AndCatchesUpLater()
+    {
+        using var group = new StoreGroup(3, configure: WithMarks);
+        ulong leader = Spread(group);
+        ulong full = (leader % 3) + 1;
+        Fill(group, full);
+        group.Pass(700);
+        ulong held = group[full].Show().LogLast;
+
+        foreach (int length in new[] { 1, 1_000_000, 1_000_000, 1_000_000 })
+        {
+            group.Put(leader, "k", new string('x', length));
+            group.Pass(500);
+        }
+
+        Assert.Equal((held + 1, held + 4), (group[full].Show().LogLast, group[leader].Show().LogLast));
+        group[full].Files.CapacityBytes = Roomy;
+        group.Pass(2_000);
+        Assert.Equal(held + 4, group[full].Show().LogLast);
     }
 
     private static StoreOptions WithMarks(StoreOptions options) => options with { DiskTightBytes = 16 * Mebi };
