@@ -56,7 +56,10 @@ public sealed class TimeLimitTests
             (_, string id) = await OwnProcess.RunAsync(
                 new ProcessStartInfo("sh", ["-c", "setsid sleep 3600 >/dev/null 2>&1 & echo $!"]));
             TestScope.Current.OnFailure("log", () => $"daemon {id}");
-            await Wait.UntilAsync(static () => Task.FromResult<string?>("no leader"));
+
+            // xUnit counts the cancellation as a further error if it arrives during the test's cleanup.
+            await Record.ExceptionAsync(
+                static () => Wait.UntilAsync(static () => Task.FromResult<string?>("no leader")));
         }
 
         [Fact(Explicit = true)]

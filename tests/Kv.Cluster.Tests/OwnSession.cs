@@ -8,7 +8,10 @@ namespace Kv.Cluster.Tests;
 /// </summary>
 internal static class OwnSession
 {
-    /// <summary>setsid becomes the program, so the process id is the program's.</summary>
+    /// <summary>
+    /// setsid becomes the program, so the process id is the program's. Tests that a script runs in the background
+    /// inherit an ignored SIGINT, and the program must not.
+    /// </summary>
     public static ProcessStartInfo Of(string program, IEnumerable<string> arguments) =>
-        new("setsid", [program, .. arguments]);
+        new("setsid", ["env", "--default-signal=INT,HUP", program, .. arguments]);
 }
