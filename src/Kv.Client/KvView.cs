@@ -2,6 +2,7 @@
 // that it is not. Invariant: what it returns is of the moments at which its regions were opened, or it throws.
 using System.Runtime.CompilerServices;
 using System.Text;
+using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 
@@ -21,6 +22,7 @@ public sealed class KvView : IAsyncDisposable
 
     private readonly KvClient _client;
     private readonly IReadOnlyList<ViewPart> _parts;
+    private readonly ViewReader _reader;
     private readonly CancellationTokenSource _closing = new();
     private readonly Task _keeping;
     private KeyPrefix _prefix;
@@ -30,11 +32,12 @@ public sealed class KvView : IAsyncDisposable
     {
         _client = client;
         _parts = parts;
+        _reader = new ViewReader(parts, ReadPageAsync);
         Range = range;
         Regions =
         [
             .. parts.Select(static part => new KvViewRegion(
-                part.Region.Id, new KvRange(part.Start, part.End), part.Revision, TimeOf(part.RegionTime))
+                part.Region.Id, new KvRange(part.Start, part.End), part.Revision, ViewReader.TimeOf(part.RegionTime))
             {
                 DataVersion = part.DataVersion,
             }),
@@ -48,6 +51,37 @@ public sealed class KvView : IAsyncDisposable
     /// <summary>Gets the view's regions, in key order and without gaps.</summary>
     public IReadOnlyList<KvViewRegion> Regions { get; private set; }
 
+    /// <summary>
+    /// Gets the position from which a watch delivers the changes after this view. It may deliver a transaction again
+    /// that was committing when the view opened.
+    /// </summary>
+    public KvCursor Cursor => _reader.Cursor;
+
+    /// <summary>Reads the rows of this view, whose keys are those of the cluster, without a prefix removed.</summary>
+    internal ViewReader Reader => _reader;
+
+    /// <summary>Reads many values as they were when the view was opened.</summary>
+    /// <param name="keys">The keys, which may repeat.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The values in the order of the keys; null for a key that did not exist.</returns>
+    /// <exception cref="KvInvalidRequestException">A key is empty or outside <see cref="Range"/>.</exception>
+    /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
+    public async ValueTask<IReadOnlyList<byte[]?>> MultiGetAsync(
+        IReadOnlyList<KvBytes> keys, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed) == 1, this);
+        ByteString[] listed = [.. keys.Select(key => ByteString.CopyFrom(_prefix.Add(RequireInside(key).AsMemory())))];
+        Dictionary<ByteString, ByteString> found = [];
+        await foreach (ViewRow row in
+            _reader.ReadKeysAsync(listed, sequences: false, cancellationToken).ConfigureAwait(false))
+        {
+            found[row.Key] = row.Value;
+        }
+
+        return [.. listed.Select(key => found.GetValueOrDefault(key)?.ToByteArray())];
+    }
+
     /// <summary>Reads a value as it was when the view was opened.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -56,12 +90,7 @@ public sealed class KvView : IAsyncDisposable
     /// <exception cref="KvViewLostException">No store has this part of the view any more.</exception>
     public async ValueTask<byte[]?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
     {
-        byte[] own = key.NotNull().ToArray();
-        if (own.Length == 0 || !Range.Contains(own))
-        {
-            throw new KvInvalidRequestException("key", $"key: {KeyText.Of(own)} is outside the range of the view");
-        }
-
+        byte[] own = RequireInside(key);
         return await ScanAsync(new KvRange(own, (byte[])[.. own, 0]), cancellationToken)
             .Select(static row => row.Value.ToArray()).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -120,16 +149,7 @@ public sealed class KvView : IAsyncDisposable
     {
         await foreach ((_, ViewRow row) in ReadAsync(range, sequences: true, cancellationToken).ConfigureAwait(false))
         {
-            yield return new KvViewRow
-            {
-                Key = _prefix.Remove(row.Key.Memory),
-                Value = row.Found ? row.Value.Memory : default(ReadOnlyMemory<byte>?),
-                Revision = row.Revision,
-                Expires = row.Expiry > 0 ? TimeOf(row.Expiry) : null,
-                Lease = row.LeaseMs > 0 ? TimeSpan.FromMilliseconds(row.LeaseMs) : null,
-                LeaseEnd = row.LeaseEnd > 0 ? TimeOf(row.LeaseEnd) : null,
-                Sequence = row.Sequence > 0 ? row.Sequence : null,
-            };
+            yield return ViewReader.Convert(row, _prefix);
         }
     }
 
@@ -157,46 +177,27 @@ public sealed class KvView : IAsyncDisposable
         return this;
     }
 
-    private static DateTimeOffset TimeOf(ulong microseconds)
+    private byte[] RequireInside(KvBytes key)
     {
-        // Beyond the calendar is never.
-        long ticksMax = (DateTimeOffset.MaxValue - DateTimeOffset.UnixEpoch).Ticks;
-        return DateTimeOffset.UnixEpoch.AddTicks(
-            (long)Math.Min(microseconds, (ulong)(ticksMax / TimeSpan.TicksPerMicrosecond))
-                * TimeSpan.TicksPerMicrosecond);
+        byte[] own = key.NotNull().ToArray();
+        return own.Length > 0 && Range.Contains(own)
+            ? own
+            : throw new KvInvalidRequestException("key", $"key: {KeyText.Of(own)} is outside the range of the view");
     }
 
-    private async IAsyncEnumerable<(ViewPart Part, ViewRow Row)> ReadAsync(
-        KvRange range, bool sequences, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private IAsyncEnumerable<(ViewPart Part, ViewRow Row)> ReadAsync(
+        KvRange range, bool sequences, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed) == 1, this);
-        foreach (ViewPart part in _parts)
-        {
-            if (new KvRange(part.Start, part.End).And(_prefix.Add(range)) is not { } keys)
-            {
-                continue;
-            }
+        return _reader.ReadRangeAsync(_prefix.Add(range), sequences, cancellationToken);
+    }
 
-            ReadOnlyMemory<byte>? next = keys.Start.Memory;
-            while (next is { } start)
-            {
-                ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed) == 1, this);
-                var page = new ViewPageOperation
-                {
-                    Part = part,
-                    Start = start,
-                    End = keys.End.Memory,
-                    Sequences = sequences,
-                };
-                await _client.RunAsync(page, cancellationToken).ConfigureAwait(false);
-                foreach (ViewRow row in page.Rows)
-                {
-                    yield return (part, row);
-                }
-
-                next = page.NextKey;
-            }
-        }
+    private async ValueTask<ViewPageOperation> ReadPageAsync(
+        ViewPageOperation page, CancellationToken cancellationToken)
+    {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed) == 1, this);
+        await _client.RunAsync(page, cancellationToken).ConfigureAwait(false);
+        return page;
     }
 
     private async Task KeepAsync()

@@ -23,4 +23,7 @@ public sealed record KvViewOptions
     /// data.
     /// </summary>
     public TimeSpan AgeMax { get; init; } = TimeSpan.FromHours(1);
+
+    /// <inheritdoc cref="Core.OpenViewOperation.OnPause"/>
+    internal Action<TimeSpan>? OnPause { get; init; }
 }

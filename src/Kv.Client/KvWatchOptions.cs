@@ -1,3 +1,5 @@
+using Kv.Protocol.V1;
+
 namespace Kv.Client;
 
 /// <summary>Where a watch begins, and what it delivers.</summary>
@@ -14,6 +16,17 @@ public sealed class KvWatchOptions
 
     /// <summary>Gets whether values are left out.</summary>
     public bool KeysOnly { get; init; }
+
+    /// <summary>
+    /// Gets whether changes of TTLs and sequences are delivered too, as <see cref="ChangeKind.Touched"/>. A reset does
+    /// not list the keys that have only a sequence.
+    /// </summary>
+    internal bool Touches { get; init; }
+
+    /// <summary>
+    /// Gets how long a current watch waits after any batch before it fetches more; 0 = briefly, and only while busy.
+    /// </summary>
+    internal int RestMs { get; init; }
 
     /// <summary>While the reader has so much left to read, no further changes are fetched.</summary>
     internal int BufferBytes { get; init; } = 16 << 20;

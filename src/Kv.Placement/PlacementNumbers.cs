@@ -15,4 +15,8 @@ public sealed record PlacementNumbers(
     long BlockedRegionCount,
     ulong LastBackupUnixMs,
     long RepairBytesLeft,
-    long RepairMsLeft);
+    long RepairMsLeft)
+{
+    /// <summary>Null = the cluster is no standby.</summary>
+    public Protocol.V1.StandbyProgress? Standby { get; init; }
+}

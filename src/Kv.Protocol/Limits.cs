@@ -26,6 +26,9 @@ public sealed record Limits
     /// <summary>Most key ranges that a transaction checks.</summary>
     public const int TransactionRangesMax = 100;
 
+    /// <summary>Keys that one page of a view lists.</summary>
+    public const int ViewKeysMax = 1_000;
+
     /// <summary>Longest key that can be written, in bytes. Empty keys are rejected for point operations.</summary>
     public int KeyBytesMax { get; init; } = KeyBytesCeiling;
 

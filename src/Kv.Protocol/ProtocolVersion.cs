@@ -51,6 +51,12 @@ public static class ProtocolVersion
     /// <summary>Heartbeats and reports say how far a store's engine is behind, and why it is not ready.</summary>
     public const uint FlowControl = 9;
 
+    /// <summary>The change feed reports touches and sequences, and placement records a standby's progress.</summary>
+    public const uint Standby = 9;
+
+    /// <summary>A view pauses writes only until its entry is proposed.</summary>
+    public const uint ShortPause = 9;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = FlowControl;
 

@@ -145,6 +145,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                     write.Allowed && (kind is not (StepKind.Hold or StepKind.Ask) || Reads(anchor))),
             "ViewStep" => [(With(), Has(user, AccessRight.View))],
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
+            "RecordStandby" => [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
             "Routes" => [(With(), Has(user, AccessRight.Any))],
             "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" => [(With(), user == "ann")],
             var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')

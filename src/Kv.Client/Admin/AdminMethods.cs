@@ -66,6 +66,9 @@ internal static class AdminMethods
     public static readonly GrpcMethod<RecordBackupRequest, RecordBackupResponse> RecordBackup =
         new(Service, "RecordBackup");
 
+    public static readonly GrpcMethod<RecordStandbyRequest, RecordStandbyResponse> RecordStandby =
+        new(Service, "RecordStandby");
+
     public static readonly GrpcMethod<ConfigShowRequest, ConfigShowResponse> ConfigShow = new(Service, "ConfigShow");
 
     public static readonly GrpcMethod<ConfigSetRequest, ConfigSetResponse> ConfigSet = new(Service, "ConfigSet");

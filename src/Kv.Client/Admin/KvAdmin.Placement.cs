@@ -117,6 +117,11 @@ public sealed partial class KvAdmin
         RecordBackupRequest request, CancellationToken cancellationToken = default) =>
         CallAsync(AdminMethods.RecordBackup, request, cancellationToken);
 
+    /// <summary>Records the progress of this cluster as a standby.</summary>
+    internal ValueTask<RecordStandbyResponse> RecordStandbyAsync(
+        RecordStandbyRequest request, CancellationToken cancellationToken) =>
+        CallAsync(AdminMethods.RecordStandby, request, cancellationToken);
+
     /// <summary>Gets the placement settings that can be changed while the cluster runs.</summary>
     /// <param name="history">Whether to include past changes, newest first.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>

@@ -27,6 +27,7 @@ internal sealed class StatusAnswers(Leadership lead)
             ProtocolVersion = lead.Driver.State.ProtocolInForce,
             PolicyVersion = lead.Driver.State.Policy.Version,
             NewestProtocol = ProtocolVersion.Newest,
+            Standby = lead.Standby.Progress,
             LastBackupUnixMs = lead.LastBackup.UnixMs,
         };
         response.Stores.AddRange(lead.Stores.All.Select(Of));

@@ -33,6 +33,7 @@ internal sealed class Leadership
         Settings = new ClusterSettings(this);
         Access = new ClusterPolicy(driver.State, Records, driver.Clock, () => IsOver);
         LastBackup = new LastBackup(Records, driver.Clock);
+        Standby = new StandbyRecorder(Records);
         Stores = new StoreTable(this);
         Liveness = new Liveness(this);
         Links = new StoreLinks(Stores, Liveness, driver);
@@ -89,6 +90,8 @@ internal sealed class Leadership
     public ClusterPolicy Access { get; }
 
     public LastBackup LastBackup { get; }
+
+    public StandbyRecorder Standby { get; }
 
     public PlacementOptions Options => Settings.Options;
 
@@ -169,6 +172,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.BackupKey))
         {
             LastBackup.Load(BackupRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.StandbyKey))
+        {
+            Standby.Load(StandbyRecord.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().StartsWith(PlacementRecords.OperatorPrefix))
         {

@@ -309,6 +309,12 @@ public sealed class PlacementDriver : Pump
         Post(done, lead => lead.AfterRecord(
             PlacementRecords.BackupKey, done, () => lead.LastBackup.Record(request, lead.Cluster.ClusterId, done)));
 
+    /// <summary>Records the progress of this cluster as a standby.</summary>
+    public void Ask(RecordStandbyRequest request, Action<Answer<RecordStandbyResponse>> done) => Post(
+        done,
+        lead => lead.AfterRecord(
+            PlacementRecords.StandbyKey, done, () => lead.Standby.Record(request, lead.Protocol.InForce, done)));
+
     private void Post<T>(Action<Answer<T>> done, Action<Leadership> ask)
         where T : class => Post(() => done(Answer<T>.Busy), ask, () => done(default));
 

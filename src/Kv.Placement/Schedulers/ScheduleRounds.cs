@@ -67,5 +67,8 @@ internal sealed class ScheduleRounds(Leadership lead)
         lead.Schedulers.RepairPeers.BlockedCount,
         lead.LastBackup.UnixMs,
         repairs.BytesLeft,
-        repairs.MsLeft);
+        repairs.MsLeft)
+    {
+        Standby = lead.Standby.Progress,
+    };
 }

@@ -26,6 +26,10 @@ public readonly record struct KeyInterval(ByteString Start, ByteString End)
         Start.Span.SequenceCompareTo(other.Start.Span) >= 0 ? Start : other.Start,
         !other.End.IsEmpty && IsBelowEnd(other.End) ? other.End : End);
 
+    /// <summary>What a change means for a poll of these keys; null = nothing.</summary>
+    public Change? Clip(Change change, ChangesRequest poll) =>
+        change.Kind == ChangeKind.Touched && !poll.Touches ? null : Clip(change, poll.KeysOnly);
+
     /// <summary>What a change means for these keys; null = nothing.</summary>
     public Change? Clip(Change change, bool keysOnly)
     {

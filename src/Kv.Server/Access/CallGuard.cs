@@ -30,6 +30,11 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
                 // A user who cannot take a backup must not silence the alert for missing ones.
                 Require(caller.Admit(method.Name, new Need(AccessRight.Read, ByteString.Empty, ByteString.Empty)));
             }
+            else if (request is RecordStandbyRequest)
+            {
+                // Nor may a user who cannot apply the primary's changes silence the alert on lag.
+                Require(caller.Admit(method.Name, new Need(AccessRight.Write, ByteString.Empty, ByteString.Empty)));
+            }
 
             context.UserState[typeof(Identity)] = caller.Identity;
             var act = new AuditEvent(UserOf(context), caller.Address, method.Name, AuditOutcome.Failed, new(right));

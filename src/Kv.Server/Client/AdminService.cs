@@ -69,6 +69,10 @@ internal sealed class AdminService(
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
         AskAsync<RecordBackupResponse>((placement, done) => placement.Ask(request, done), context);
 
+    public override Task<RecordStandbyResponse> RecordStandby(
+        RecordStandbyRequest request, ServerCallContext context) =>
+        AskAsync<RecordStandbyResponse>((placement, done) => placement.Ask(request, done), context);
+
     public override Task<ConfigShowResponse> ConfigShow(ConfigShowRequest request, ServerCallContext context) =>
         AskAsync<ConfigShowResponse>((placement, done) => placement.Ask(request, done), context);
 

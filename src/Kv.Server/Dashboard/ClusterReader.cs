@@ -137,7 +137,12 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         {
             var page = ClusterPage.Of(unixMs, survey, stores, loads, open, RepairFindings.Of(known));
             return JsonSerializer.SerializeToUtf8Bytes(
-                page with { LastBackupUnixMs = status?.LastBackupUnixMs }, DashboardJson.Default.ClusterPage);
+                page with
+                {
+                    LastBackupUnixMs = status?.LastBackupUnixMs,
+                    StandbyUnixMs = status?.Standby?.ReceivedUnixMs
+                },
+                DashboardJson.Default.ClusterPage);
         });
         return new Reading(survey, json, options.Clock.GetTimestamp());
     }

@@ -30,6 +30,9 @@ internal sealed record ClusterPage(
     /// <summary>Of the newest verified backup; 0 = there is none, null = placement has not responded.</summary>
     public ulong? LastBackupUnixMs { get; init; }
 
+    /// <summary>The moment that a promotion would give; 0 = there is none yet, null = this is no standby.</summary>
+    public ulong? StandbyUnixMs { get; init; }
+
     public static ClusterPage Of(
         long unixMs, ClusterSurvey survey, StoreRow[] stores, HotRegionsResponse? hot, OperatorListResponse? operators,
         params Finding[] repairs)

@@ -6,6 +6,7 @@ interface Cluster {
   findings: { severity: string; text: string; next: string }[];
   bounds: number[];
   lastBackupUnixMs: number | null;
+  standbyUnixMs: number | null;
   stores: Store[];
   regions: Region[];
   operators: { regionId: number; kind: string; what: string; reason: string; beganMsAgo: number }[] | null;

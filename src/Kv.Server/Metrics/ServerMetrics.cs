@@ -185,6 +185,13 @@ internal sealed class ServerMetrics
             "The time that those repairs will take at their pace so far; 0 = none, or not known yet.");
         Placement("kv.placement.last.backup.seconds", static n => (long)(n.LastBackupUnixMs / 1_000),
             "The Unix time of the newest verified backup; 0 = none was recorded.");
+        Placement("kv.placement.standby", static n => n.Standby is null ? 0 : 1, "1 if this cluster is a standby.");
+        Placement("kv.placement.standby.received.seconds", static n => (long)(n.Standby?.ReceivedUnixMs ?? 0) / 1_000,
+            "The Unix time of the primary's state that a promotion would give; 0 = none yet.");
+        Placement("kv.placement.standby.applied.seconds", static n => (long)(n.Standby?.AppliedUnixMs ?? 0) / 1_000,
+            "The Unix time of the primary's state that the standby's keys show; 0 = none yet.");
+        Placement("kv.placement.standby.delay.seconds", static n => (long)(n.Standby?.DelayMs ?? 0) / 1_000,
+            "The time for which the standby keeps changes before it applies them.");
     }
 
     private void AddNetwork()

@@ -23,6 +23,7 @@ internal sealed partial class GuardedWrite
         }
 
         // The value stays, with its revision, and ends later.
+        _staged.Touch(key);
         ReadOnlySpan<byte> value = StoredValue.Read(ReadValue(key), out ulong revision, out ulong expiry);
         bool isLease = (expiry & StoredValue.Lease) != 0;
         HasLease |= isLease;

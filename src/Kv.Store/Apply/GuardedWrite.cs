@@ -147,6 +147,7 @@ internal sealed partial class GuardedWrite
                 break;
             case MutationKind.SequenceReset:
                 _result.Results.Add(new MutationResult { Index = index, Start = StandOf(key) });
+                _staged.Touch(key);
                 StageAux(key, mutation.Number, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
                 break;
             default:
@@ -194,6 +195,7 @@ internal sealed partial class GuardedWrite
         }
         else if (step > 0)
         {
+            _staged.Touch(key);
             StageAux(key, next + step, AuxRecord.ReadExpiry(_staged.ReadAux(key)));
         }
     }

@@ -16,6 +16,7 @@ internal sealed class StagedWrite
 
     private readonly Overlay _overlay = new();
     private readonly List<Effect> _effects = [];
+    private readonly List<byte[]> _touched = [];
 
     /// <summary>The puts of large values, by the array that the overlay has for them.</summary>
     private readonly Dictionary<byte[], Effect> _largePuts = new(ReferenceEqualityComparer.Instance);
@@ -30,6 +31,7 @@ internal sealed class StagedWrite
         _batch = batch;
         _overlay.Clear();
         _effects.Clear();
+        _touched.Clear();
         _largePuts.Clear();
         _largeBytes = 0;
         _hasReplaced = false;
@@ -59,6 +61,9 @@ internal sealed class StagedWrite
     /// <summary>Null deletes the record.</summary>
     public void SetAux(byte[] key, byte[]? record) => Add(new Effect(ColumnFamily.Aux, key) { Value = record });
 
+    /// <summary>Notes for watchers that the key's TTL or sequence changes.</summary>
+    public void Touch(byte[] key) => _touched.Add(key);
+
     public void Delete(byte[] key) => Add(new Effect(ColumnFamily.Data, key));
 
     public void DeleteRange(byte[] start, byte[] end)
@@ -86,6 +91,11 @@ internal sealed class StagedWrite
         if (_hasReplaced)
         {
             _batch.Writer?.Changes?.DropBlock();
+        }
+
+        foreach (byte[] key in _touched)
+        {
+            _batch.Writer?.Changes?.OnTouch(key);
         }
 
         foreach (Effect effect in _effects)

@@ -104,6 +104,8 @@ internal sealed class RaftLoop : Pump
 
     public void PostEndView(ulong viewId) => PostControl(_ => Parts.Views.End(viewId));
 
+    public void PostPauseForView(ReadRequest read, ViewStep step) => PostControl(_ => Parts.Views.Pause(read, step));
+
     public void PostConfirmView(ReadRequest read, ViewStep step) => PostControl(_ => Parts.Views.Confirm(read, step));
 
     public void PostLogDone(LogWork work) => _logDoneMail.Post(work);

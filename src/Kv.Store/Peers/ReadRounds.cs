@@ -12,8 +12,8 @@ internal sealed class ReadRounds
     /// <summary>Reads whose round is on its way, by the round's fresh id.</summary>
     public Dictionary<ulong, AskedRound> Asked { get; } = [];
 
-    /// <summary>Reads that wait until apply has reached their index.</summary>
-    public List<(LogIndex Index, Instant AskedAt, List<ReadRequest> Reads)> Indexed { get; } = [];
+    /// <summary>Reads that wait until apply has reached their index; a time of null = no round was asked.</summary>
+    public List<(LogIndex Index, Instant? AskedAt, List<ReadRequest> Reads)> Indexed { get; } = [];
 
     public bool Any => Waiting.Count + Asked.Count + Indexed.Count > 0;
 

@@ -183,8 +183,8 @@ internal sealed class WriteProposals(LoopParts loop)
     /// <summary>What is asked of the region as a whole goes before the writes that gather.</summary>
     private void Propose(StorePeer peer, PendingWrite write, RegionCommand order)
     {
-        OpenView? view = order.OpenView;
-        if ((WhyNot(peer, write) ?? (view is null ? null : loop.Views.WhyNot(peer, view.ViewId))) is { } refused)
+        Protocol.V1.ViewStep? view = write.ViewStep;
+        if ((WhyNot(peer, write) ?? (view is null ? null : loop.Views.WhyNot(peer, view))) is { } refused)
         {
             write.Fail(refused);
             return;
@@ -195,7 +195,7 @@ internal sealed class WriteProposals(LoopParts loop)
         order.RegionTime = time;
         if (Submit(peer, RegionCommandCodec.Encode(order), time, [write]) is { } place && view is not null)
         {
-            loop.Views.Begin(peer, view.ViewId, place, write.PauseMs);
+            loop.Views.OnProposed(peer, view, place);
         }
     }
 

@@ -108,18 +108,29 @@ internal sealed class IndexReads(LoopParts loop)
         RunIndexedReads(peer);
     }
 
+    /// <summary>Runs the read when the peer has applied the index. No round shows that it still leads.</summary>
+    public void RunWhenApplied(StorePeer peer, LogIndex index, ReadRequest read)
+    {
+        peer.Rounds.Indexed.Add((index, null, [read]));
+        RunIndexedReads(peer);
+        if (peer.Rounds.Indexed.Count > 0)
+        {
+            loop.Peers.Touch(peer);
+        }
+    }
+
     public void RunIndexedReads(StorePeer peer)
     {
         LogIndex applied = peer.Handle.Applied;
         for (int i = peer.Rounds.Indexed.Count - 1; i >= 0; i--)
         {
-            (LogIndex index, Instant askedAt, List<ReadRequest> reads) = peer.Rounds.Indexed[i];
+            (LogIndex index, Instant? askedAt, List<ReadRequest> reads) = peer.Rounds.Indexed[i];
             if (index > applied)
             {
                 continue;
             }
 
-            if (peer.Handle.FreshAsOf is not { } asOf || askedAt > asOf)
+            if (askedAt is not null && (peer.Handle.FreshAsOf is not { } asOf || askedAt > asOf))
             {
                 peer.Handle.FreshAsOf = askedAt;
             }

@@ -51,8 +51,8 @@ internal sealed class PendingWrite(
     /// </summary>
     public RegionCommand? Order { get; init; }
 
-    /// <summary>For an order that opens a view: how long others wait for it at most.</summary>
-    public int PauseMs { get; init; }
+    /// <summary>Null = it opens no view.</summary>
+    public ViewStep? ViewStep { get; init; }
 
     /// <inheritdoc cref="RequestTimes.TraceParent"/>
     public string? TraceParent { get; } = sink.Times?.TraceParent;

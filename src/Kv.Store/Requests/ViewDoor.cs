@@ -3,6 +3,7 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
 
 namespace Kv.Store.Requests;
 
@@ -13,6 +14,8 @@ internal sealed class ViewDoor(
     private const int ViewPauseMsMax = 10_000;
     private const uint ViewAgeSecondsMax = 7 * 24 * 3_600;
     private const uint ViewAgeSeconds = 3_600;
+
+    private bool AcceptsPause => context.Protocol.Current >= ProtocolVersion.ShortPause;
 
     /// <summary>
     /// Raises the region's revision to at least this number: all that is written later is newer than what had it.
@@ -28,7 +31,7 @@ internal sealed class ViewDoor(
                 ?? Order(region, new Request(), new RegionCommand
                 {
                     RaiseRevision = new RaiseRevision { Revision = revision },
-                }, pauseMs: 0, sink);
+                }, sink);
         if (error is not null)
         {
             sink.OnResponse(new Response { Error = error });
@@ -77,6 +80,7 @@ internal sealed class ViewDoor(
 
         return step.Kind switch
         {
+            ViewStepKind.Pause => Pause(region, request, sink),
             ViewStepKind.Open => Open(region, request, sink),
             ViewStepKind.Confirm => Confirm(region, request, sink),
             _ => Prepare(region, request, sink),
@@ -89,8 +93,19 @@ internal sealed class ViewDoor(
         int boundBytesMax = context.Options.Limits.BoundBytesMax;
         return page.StartKey.Length > boundBytesMax || page.EndKey.Length > boundBytesMax
             ? Errors.Invalid("key", $"a bound of the page is longer than {boundBytesMax} bytes")
+            : !AreListedKeysValid(page) ? Errors.Invalid(
+                "keys", $"a page lists up to {Limits.ViewKeysMax} keys, which rise and lie within its bounds")
             : views.TryPost(request, DeadlineOf(request), sink) ? null
             : Errors.Busy("too many pages of views wait", 50);
+    }
+
+    /// <summary>The caller's rights are checked for the bounds alone (Access law).</summary>
+    private static bool AreListedKeysValid(ViewPageRequest page)
+    {
+        var bounds = new KeyInterval(page.StartKey, page.EndKey);
+        return page.Keys.Count <= Limits.ViewKeysMax && page.Keys.All(bounds.Contains)
+            && page.Keys.Zip(page.Keys.Skip(1))
+                .All(static pair => pair.First.Span.SequenceCompareTo(pair.Second.Span) < 0);
     }
 
     private RegionError? WhyNoViews(string what) => context.Protocol.Current >= ProtocolVersion.Views
@@ -100,8 +115,8 @@ internal sealed class ViewDoor(
             $"{what} need protocol {ProtocolVersion.Views}, and protocol {context.Protocol.Current} is active: finish "
                 + "the rolling upgrade; 'kvctl upgrade status' lists the stores");
 
-    private static RegionError? Check(ViewStep step) =>
-        step.Kind is < ViewStepKind.Prepare or > ViewStepKind.Close
+    private RegionError? Check(ViewStep step) =>
+        step.Kind < ViewStepKind.Prepare || step.Kind > (AcceptsPause ? ViewStepKind.Pause : ViewStepKind.Close)
             ? Errors.Invalid("kind", $"a step of kind {(int)step.Kind} is not known to this store")
             : step.Kind != ViewStepKind.Prepare && step.ViewId == 0
                 ? Errors.Invalid("view_id", "the step does not say which view it is for")
@@ -129,9 +144,24 @@ internal sealed class ViewDoor(
         {
             Id = request.Id,
             RegionTime = region.RegionTime,
-            View = new ViewStepResult { Region = region.Descriptor.ToUserMessage() },
+            View = new ViewStepResult
+            {
+                Region = region.Descriptor.ToUserMessage(),
+                AcceptsPause = AcceptsPause && !Buggify.At("store.view.noPause"),
+            },
         });
         return raft.TryPostRead(read) ? null : Errors.Busy("too many requests wait", 50);
+    }
+
+    private RegionError? Pause(RegionHandle region, Request request, IResponseSink sink)
+    {
+        RegionError? error = views.BeginOpening(request.View.ViewId, TenantOf(sink));
+        if (error is null)
+        {
+            raft.PostPauseForView(NewRound(region, request, sink), request.View);
+        }
+
+        return error;
     }
 
     private RegionError? Open(RegionHandle region, Request request, IResponseSink sink)
@@ -147,7 +177,7 @@ internal sealed class ViewDoor(
                     ViewId = step.ViewId,
                     AgeSeconds = step.AgeSeconds == 0 ? ViewAgeSeconds : step.AgeSeconds,
                 },
-            }, (int)step.PauseMs, sink);
+            }, sink);
     }
 
     private RegionError? Confirm(RegionHandle region, Request request, IResponseSink sink)
@@ -172,15 +202,14 @@ internal sealed class ViewDoor(
 
     private Instant DeadlineOf(Request request) => context.DeadlineOf(request.TimeoutMs);
 
-    private RegionError? Order(
-        RegionHandle region, Request request, RegionCommand order, int pauseMs, IResponseSink sink)
+    private RegionError? Order(RegionHandle region, Request request, RegionCommand order, IResponseSink sink)
     {
         var pending = new PendingWrite(
             request.Id, sink, region, request.Version == 0 ? region.Descriptor.Epoch.Version : request.Version,
             command: [], DeadlineOf(request), credits)
         {
             Order = order,
-            PauseMs = pauseMs,
+            ViewStep = request.View,
         };
         if (!raft.TryPostWrite(pending))
         {

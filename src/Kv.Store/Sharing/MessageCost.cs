@@ -76,7 +76,7 @@ public static class MessageCost
         Request.CommandOneofCase.MultiGet => request.MultiGet.Keys.Count,
         Request.CommandOneofCase.Step => request.Step.Mutations.Count + request.Step.Spans.Count,
         Request.CommandOneofCase.Changes => Math.Max(0, request.Changes.Steps.Count - 1),
-        Request.CommandOneofCase.ViewPage => request.ViewPage.Committed.Count,
+        Request.CommandOneofCase.ViewPage => request.ViewPage.Committed.Count + request.ViewPage.Keys.Count,
         _ => 0,
     };
 

@@ -5,8 +5,8 @@ using Kv.Raft;
 namespace Kv.Store.Views;
 
 /// <summary>
-/// What a region's leader does while a view opens (View law): nothing is proposed behind the entry that opens it until
-/// all regions have theirs. Then the leader tells whether that was so.
+/// What a region's leader does while a view opens (View law): it proposes no write until all regions stand still,
+/// and then checks that it has not. The pause is before the entry that opens the view, or after it.
 /// </summary>
 internal sealed class ViewOpenings(LoopParts loop)
 {
@@ -15,27 +15,68 @@ internal sealed class ViewOpenings(LoopParts loop)
 
     private readonly HashSet<StorePeer> _paused = [];
     private readonly EndedViews _ended = new();
-    private long _pausedMs;
+    private long _pausedNanoseconds;
 
     /// <summary>How long regions led here stood still for views, all together.</summary>
-    public long PausedMs => Volatile.Read(ref _pausedMs);
+    public long PausedMs => Volatile.Read(ref _pausedNanoseconds) / 1_000_000;
 
-    /// <summary>Why the view of the region may not open now; null = it may.</summary>
-    public RegionError? WhyNot(StorePeer peer, ulong view) =>
-        _ended.Contains(view) ? Errors.ViewLost(peer.Handle.Id)
-        : peer.Writes.Gathered.Count > 0 && loop.Now.MsSince(peer.Writes.GatheringSince) >= WaitedMsMax
-            ? Errors.Busy($"writes of region {peer.Handle.Id} have waited for other views", 20)
-            : null;
-
-    /// <summary>The entry that opens a view was proposed.</summary>
-    public void Begin(StorePeer peer, ulong view, ProposeResult place, int pauseMs)
+    /// <summary>Why the region may not pause or open now; null = it may.</summary>
+    public RegionError? WhyNot(StorePeer peer, ViewStep step)
     {
-        if (!_paused.Add(peer) && !peer.Pause.IsOn(loop.Now))
+        if (_ended.Contains(step.ViewId))
         {
-            Count(peer.Pause);
+            return Errors.ViewLost(peer.Handle.Id);
         }
 
-        peer.Pause.Begin(view, place.Index, place.Term, loop.Now, loop.Now.PlusMs(pauseMs));
+        if (FollowsPause(step))
+        {
+            return IsStill(peer, step)
+                ? null
+                : Errors.Busy($"region {peer.Handle.Id} was written to since its pause, or has another leader", 20);
+        }
+
+        return peer.Writes.Gathered.Count > 0 && loop.Now.MsSince(peer.Writes.GatheringSince) >= WaitedMsMax
+            ? Errors.Busy($"writes of region {peer.Handle.Id} have waited for other views", 20)
+            : null;
+    }
+
+    /// <summary>
+    /// Pauses the writes, and answers with the end of the log when that is applied. An earlier answer would let a read
+    /// miss a write of the view after a later write to another region has been acknowledged.
+    /// </summary>
+    public void Pause(ReadRequest read, ViewStep step)
+    {
+        StorePeer? peer = loop.Peers.Find(read.Region.Id);
+        if (peer is not { Core.IsLeader: true })
+        {
+            read.Fail(Errors.NotLeader(read.Region, loop.Stores.Find, maybeApplied: false));
+            return;
+        }
+
+        if (WhyNot(peer, step) is { } rejection)
+        {
+            read.Fail(rejection);
+            return;
+        }
+
+        BeginPause(peer, step);
+        var end = new ViewStepResult { Index = peer.Core.LastIndex.Value, Term = peer.Core.Term.Value };
+        read.Then = () => Answer(read, end);
+        loop.Reads.RunWhenApplied(peer, peer.Core.LastIndex, read);
+    }
+
+    /// <summary>The entry that opens a view was proposed.</summary>
+    public void OnProposed(StorePeer peer, ViewStep step, ProposeResult place)
+    {
+        peer.Pause.NoteOpening(place.Index, place.Term);
+        if (FollowsPause(step))
+        {
+            peer.Pause.End(step.ViewId, loop.Now);
+        }
+        else
+        {
+            BeginPause(peer, step);
+        }
     }
 
     /// <summary>
@@ -82,8 +123,20 @@ internal sealed class ViewOpenings(LoopParts loop)
         return isOver;
     });
 
-    private void Count(WritePause pause) =>
-        Volatile.Write(ref _pausedMs, _pausedMs + pause.Until.MsSince(pause.Since));
+    private static bool FollowsPause(ViewStep step) => step is { Kind: ViewStepKind.Open, Term: not 0 };
+
+    private void BeginPause(StorePeer peer, ViewStep step)
+    {
+        if (!_paused.Add(peer) && !peer.Pause.IsOn(loop.Now))
+        {
+            Count(peer.Pause);
+        }
+
+        peer.Pause.Begin(step.ViewId, loop.Now, loop.Now.PlusMs(step.PauseMs));
+    }
+
+    private void Count(WritePause pause) => Volatile.Write(
+        ref _pausedNanoseconds, _pausedNanoseconds + pause.Until.Nanoseconds - pause.Since.Nanoseconds);
 
     private static bool IsStill(StorePeer peer, ViewStep step) => peer.Core.IsLeader && !peer.IsBuried
         && peer.Core.Term.Value == step.Term
@@ -92,11 +145,9 @@ internal sealed class ViewOpenings(LoopParts loop)
     private void Answer(StorePeer? peer, ReadRequest read, ViewStep step, bool isConfirmed)
     {
         peer?.Pause.End(step.ViewId, loop.Now);
-        read.Sink.OnResponse(new Response
-        {
-            Id = read.RequestId,
-            RegionTime = read.Region.RegionTime,
-            View = new ViewStepResult { Confirmed = isConfirmed },
-        });
+        Answer(read, new ViewStepResult { Confirmed = isConfirmed });
     }
+
+    private static void Answer(ReadRequest read, ViewStepResult result) =>
+        read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, View = result });
 }

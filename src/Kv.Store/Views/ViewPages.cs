@@ -5,6 +5,7 @@ using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
 using Kv.Store.Transactions;
 
 namespace Kv.Store.Views;
@@ -29,7 +30,44 @@ internal sealed class ViewPages
 
     /// <summary>A page that does not fit the memory ends early, and must not be sent.</summary>
     public static ViewPage Read(RegionView view, ViewPageRequest asked, Limits limits, RequestMemory? memory) =>
-        new ViewPages(view, asked).Read(limits, memory);
+        asked.Keys.Count > 0
+            ? new ViewPages(view, asked).ReadListed(limits, memory)
+            : new ViewPages(view, asked).Read(limits, memory);
+
+    private ViewPage ReadListed(Limits limits, RequestMemory? memory)
+    {
+        var page = new ViewPage();
+        var region = KeyInterval.Of(_view.Region);
+        int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
+        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        long bytes = 0;
+        foreach (ByteString key in _asked.Keys.Where(region.Contains))
+        {
+            if (page.Rows.Count == rowsMax || bytes >= bytesMax)
+            {
+                page.NextKey = key;
+                break;
+            }
+
+            byte[] place = KeySpace.ToInternal(key.Span);
+            byte[]? stored = _view.Data.Reader.Get(ColumnFamily.Data, place);
+            byte[]? beside = _asked.Sequences || _view.HasHolds ? _view.Data.Reader.Get(ColumnFamily.Aux, place) : null;
+            int rowBytes = key.Length + Math.Max(stored?.Length ?? 0, beside?.Length ?? 0);
+            if (memory?.TryFitPage(bytes + rowBytes, page.Rows.Count, bytesMax) == false)
+            {
+                break;
+            }
+
+            if (RowOf(stored is not null, stored, beside) is { } row)
+            {
+                row.Key = key;
+                bytes += key.Length + row.Value.Length + RowOverheadBytes;
+                page.Rows.Add(row);
+            }
+        }
+
+        return page;
+    }
 
     private ViewPage Read(Limits limits, RequestMemory? memory)
     {

@@ -21,7 +21,7 @@ internal sealed class WritePause
     public bool IsOn(Instant now) => now < Until;
 
     /// <summary>An entry that opens a view was proposed.</summary>
-    public void Begin(ulong view, LogIndex index, Term term, Instant now, Instant until)
+    public void NoteOpening(LogIndex index, Term term)
     {
         if (term != _term || index != _last.Next())
         {
@@ -30,6 +30,10 @@ internal sealed class WritePause
         }
 
         _last = index;
+    }
+
+    public void Begin(ulong view, Instant now, Instant until)
+    {
         if (!IsOn(now))
         {
             _ends.Clear();
@@ -49,8 +53,8 @@ internal sealed class WritePause
     }
 
     /// <summary>
-    /// Whether nothing stands in the log behind the entry, proposed in this term, but what opens further views.
+    /// Whether nothing stands in the log behind the index but entries of this term that open views.
     /// </summary>
     public bool IsLast(LogIndex index, Term term, LogIndex lastOfLog) =>
-        term == _term && index >= _first && index <= _last && lastOfLog == _last;
+        index == lastOfLog || (term == _term && index.Next() >= _first && index <= _last && lastOfLog == _last);
 }

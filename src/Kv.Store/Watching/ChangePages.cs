@@ -43,7 +43,12 @@ internal static class ChangePages
             }
 
             passed += next.Key.Length + next.Value.Length + RowCostBytes;
-            Add(poll, next, isRow: order <= 0, resets ? 0 : had, state.RegionTime);
+            bool isAdded = Add(poll, next, isRow: order <= 0, resets ? 0 : had, state.RegionTime);
+            if (!isAdded && order >= 0 && poll.Asked.Touches)
+            {
+                AddTouch(poll, notes!, state.Revision);
+            }
+
             next.Next();
             if (order == 0)
             {
@@ -57,7 +62,19 @@ internal static class ChangePages
         return resets;
     }
 
-    private static void Add(ChangePoll poll, IEngineIterator at, bool isRow, ulong had, ulong regionTime)
+    /// <summary>A touch leaves no revision, so every key with a TTL or a sequence counts as touched.</summary>
+    private static void AddTouch(ChangePoll poll, IEngineIterator beside, ulong revision)
+    {
+        bool mayBeTouched = AuxRecord.ReadSequence(beside.Value) > 0 || AuxRecord.ReadExpiry(beside.Value) > 0;
+        if (mayBeTouched && poll.TryFit(beside.Key.Length))
+        {
+            ByteString key = ByteString.CopyFrom(KeySpace.ToUser(beside.Key));
+            poll.Add(new Change { Kind = ChangeKind.Touched, Key = key, Revision = revision });
+        }
+    }
+
+    /// <summary>False = the key has no newer row or delete.</summary>
+    private static bool Add(ChangePoll poll, IEngineIterator at, bool isRow, ulong had, ulong regionTime)
     {
         ulong revision = isRow ? 0 : AuxRecord.ReadNote(at.Value).Revision;
         ulong expiry = 0;
@@ -73,6 +90,9 @@ internal static class ChangePages
                 Value = ByteString.CopyFrom(value),
                 Revision = revision,
             });
+            return true;
         }
+
+        return false;
     }
 }

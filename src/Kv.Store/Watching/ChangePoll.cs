@@ -26,7 +26,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
 
     public RevisionMap Cursor { get; set; } = RevisionMap.Zero.With(request.Changes.Steps, request.Changes.EndKey);
 
-    public ChangesResponse Response { get; } = new();
+    public ChangesResponse Response { get; } = new() { HasTouches = request.Changes.Touches };
 
     public long Bytes { get; private set; }
 
@@ -79,7 +79,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
     {
         (KeyInterval Keys, ulong Revision)[] spans =
             [.. Cursor.Within(Keys.And(block.Keys)).Where(one => Continues(block, one.Revision))];
-        if (spans.Length == 0 || block.Changes is not { } changes)
+        if (spans.Length == 0 || block.Read() is not { } changes)
         {
             return;
         }
@@ -96,7 +96,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
             {
                 foreach ((KeyInterval keys, ulong had) in spans)
                 {
-                    if (revision > had && keys.Clip(changes[i], Asked.KeysOnly) is { } change)
+                    if (revision > had && keys.Clip(changes[i], Asked) is { } change)
                     {
                         write.Add(change);
                     }
@@ -112,7 +112,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
             write.ForEach(Add);
             if (!hasAllKeys && write.Count > 0)
             {
-                IEnumerable<Change?> whole = changes[first..i].Select(one => watched.Clip(one, Asked.KeysOnly));
+                IEnumerable<Change?> whole = changes[first..i].Select(one => watched.Clip(one, Asked));
                 Response.IsFolded |= !whole.OfType<Change>().SequenceEqual(write);
             }
         }

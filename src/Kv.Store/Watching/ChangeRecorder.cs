@@ -60,6 +60,15 @@ internal sealed class ChangeRecorder(RegionApplier owner)
         }
     }
 
+    /// <summary>The key's TTL or sequence has changed, which leaves its revision as it is.</summary>
+    public void OnTouch(ReadOnlySpan<byte> key)
+    {
+        if (_from is not null && !_isIncomplete)
+        {
+            Add(ChangeKind.Touched, key);
+        }
+    }
+
     /// <summary>A put of this batch is not recorded. Deletes still get their notes.</summary>
     public void DropBlock() => _isIncomplete = _from is not null;
 

@@ -25,7 +25,7 @@ internal sealed class ParkedPolls
     /// <summary>Moves the polls that the change concerns into <paramref name="taken"/>.</summary>
     public void Take(Change change, List<ChangePoll> taken)
     {
-        Predicate<ChangePoll> concerns = poll => poll.Keys.Clip(change, keysOnly: false) is not null;
+        Predicate<ChangePoll> concerns = poll => poll.Keys.Clip(change, poll.Asked) is not null;
         if (change.Kind == ChangeKind.RangeDeleted)
         {
             Take(concerns, taken);

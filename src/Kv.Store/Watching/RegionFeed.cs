@@ -33,13 +33,18 @@ internal sealed class RegionFeed
             Parked.Take(static _ => true, woken);
         }
 
-        Change[] changes = update.Block?.Changes ?? [];
+        Change[] changes = update.Block?.Read() ?? [];
         for (int i = 0; i < changes.Length && Parked.Count > 0; i++)
         {
             Parked.Take(changes[i], woken);
         }
 
         Respond(woken, update.Block);
+        if (woken.Count == 0)
+        {
+            update.Block?.Pack();
+        }
+
         if (update.Ancestor?.Feed is { } ancestor)
         {
             _blocks = [.. _blocks.Union(ancestor._blocks).OrderBy(static block => block.To)];
@@ -74,7 +79,7 @@ internal sealed class RegionFeed
     /// <summary>Drops evicted blocks. False = the feed holds no block and no poll.</summary>
     public bool Trim()
     {
-        int kept = _blocks.FindIndex(static block => block.Changes is not null);
+        int kept = _blocks.FindIndex(static block => !block.IsEvicted);
         _blocks.RemoveRange(0, kept < 0 ? _blocks.Count : kept);
         if (_blocks.Count < _blocks.Capacity / 4)
         {

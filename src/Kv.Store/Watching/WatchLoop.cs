@@ -141,7 +141,8 @@ internal sealed class WatchLoop : Pump
             for (_ringBytes += block.Bytes; _ringBytes > _context.Options.WatchRingBytes;)
             {
                 ChangeBlock oldest = _ring.Dequeue();
-                (oldest.Changes, _ringBytes) = (null, _ringBytes - oldest.Bytes);
+                oldest.Evict();
+                _ringBytes -= oldest.Bytes;
             }
         }
     }

@@ -32,7 +32,7 @@ internal static class CallRows
         ("1", "WriteBatch", "PutIfAbsent Require Clear"),
         ("2", "WriteBatch", "Put CompareAndPut"),
         (null, "WriteBatch", "Delete CompareAndDelete"),
-        ("1", "KvView", "GetAsync GetTextAsync GetJsonAsync ScanAsync ReadRowsAsync DisposeAsync"),
+        ("1", "KvView", "MultiGetAsync GetAsync GetTextAsync GetJsonAsync ScanAsync ReadRowsAsync DisposeAsync"),
         ("1", "KvMirror", "SyncAsync DisposeAsync"),
         ("1", "KvLock", "DisposeAsync"),
         ("1", "KvRegistration", "DisposeAsync"),

@@ -180,7 +180,7 @@ internal sealed class CallWorld : IAsyncDisposable
         1, 1L, 1UL, true, Hour, _stop.Token, _held, KvRange.Prefix("m"), KvExpectation.Value("1"),
         new[] { "m" }, new ReadOnlyMemory<byte>[] { "m"u8.ToArray() }, new WriteBatch().Put("m", "2"),
         new GetOptions(), new PutOptions { TimeToLive = Hour }, new ScanOptions { Prefix = "m" }, new KvViewOptions(),
-        new KvWatchOptions(), new KvLockOptions(), JsonSerializerOptions.Web,
+        new KvWatchOptions(), new KvLockOptions(), new KvBytes[] { "m" }, JsonSerializerOptions.Web,
         (JsonTypeInfo<int>)JsonSerializerOptions.Web.GetTypeInfo(typeof(int)),
     }.Select(WithItsMeaning).FirstOrDefault((Nullable.GetUnderlyingType(type) ?? type).IsInstanceOfType)
         ?? throw new NotSupportedException($"no argument of type {type} is known");

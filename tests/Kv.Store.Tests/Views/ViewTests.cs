@@ -72,6 +72,84 @@ public sealed class ViewTests
     }
 
     [Fact]
+    public void WritesBehindAPause_WaitOnlyUntilTheOpeningIsProposed()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group.Put(leader, "a", "1");
+        group.Settle();
+        ViewStepResult paused = Pause(group, leader).Response!.View;
+        StoreGroup.Answer second = group.Put(leader, "a", "2");
+        group.Pass(100);
+        Assert.True(second.IsOpen);
+
+        ViewStepResult opened = OpenAfter(group, leader, paused).Response!.View;
+
+        Assert.True(second.Revision > opened.Revision);
+        Assert.Equal("1", Assert.Single(Page(group, leader, opened).ViewPage.Rows).Value.ToStringUtf8());
+    }
+
+    [Fact]
+    public void Pause_IsAnsweredOnlyWhenEarlierWritesAreVisible()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        group.Isolate(leader);
+        StoreGroup.Answer put = group.Put(leader, "a", "1");
+        group.Settle();
+
+        StoreGroup.Answer pause = Pause(group, leader);
+        Assert.True(pause.IsOpen);
+        group.Heal();
+
+        Assert.True(group.PassUntil(() => !pause.IsOpen, 1_000));
+        Assert.False(put.IsOpen);
+        Assert.NotNull(pause.Response!.View);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OpeningAfterAPause_FailsAfterAWrite_ButNotAfterAnotherView(bool isWritten)
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        ViewStepResult paused = Pause(group, leader, pauseMs: 50).Response!.View;
+        if (isWritten)
+        {
+            group.Put(leader, "a", "1");
+        }
+
+        group.Pass(100);
+        Open(group, leader, view: View + 1);
+
+        Assert.Equal(isWritten, OpenAfter(group, leader, paused).Response!.Error is not null);
+    }
+
+    [Fact]
+    public void ListedKeys_AreReturnedAlone_AndMustLieWithinThePagesBounds()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        Array.ForEach(["a", "b", "c", "z"], key => group.Put(leader, key, "1"));
+        group.Pass(100);
+        ViewStepResult opened = Open(group, leader);
+
+        Assert.Equal(["a", "c"], List("a", "absent", "c").ViewPage.Rows.Select(row => row.Key.ToStringUtf8()));
+        Assert.NotNull(List("a", "z").Error?.InvalidRequest);
+        Assert.NotNull(List("c", "a").Error?.InvalidRequest);
+
+        Response List(params string[] keys)
+        {
+            var asked = new ViewPageRequest { ViewId = View, Index = opened.Index, EndKey = StoreGroup.KeyOf("d") };
+            asked.Keys.AddRange(keys.Select(StoreGroup.KeyOf));
+            StoreGroup.Answer page = group.Ask(leader, new Request { ViewPage = asked });
+            group.Settle();
+            return page.Response!;
+        }
+    }
+
+    [Fact]
     public void SeveralViews_OpenSideBySide()
     {
         using var group = new StoreGroup(3);
@@ -149,6 +227,20 @@ public sealed class ViewTests
         });
         group.Settle();
         return opened.Response!.View;
+    }
+
+    private static StoreGroup.Answer Pause(StoreGroup group, ulong leader, uint pauseMs = 500) =>
+        Step(group, leader, new ViewStep { Kind = ViewStepKind.Pause, PauseMs = pauseMs });
+
+    private static StoreGroup.Answer OpenAfter(StoreGroup group, ulong leader, ViewStepResult paused) =>
+        Step(group, leader, new ViewStep { Kind = ViewStepKind.Open, Index = paused.Index, Term = paused.Term });
+
+    private static StoreGroup.Answer Step(StoreGroup group, ulong leader, ViewStep step)
+    {
+        step.ViewId = View;
+        StoreGroup.Answer answer = group.Ask(leader, new Request { View = step });
+        group.Settle();
+        return answer;
     }
 
     private static StoreGroup.Answer AskToConfirm(

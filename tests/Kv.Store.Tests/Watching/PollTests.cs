@@ -41,6 +41,27 @@ public sealed class PollTests : IDisposable
         Assert.Equal(put, Assert.Single(Await(Poll(_start)).Changes.Changes).Revision);
     }
 
+    [Theory]
+    [InlineData(MutationKind.Touch, false)]
+    [InlineData(MutationKind.Touch, true)]
+    [InlineData(MutationKind.Sequence, false)]
+    [InlineData(MutationKind.Sequence, true)]
+    public void TouchOrSequence_IsReportedOnlyToPollsThatAsk_AlsoInACatchUp(MutationKind kind, bool restarts)
+    {
+        ulong put = Await(_group.Put(_leader, "a", "1")).Write.Revision;
+        Write(kind == MutationKind.Touch
+            ? new Mutation { Kind = kind, Expected = new() { Revision = put }, TtlMs = 600_000 }
+            : new Mutation { Kind = kind, Number = 1 });
+        if (restarts)
+        {
+            Restart();
+        }
+
+        Assert.Empty(Await(Poll(put, sync: true)).Changes.Changes);
+        Assert.Equal(
+            ChangeKind.Touched, Assert.Single(Await(Poll(put, sync: true, touches: true)).Changes.Changes).Kind);
+    }
+
     [Fact]
     public void EmptyResponse_MovesTheCursor()
     {
@@ -82,14 +103,7 @@ public sealed class PollTests : IDisposable
         ulong put = Await(_group.Put(_leader, "a", "1")).Write.Revision;
         Write(new Mutation { Kind = MutationKind.Delete });
         Write(new Mutation { Kind = MutationKind.Sequence, Number = 1 });
-        _group.Pass(3_000);
-        for (ulong store = 1; store <= 3; store++)
-        {
-            _group[store].Kill();
-            _group[store].Start();
-        }
-
-        _leader = _group.AwaitLeader();
+        Restart();
 
         Assert.Equal(ChangeKind.Delete, Assert.Single(Await(Poll(put, sync: true)).Changes.Changes).Kind);
     }
@@ -124,15 +138,28 @@ public sealed class PollTests : IDisposable
         Assert.Equal(new KeptChanges(Until: 5, Floor: 90), KeptChanges.Merged(state, low));
     }
 
+    private void Restart()
+    {
+        _group.Pass(3_000);
+        for (ulong store = 1; store <= 3; store++)
+        {
+            _group[store].Kill();
+            _group[store].Start();
+        }
+
+        _leader = _group.AwaitLeader();
+    }
+
     private ulong Write(Mutation mutation)
     {
         mutation.Key = StoreGroup.KeyOf("a");
         return Await(_group.Ask(_leader, new Request { Write = new() { Mutations = { mutation } } })).Write.Revision;
     }
 
-    private StoreGroup.Answer Poll(ulong revision, bool sync = false, uint waitMs = 5_000)
+    private StoreGroup.Answer Poll(ulong revision, bool sync = false, uint waitMs = 5_000, bool touches = false)
     {
         var poll = new ChangesRequest { EndKey = StoreGroup.KeyOf("b"), Sync = sync, WaitMs = waitMs };
+        poll.Touches = touches;
         poll.Steps.Add(new RevisionStep { Revision = revision });
         return _group.Ask(_leader, new Request { Changes = poll, RegionId = 2, Version = 1 });
     }

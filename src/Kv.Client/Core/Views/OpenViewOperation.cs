@@ -1,7 +1,8 @@
 // Owns the opening of a view: attempts under names of their own, until one stands (View law). An attempt first makes
-// sure that each region has a leader, so that no writer waits for an election. Then all leaders open their regions,
-// after which writes wait, and when the last one has answered, each confirms that nothing was written since its own
-// opening. Whatever is not as it should be makes the attempt void: it is closed and another one begins after a wait.
+// sure that each region has a leader, so that no writer waits for an election. Then all leaders pause their writes, and
+// when the last one has answered, each opens its region if nothing was written since. With witnesses or older stores,
+// the leaders open first, and confirm when the last one has. Whatever is not as it should be makes the attempt void: it
+// is closed and another one begins after a wait.
 using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Base;
@@ -25,7 +26,9 @@ public sealed class OpenViewOperation : RegionOperation
     private ViewStepKind _phase;
     private ulong _viewId;
     private int _unanswered;
-    private bool _mustPause;
+    private Instant? _pausedAt;
+    private bool _needsWitnesses;
+    private bool _pausesFirst;
     private string _lastVoid = "no attempt was started";
 
     /// <summary>The first key; empty = the first there is.</summary>
@@ -52,6 +55,11 @@ public sealed class OpenViewOperation : RegionOperation
     /// <summary>Attempts that came to nothing.</summary>
     public int VoidCount { get; private set; }
 
+    /// <summary>
+    /// Gets the length of each pause of writers, as this client has seen it. Runs on the pump's turn.
+    /// </summary>
+    internal Action<TimeSpan>? OnPause { get; init; }
+
     internal override string Kind => "open_view";
 
     internal override bool IsWrite => false;
@@ -59,7 +67,7 @@ public sealed class OpenViewOperation : RegionOperation
     /// <summary>
     /// One region is at one moment by itself. Others, and transactions over several, need all of them to stand still.
     /// </summary>
-    private bool IsPaused => _mustPause || _parts.Count(static part => !part.IsWitness) > 1;
+    private bool IsPaused => _needsWitnesses || _parts.Count(static part => !part.IsWitness) > 1;
 
     internal override KvInvalidRequestException? Check(Limits limits) => RequestChecks.Range(Start, End, limits);
 
@@ -92,15 +100,16 @@ public sealed class OpenViewOperation : RegionOperation
     internal override void Fill(RegionCall call, Request request)
     {
         var step = new ViewStep { Kind = _phase, ViewId = _viewId };
-        if (_phase == ViewStepKind.Open)
+        if (_phase is ViewStepKind.Pause or ViewStepKind.Open)
         {
             step.PauseMs = IsPaused ? (uint)PauseMs : 0;
             step.AgeSeconds = (uint)AgeSeconds;
         }
-        else if (_phase == ViewStepKind.Confirm)
+
+        if (_parts[call.First].Still is { } still)
         {
-            step.Index = _parts[call.First].Opened!.Index;
-            step.Term = _parts[call.First].Opened!.Term;
+            step.Index = still.Index;
+            step.Term = still.Term;
         }
 
         request.View = step;
@@ -118,8 +127,13 @@ public sealed class OpenViewOperation : RegionOperation
         {
             case ViewStepKind.Prepare:
                 call.Region!.LeaderStoreId = call.Lane!.StoreId;
+                _pausesFirst &= result.AcceptsPause;
+                break;
+            case ViewStepKind.Pause:
+                _parts[call.First].Still = result;
                 break;
             case ViewStepKind.Open:
+                _parts[call.First].Still = result;
                 _parts[call.First].Opened = result;
                 _parts[call.First].LeaderStoreId = call.Lane!.StoreId;
                 break;
@@ -173,6 +187,7 @@ public sealed class OpenViewOperation : RegionOperation
     private RegionCall BeginAttempt(ClientPump pump)
     {
         _phase = ViewStepKind.Prepare;
+        _pausesFirst = !_needsWitnesses;
         _parts.Clear();
         _calls.Clear();
         _unanswered = 0;
@@ -208,6 +223,14 @@ public sealed class OpenViewOperation : RegionOperation
         if (_phase == ViewStepKind.Prepare)
         {
             _viewId = ViewId != 0 ? ViewId : pump.NextViewId();
+            _pausedAt = IsPaused ? pump.Now : null;
+            _pausesFirst &= IsPaused;
+            Enter(pump, _pausesFirst ? ViewStepKind.Pause : ViewStepKind.Open);
+        }
+        else if (_phase == ViewStepKind.Pause)
+        {
+            // Each region's pause begins and ends a message's way later.
+            EndPause(pump);
             Enter(pump, ViewStepKind.Open);
         }
         else if (_phase == ViewStepKind.Confirm)
@@ -222,7 +245,7 @@ public sealed class OpenViewOperation : RegionOperation
         {
             OpenWitnesses(pump, anchors);
         }
-        else if (IsPaused)
+        else if (IsPaused && !_pausesFirst)
         {
             Enter(pump, ViewStepKind.Confirm);
         }
@@ -238,9 +261,9 @@ public sealed class OpenViewOperation : RegionOperation
     /// </summary>
     private void OpenWitnesses(ClientPump pump, List<ByteString> anchors)
     {
-        if (!IsPaused)
+        if (!IsPaused || _pausesFirst)
         {
-            _mustPause = true;
+            _needsWitnesses = true;
             Void(pump, "a transaction over several regions holds keys of it");
             return;
         }
@@ -276,11 +299,13 @@ public sealed class OpenViewOperation : RegionOperation
             ulong[] storeIds = [.. followers[first..], .. followers[..first], part.LeaderStoreId];
             parts.Add(new ViewPart(_viewId, part.Start, part.End, part.Opened, storeIds)
             {
+                ClusterId = pump.ClusterId,
                 Committed = [.. part.Opened.Holds.Select(static hold => hold.Transaction).Where(verdicts.Contains)],
             });
         }
 
         Parts = parts;
+        EndPause(pump);
         pump.Finish(this, error: null);
     }
 
@@ -303,6 +328,7 @@ public sealed class OpenViewOperation : RegionOperation
     /// </summary>
     private void Close(ClientPump pump)
     {
+        EndPause(pump);
         if (_phase != ViewStepKind.Prepare && ViewId == 0)
         {
             pump.Start(new TellViewOperation(
@@ -311,6 +337,17 @@ public sealed class OpenViewOperation : RegionOperation
                     static region => region.StoreIds).Distinct()],
                 keeps: false));
         }
+    }
+
+    private void EndPause(ClientPump pump)
+    {
+        if (_pausedAt is { } since)
+        {
+            long ticks = (pump.Now.Nanoseconds - since.Nanoseconds) / TimeSpan.NanosecondsPerTick;
+            OnPause?.Invoke(TimeSpan.FromTicks(Math.Min(ticks, PauseMs * TimeSpan.TicksPerMillisecond)));
+        }
+
+        _pausedAt = null;
     }
 
     /// <summary>A range of keys that one region had when it was looked for.</summary>
@@ -322,6 +359,9 @@ public sealed class OpenViewOperation : RegionOperation
 
         /// <summary>It is opened for the verdicts that its region has.</summary>
         public bool IsWitness { get; init; }
+
+        /// <summary>Has the place in the log from which the region has stood still.</summary>
+        public ViewStepResult? Still { get; set; }
 
         public ViewStepResult? Opened { get; set; }
 

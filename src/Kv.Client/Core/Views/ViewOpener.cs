@@ -22,6 +22,7 @@ internal static class ViewOpener
             End = range.End.Memory,
             PauseMs = pauseMs,
             AgeSeconds = ageSeconds,
+            OnPause = options.OnPause,
         };
         if (!options.PerRegion)
         {

@@ -38,6 +38,9 @@ public sealed class ViewPageOperation : ClientOperation
     /// <summary>Where the next page begins; null = there is none. Valid once completed without error.</summary>
     public ReadOnlyMemory<byte>? NextKey { get; private set; }
 
+    /// <summary>Only these keys, which rise and lie within the bounds; empty = all keys.</summary>
+    internal IReadOnlyList<ByteString> Keys { get; init; } = [];
+
     internal override string Kind => "view_page";
 
     internal override KvInvalidRequestException? Check(Limits limits) => RequestChecks.Range(Start, End, limits);
@@ -92,6 +95,7 @@ public sealed class ViewPageOperation : ClientOperation
             Sequences = Sequences,
             BytesMax = BytesMax,
             Committed = { Part.Committed },
+            Keys = { Keys },
         };
     }
 
@@ -99,7 +103,9 @@ public sealed class ViewPageOperation : ClientOperation
     {
         if (response?.ViewPage is { } page)
         {
-            Rows = page.Rows;
+            // An earlier release ignores the list, and returns all keys within the bounds.
+            HashSet<ByteString> listed = [.. Keys];
+            Rows = Keys.Count == 0 ? page.Rows : [.. page.Rows.Where(row => listed.Contains(row.Key))];
             NextKey = page.NextKey.IsEmpty ? default(ReadOnlyMemory<byte>?) : page.NextKey.Memory;
             AnsweredBy = lane.Address;
             pump.Finish(this, error: null);

@@ -38,6 +38,8 @@ public sealed class ViewPart
 
     internal ulong ViewId { get; }
 
+    internal ulong ClusterId { get; init; }
+
     internal ViewStepResult Opened { get; }
 
     /// <inheritdoc cref="KvViewRegion.DataVersion"/>

@@ -124,6 +124,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         Sync = _targets.Within(_polls[call]).Any(static span => span.Revision == Unknown),
         FromNow = _starting is not null,
         KeysOnly = options.KeysOnly,
+        Touches = options.Touches,
     };
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
@@ -132,6 +133,13 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
         if (response.Changes is not { } result || !RevisionMap.AreValid(result.Steps, keys.End))
         {
             return false;
+        }
+
+        if (options.Touches && !result.HasTouches)
+        {
+            pump.Finish(this, new KvInvalidRequestException(
+                "touches", $"a watch of touches needs protocol {ProtocolVersion.Standby} on every store"));
+            return true;
         }
 
         _stall.OnEnded(call);
@@ -159,10 +167,10 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
             Deliver(batch);
             _sharers.ForEach(sharer => sharer.Deliver(batch));
             Release(sharer => IsFull || sharer.IsFull);
-            if (wasCurrent && !_isResting && IsBusy(batch))
+            if (wasCurrent && !_isResting && (options.RestMs > 0 || IsBusy(batch)))
             {
                 _isResting = true;
-                pump.DispatchAfter(new WaitCall(this, EndRest), BusyPauseMs);
+                pump.DispatchAfter(new WaitCall(this, EndRest), Math.Max(options.RestMs, BusyPauseMs));
             }
         }
 
@@ -264,7 +272,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     /// <summary>Called with no poll open. True = another watch polls for this one from now on.</summary>
     private bool TryShare(Dictionary<(KeyInterval, bool, int), WatchOperation> shared)
     {
-        if (_polls.Count > 1 || !_targets.IsZero || IsFull)
+        if (_polls.Count > 1 || options.Touches || !_targets.IsZero || IsFull)
         {
             return false;
         }

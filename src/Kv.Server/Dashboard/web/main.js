@@ -83,9 +83,12 @@ async function refresh() {
   clearTimeout(late);
   if (!next || paused.checked) return;
   cluster = next;
-  const { id, state, stores, regions, findings, unixMs, lastBackupUnixMs } = next;
+  const { id, state, stores, regions, findings, unixMs, lastBackupUnixMs, standbyUnixMs } = next;
   const facts = [count(stores.length, "store"), count(regions.length, "user region"), `cluster ${id}`, time(unixMs)];
-  if (lastBackupUnixMs !== null) {
+  if (standbyUnixMs !== null) {
+    const lag = Math.max(0, Math.round((unixMs - standbyUnixMs) / 1000));
+    facts.push(standbyUnixMs ? `standby, ${lag} s behind its primary` : "standby, first copy not finished");
+  } else if (lastBackupUnixMs !== null) {
     facts.push(lastBackupUnixMs ? `last verified backup ${time(lastBackupUnixMs)}` : "no verified backup");
   }
   const safe = html("p", {}, "Every region survives the loss of any one store.");

@@ -9,6 +9,7 @@ CHANGE_KIND_DELETE: ChangeKind
 CHANGE_KIND_PUT: ChangeKind
 CHANGE_KIND_RANGE_DELETED: ChangeKind
 CHANGE_KIND_RESET: ChangeKind
+CHANGE_KIND_TOUCHED: ChangeKind
 DESCRIPTOR: _descriptor.FileDescriptor
 MUTATION_KIND_ADD: MutationKind
 MUTATION_KIND_APPEND: MutationKind
@@ -41,6 +42,7 @@ VIEW_STEP_KIND_CLOSE: ViewStepKind
 VIEW_STEP_KIND_CONFIRM: ViewStepKind
 VIEW_STEP_KIND_KEEP: ViewStepKind
 VIEW_STEP_KIND_OPEN: ViewStepKind
+VIEW_STEP_KIND_PAUSE: ViewStepKind
 VIEW_STEP_KIND_PREPARE: ViewStepKind
 WRITE_OUTCOME_APPLIED: WriteOutcome
 WRITE_OUTCOME_CONDITION_FAILED: WriteOutcome
@@ -66,13 +68,14 @@ class Change(_message.Message):
     def __init__(self, kind: _Optional[_Union[ChangeKind, str]] = ..., key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class ChangesRequest(_message.Message):
-    __slots__ = ["bytes_max", "end_key", "from_now", "keys_only", "steps", "sync", "wait_ms"]
+    __slots__ = ["bytes_max", "end_key", "from_now", "keys_only", "steps", "sync", "touches", "wait_ms"]
     BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     FROM_NOW_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
     SYNC_FIELD_NUMBER: _ClassVar[int]
+    TOUCHES_FIELD_NUMBER: _ClassVar[int]
     WAIT_MS_FIELD_NUMBER: _ClassVar[int]
     bytes_max: int
     end_key: bytes
@@ -80,20 +83,23 @@ class ChangesRequest(_message.Message):
     keys_only: bool
     steps: _containers.RepeatedCompositeFieldContainer[RevisionStep]
     sync: bool
+    touches: bool
     wait_ms: int
-    def __init__(self, steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., end_key: _Optional[bytes] = ..., wait_ms: _Optional[int] = ..., bytes_max: _Optional[int] = ..., sync: bool = ..., from_now: bool = ..., keys_only: bool = ...) -> None: ...
+    def __init__(self, steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., end_key: _Optional[bytes] = ..., wait_ms: _Optional[int] = ..., bytes_max: _Optional[int] = ..., sync: bool = ..., from_now: bool = ..., keys_only: bool = ..., touches: bool = ...) -> None: ...
 
 class ChangesResponse(_message.Message):
-    __slots__ = ["changes", "current_revision", "is_folded", "steps"]
+    __slots__ = ["changes", "current_revision", "has_touches", "is_folded", "steps"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CURRENT_REVISION_FIELD_NUMBER: _ClassVar[int]
+    HAS_TOUCHES_FIELD_NUMBER: _ClassVar[int]
     IS_FOLDED_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
     changes: _containers.RepeatedCompositeFieldContainer[Change]
     current_revision: int
+    has_touches: bool
     is_folded: bool
     steps: _containers.RepeatedCompositeFieldContainer[RevisionStep]
-    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., is_folded: bool = ..., current_revision: _Optional[int] = ...) -> None: ...
+    def __init__(self, changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., steps: _Optional[_Iterable[_Union[RevisionStep, _Mapping]]] = ..., is_folded: bool = ..., current_revision: _Optional[int] = ..., has_touches: bool = ...) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ["context", "identity", "key"]
@@ -544,11 +550,12 @@ class ViewPage(_message.Message):
     def __init__(self, rows: _Optional[_Iterable[_Union[ViewRow, _Mapping]]] = ..., next_key: _Optional[bytes] = ...) -> None: ...
 
 class ViewPageRequest(_message.Message):
-    __slots__ = ["bytes_max", "committed", "end_key", "index", "keys_only", "limit", "sequences", "start_key", "view_id"]
+    __slots__ = ["bytes_max", "committed", "end_key", "index", "keys", "keys_only", "limit", "sequences", "start_key", "view_id"]
     BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     SEQUENCES_FIELD_NUMBER: _ClassVar[int]
@@ -558,12 +565,13 @@ class ViewPageRequest(_message.Message):
     committed: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
     end_key: bytes
     index: int
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
     keys_only: bool
     limit: int
     sequences: bool
     start_key: bytes
     view_id: int
-    def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ...) -> None: ...
+    def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ..., keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class ViewRow(_message.Message):
     __slots__ = ["expiry", "found", "key", "lease_end", "lease_ms", "revision", "sequence", "value"]
@@ -602,7 +610,8 @@ class ViewStep(_message.Message):
     def __init__(self, kind: _Optional[_Union[ViewStepKind, str]] = ..., view_id: _Optional[int] = ..., pause_ms: _Optional[int] = ..., age_seconds: _Optional[int] = ..., index: _Optional[int] = ..., term: _Optional[int] = ...) -> None: ...
 
 class ViewStepResult(_message.Message):
-    __slots__ = ["confirmed", "data_version", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
+    __slots__ = ["accepts_pause", "confirmed", "data_version", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
+    ACCEPTS_PAUSE_FIELD_NUMBER: _ClassVar[int]
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
     DATA_VERSION_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
@@ -612,6 +621,7 @@ class ViewStepResult(_message.Message):
     REVISION_FIELD_NUMBER: _ClassVar[int]
     TERM_FIELD_NUMBER: _ClassVar[int]
     VERDICTS_FIELD_NUMBER: _ClassVar[int]
+    accepts_pause: bool
     confirmed: bool
     data_version: bytes
     holds: _containers.RepeatedCompositeFieldContainer[ViewHold]
@@ -621,7 +631,7 @@ class ViewStepResult(_message.Message):
     revision: int
     term: int
     verdicts: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
-    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ..., accepts_pause: bool = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ["cursor", "end_key", "from_now", "keys_only", "start_key"]

@@ -1,0 +1,51 @@
+using Kv.Placement.Driver;
+using Kv.Protocol;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Administration;
+
+/// <summary>
+/// The progress of this cluster as a standby, recorded in the system region for monitoring. It consists of times and
+/// not of a lag, so that the lag grows while the services are down.
+/// </summary>
+internal sealed class StandbyRecorder(RecordWriter records)
+{
+    private const int IdCharsMax = 64;
+
+    /// <summary>Null = the cluster is no standby.</summary>
+    public StandbyProgress? Progress { get; private set; }
+
+    public void Load(StandbyRecord record) => Progress = record.Progress;
+
+    /// <summary>No earlier write of the record may be in progress.</summary>
+    public void Record(RecordStandbyRequest request, uint protocol, Action<Answer<RecordStandbyResponse>> done)
+    {
+        if (protocol < ProtocolVersion.Standby || request.Progress?.Id.Length > IdCharsMax)
+        {
+            done(Answer<RecordStandbyResponse>.No(
+                $"a standby needs protocol {ProtocolVersion.Standby}, and an id of up to {IdCharsMax} characters"));
+            return;
+        }
+
+        // A service that was frozen during a promotion must not make the cluster look like a standby again.
+        if (request is { Begins: false, Progress: { } late } && late.Id != Progress?.Id)
+        {
+            done(new Answer<RecordStandbyResponse>(new RecordStandbyResponse()));
+            return;
+        }
+
+        var record = new StandbyRecord { Progress = request.Progress };
+        records.Write(PlacementRecords.StandbyKey, record, committed =>
+        {
+            if (!committed)
+            {
+                done(Answer<RecordStandbyResponse>.No("the progress may not have been recorded; try again"));
+                return;
+            }
+
+            Load(record);
+            done(new Answer<RecordStandbyResponse>(new RecordStandbyResponse()));
+        });
+    }
+}
