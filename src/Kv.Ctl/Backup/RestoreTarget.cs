@@ -18,9 +18,6 @@ internal sealed class RestoreTarget(IKvData data, KvAdmin admin, BackupManifest 
 
     private static readonly TimeSpan SplitPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Behind what any region of the backup may have reached since.</summary>
-    private const ulong RevisionRoom = 1UL << 32;
-
     /// <exception cref="CtlException">It holds a value or a sequence.</exception>
     public async Task RequireEmptyAsync(CancellationToken cancellationToken)
     {
@@ -37,42 +34,14 @@ internal sealed class RestoreTarget(IKvData data, KvAdmin admin, BackupManifest 
         }
     }
 
-    /// <summary>
-    /// Above every revision that the backed up cluster has given or may still give, and above that of an earlier
-    /// restore: revisions never return, so that locks of before are worth nothing (Revision law).
-    /// </summary>
-    public ulong ChooseRevision(DateTimeOffset now) => Math.Max(
-        (ulong)now.ToUnixTimeSeconds() << 32,
-        manifest.Regions.Max(static region => region.Revision) + RevisionRoom);
+    public ulong ChooseRevision(DateTimeOffset now) =>
+        RaisedRevisions.Choose(now, manifest.Regions.Max(static region => region.Revision));
 
     public async Task PrepareAsync(ulong revision, CancellationToken cancellationToken)
     {
-        await RaiseRevisionsAsync(revision, cancellationToken);
+        await RaisedRevisions.RaiseAsync(admin, revision, cancellationToken);
         await SetSettingsAsync(cancellationToken);
         await SplitAsync(cancellationToken);
-    }
-
-    /// <summary>A region that was split off meanwhile has its own turn.</summary>
-    private async Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken)
-    {
-        var raised = new HashSet<ulong>();
-        while (true)
-        {
-            ulong[] left =
-            [
-                .. (await admin.RegionsAsync(cancellationToken)).Where(static region => !region.System)
-                    .Select(static region => region.Region.Id).Where(raised.Add),
-            ];
-            if (left.Length == 0)
-            {
-                return;
-            }
-
-            foreach (ulong region in left)
-            {
-                await admin.RaiseRevisionAsync(region, revision, cancellationToken);
-            }
-        }
     }
 
     // Another version may not know a setting, and other stores other labels: that must not cost the data.

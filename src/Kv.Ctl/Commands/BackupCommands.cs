@@ -102,6 +102,11 @@ internal static class BackupCommands
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
         await RestoreMark.RequireNoneAsync(data.Client, cancellationToken);
+        if (await data.Client.ExistsAsync(Standby.StandbyKeys.Role, options: null, cancellationToken))
+        {
+            throw CtlException.Failure("the cluster is a standby, which may show half of a step; back up its primary");
+        }
+
         var counters = new TransferCounters();
         counters.SetEnd(await ClusterDescription.EstimateBytesAsync(admin, cancellationToken));
         BackupManifest described = await ClusterDescription.ReadAsync(admin, cancellationToken);

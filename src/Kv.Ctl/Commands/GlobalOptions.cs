@@ -121,7 +121,7 @@ internal sealed class GlobalOptions
     private static string AddressOf(string seed) =>
         seed.StartsWith(Secure, StringComparison.OrdinalIgnoreCase) ? seed[Secure.Length..].TrimEnd('/') : seed;
 
-    private static string[] ParseSeeds(ArgumentResult result, string text)
+    public static string[] ParseSeeds(ArgumentResult result, string text)
     {
         string[] seeds = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         foreach (string seed in seeds)

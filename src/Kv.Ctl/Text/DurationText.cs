@@ -23,6 +23,12 @@ internal static class DurationText
         TryParse(text, MaxToLive) ?? throw new FormatException(
             $"'{text}' is not a time to live between 1ms and 36500d, such as 30s, 5m or 7d");
 
+    /// <summary>A standby's delay needs its unit: 6 seconds in place of 6 hours cannot be undone.</summary>
+    public static TimeSpan ParseDelay(string text) => text is "0" or "0s"
+        ? TimeSpan.Zero
+        : (text is [.., >= 'a' and <= 'z'] ? TryParse(text, MaxToLive) : null)
+            ?? throw new FormatException($"'{text}' is not 0 or a delay with its unit, such as 30m, 6h or 2d");
+
     private static TimeSpan? TryParse(string text, TimeSpan max)
     {
         (string number, double unitSeconds) = text switch

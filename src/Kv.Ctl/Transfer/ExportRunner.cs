@@ -127,6 +127,12 @@ internal sealed class ExportRunner
                 ? _data.ReadAllAsync(part, cancellationToken)
                 : _data.ScanAsync(part, cancellationToken))
             {
+                // Imported elsewhere, they would make that cluster a standby.
+                if (Standby.StandbyKeys.IsOwn(row.Key.Span))
+                {
+                    continue;
+                }
+
                 page.Add(row);
                 bytes += row.Key.Length + row.Value.Length;
                 if (bytes >= PageBytes || page.Count >= PageRowsMax)

@@ -1,0 +1,70 @@
+using System.CommandLine;
+using Kv.Client;
+using Kv.Client.Hosting;
+using Kv.Ctl.Data;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>
+/// How to reach a standby's primary. It never gets the standby's credentials, which are another site's.
+/// </summary>
+internal sealed class PrimaryOptions(bool isRequired, string description)
+{
+    private const string Secure = "https://";
+
+    private readonly Option<string[]> _seeds = new("--primary")
+    {
+        Description = description,
+        HelpName = "host:port,...",
+        Arity = ArgumentArity.ExactlyOne,
+        Required = isRequired,
+        CustomParser = static result => GlobalOptions.ParseSeeds(result, result.Tokens[^1].Value),
+    };
+
+    private readonly Option<string?> _ca = File("--primary-ca", "TLS: the CA file of the primary's stores.");
+    private readonly Option<string?> _certificate =
+        File("--primary-cert", "TLS: the client certificate for the primary.");
+    private readonly Option<string?> _key = File("--primary-key", "TLS: the key of that certificate.");
+    private readonly Option<string?> _tokenFile =
+        File("--primary-token-file", "The file with the token for the primary.");
+
+    public void AddTo(Command command)
+    {
+        foreach (Option option in (Option[])[_seeds, _ca, _certificate, _key, _tokenFile])
+        {
+            command.Add(option);
+        }
+    }
+
+    public bool IsGiven(CommandContext context) => context.Parsed.GetResult(_seeds) is { Implicit: false };
+
+    /// <exception cref="KvException">The message names the primary, and not the cluster of --seeds.</exception>
+    public async ValueTask<IKvData> OpenAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        ParseResult parsed = context.Parsed;
+        string[] seeds = parsed.GetRequiredValue(_seeds);
+        var tls = new KvTlsOptions
+        {
+            CaFile = parsed.GetValue(_ca),
+            CertificateFile = parsed.GetValue(_certificate),
+            KeyFile = parsed.GetValue(_key),
+        };
+        bool isTls = tls != new KvTlsOptions()
+            || seeds.Any(static seed => seed.StartsWith(Secure, StringComparison.OrdinalIgnoreCase));
+        var settings = new ConnectionSettings(seeds, context.Connection.Timeout, Tls: isTls ? tls : null)
+        {
+            Token = parsed.GetValue(_tokenFile) is { } path ? ClientToken.Open(new() { TokenFile = path }) : null,
+        };
+        try
+        {
+            return await context.Environment.OpenData(settings, cancellationToken);
+        }
+        catch (KvException cause)
+        {
+            throw Standby.ClusterPrimary.Named(cause);
+        }
+    }
+
+    private static Option<string?> File(string name, string help) =>
+        new(name) { Description = help, HelpName = "file" };
+}

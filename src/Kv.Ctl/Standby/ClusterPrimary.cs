@@ -1,0 +1,83 @@
+using System.Runtime.CompilerServices;
+using Kv.Client;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>A real cluster as the primary.</summary>
+internal sealed class ClusterPrimary(IKvClient client) : IPrimary
+{
+    /// <summary>Few and large polls cost the primary less, and a step does not wait for this.</summary>
+    public const int RestMs = 250;
+
+    /// <summary>A step after a long outage may copy all data from one view.</summary>
+    private static readonly TimeSpan ViewAgeMax = TimeSpan.FromDays(1);
+
+    /// <summary>Thousands of regions need more than the default.</summary>
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
+
+    /// <summary>Other errors of the same command concern the standby.</summary>
+    public static KvException Named(KvException cause) =>
+        cause is KvInvalidRequestException or { IsClusterReplaced: true }
+            ? cause
+            : new KvException($"the cluster of --primary cannot be used: {cause.Message}", cause);
+
+    public async IAsyncEnumerable<KvChanges> WatchAsync(
+        KvCursor? from, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        KvException? stall = null;
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var options = new KvWatchOptions
+        {
+            From = from,
+            FromNow = true,
+            KeysOnly = true,
+            Touches = true,
+            RestMs = RestMs,
+            OnStall = End,
+        };
+        await using IAsyncEnumerator<KvChanges> batches =
+            client.WatchAsync(KvRange.All, options, ending.Token).GetAsyncEnumerator(ending.Token);
+        while (await MoveNextAsync())
+        {
+            yield return batches.Current;
+        }
+
+        void End(KvException? cause)
+        {
+            if (cause is not null && Interlocked.CompareExchange(ref stall, cause, null) is null)
+            {
+                try
+                {
+                    ending.CancelAfter(TimeSpan.Zero);
+                }
+                catch (ObjectDisposedException)
+                {
+                    // The watch has ended meanwhile.
+                }
+            }
+        }
+
+        async ValueTask<bool> MoveNextAsync()
+        {
+            try
+            {
+                return await batches.MoveNextAsync();
+            }
+            catch (OperationCanceledException) when (stall is not null)
+            {
+                throw Named(stall);
+            }
+            catch (KvAccessDeniedException cause)
+            {
+                throw Named(cause);
+            }
+        }
+    }
+
+    public async Task<PrimaryView> OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken)
+    {
+        var options = new KvViewOptions { AgeMax = ViewAgeMax, PauseMax = PauseMax, OnPause = onPause };
+        KvView view = await client.OpenViewAsync(KvRange.All, options, cancellationToken);
+        return new PrimaryView(view.Reader, view.DisposeAsync);
+    }
+}

@@ -1,0 +1,95 @@
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Ctl.Backup;
+using Kv.Ctl.Data;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>A real cluster as the standby.</summary>
+internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider clock) : IStandby
+{
+    private const int SequencesAtOnceMax = 32;
+
+    private static readonly TimeSpan TtlMin = TimeSpan.FromMilliseconds(1);
+
+    private readonly IKvClient _client = data.Client;
+
+    public int ValueBytesMax => data.ValueBytesMax;
+
+    public async Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
+        await _client.GetAsync(key, options: null, cancellationToken);
+
+    public IAsyncEnumerable<KvViewRow> ScanAsync(KvRange range, bool keysOnly, CancellationToken cancellationToken) =>
+        _client.ScanAsync(
+            new ScanOptions { Start = range.Start, End = range.End, KeysOnly = keysOnly }, cancellationToken)
+            .Select(static row => new KvViewRow
+            {
+                Key = row.Key,
+                Value = row.Value,
+                Expires = row.TimeToLive is null ? null : DateTimeOffset.MinValue,
+            });
+
+    public Task<bool> CommitAsync(
+        IReadOnlyList<Condition> conditions, IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken) =>
+        _client.TransactAsync(transaction => TryWriteAsync(transaction, conditions, rows), cancellationToken);
+
+    /// <summary>By taking numbers: a reset by a process that was frozen could lower a sequence.</summary>
+    public Task RaiseSequencesAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken) =>
+        Parallel.ForEachAsync(
+            rows,
+            new ParallelOptions { MaxDegreeOfParallelism = SequencesAtOnceMax, CancellationToken = cancellationToken },
+            async (row, token) =>
+            {
+                long missing = row.Sequence!.Value - await data.GetSequenceAsync(row.Key, token);
+                if (missing > 0)
+                {
+                    await data.NextSequenceAsync(row.Key, missing, token);
+                }
+            });
+
+    public Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken) =>
+        RaisedRevisions.RaiseAsync(admin, revision, cancellationToken);
+
+    public async Task<bool> IsLowOnSpaceAsync(CancellationToken cancellationToken) =>
+        (await admin.ClusterStatusAsync(cancellationToken)).Stores.Any(static store =>
+            store.Troubles.Any(IsLackOfSpace));
+
+    public async Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken) =>
+        await admin.RecordStandbyAsync(progress, cancellationToken);
+
+    private static bool IsLackOfSpace(string trouble) => trouble is "full" or "crowded";
+
+    private async Task<bool> TryWriteAsync(
+        KvTransaction transaction, IReadOnlyList<Condition> conditions, IReadOnlyList<KvViewRow> rows)
+    {
+        foreach ((string key, byte[]? expected) in conditions)
+        {
+            byte[]? found = await transaction.GetAsync(key);
+            if (found is null != expected is null || !found.AsSpan().SequenceEqual(expected))
+            {
+                return false;
+            }
+        }
+
+        DateTimeOffset now = clock.GetUtcNow();
+        foreach (KvViewRow row in rows)
+        {
+            if (row.Value is not { } value)
+            {
+                transaction.Delete(row.Key);
+            }
+            else if (row.Expires is { } end)
+            {
+                TimeSpan left = end - now > TtlMin ? RemainingTtl.Capped(end - now) : TtlMin;
+                transaction.Put(row.Key, value, new PutOptions { TimeToLive = left });
+            }
+            else
+            {
+                transaction.Put(row.Key, value);
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,35 @@
+using Kv.Client;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>A key and the value that it must have; null = it must be absent.</summary>
+internal readonly record struct Condition(string Key, byte[]? Value);
+
+/// <summary>The standby cluster. Calls may run at the same time. The simulator has its own implementation.</summary>
+internal interface IStandby
+{
+    /// <summary>The longest value that the cluster accepts.</summary>
+    int ValueBytesMax { get; }
+
+    Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken);
+
+    /// <summary>The keys that have a value, in order. A row's expiry only says that it has a TTL.</summary>
+    IAsyncEnumerable<KvViewRow> ScanAsync(KvRange range, bool keysOnly, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Writes the rows in one transaction; one without a value is a delete. False = a condition does not hold. After an
+    /// exception, the transaction may still commit at any time, for as long as its conditions hold.
+    /// </summary>
+    Task<bool> CommitAsync(
+        IReadOnlyList<Condition> conditions, IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken);
+
+    /// <summary>Raises each row's sequence to at least the row's number. It never lowers one.</summary>
+    Task RaiseSequencesAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken);
+
+    Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken);
+
+    Task<bool> IsLowOnSpaceAsync(CancellationToken cancellationToken);
+
+    Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken);
+}
