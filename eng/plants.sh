@@ -96,7 +96,7 @@ simulate() {
 
 # Prints "seeds|what was seen" of the first seed that fails; nothing when none does.
 find_by_simulation() {
-  simulate --seed 1 --count "$seeds" | sed -n 's/^found seed [0-9]* after \([0-9]*\) seeds: /\1|/p' | head -n 1
+  simulate --seed 1 --count "$seeds" "$@" | sed -n 's/^found seed [0-9]* after \([0-9]*\) seeds: /\1|/p' | head -n 1
 }
 
 # The chaos tests of changing memberships count their seeds from 100,001 on.
@@ -183,6 +183,9 @@ while IFS='|' read -r symbol where what; do
   elif [ "$where" = sim ]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation)
+  elif [ "$where" = standby ]; then
+    build Kv.Simulation "$symbol"
+    found=$(find_by_simulation --standby)
   else
     build "$(project_of "$where")" "$symbol"
     found=$(find_by_tests "$where")

@@ -44,6 +44,7 @@ removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*             
 scans       | KV_TEST_SCANS        | 300     | *.ScanFaultTests.*                      | seconds of bookings, indexes and queues under faults
 differential | KV_TEST_BACKUP_MB   | 1024    | *.Differential_OfFewRegions*            | MiB in 200 regions, of which 10 are written
 undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
+standby     | KV_TEST_PROMOTIONS   | 30      | *.ManyPromotions_*                      | promotions of a standby under faults
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
 watch       | KV_TEST_WATCH        | 300     | *.Copies_UnderKills*                    | seconds of ten watchers under faults

@@ -6,6 +6,7 @@ using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Simulation.Checks;
 using Kv.Simulation.Faults;
+using Kv.Simulation.Standby;
 using Kv.Simulation.Workload;
 
 namespace Kv.Simulation;
@@ -102,6 +103,7 @@ public sealed partial class SimCluster
 
         BeginWatchers();
         BeginFairLock();
+        SimStandby? standby = BeginStandby();
         _clients.LastOrDefault()?.Token = "guest";
         ChangePolicy();
         _driver!.Begin();
@@ -129,6 +131,7 @@ public sealed partial class SimCluster
         AwaitOpenOperations();
         CheckLiveness(electedBy);
         CheckFairLock();
+        CheckStandby(standby);
         ReadAll();
         CheckWatchers();
         _book.CheckFailed();
@@ -483,6 +486,11 @@ public sealed partial class SimCluster
         if (_fairLock is not null)
         {
             counts["fair lock queued"] = _fairLock.QueuedCount;
+        }
+
+        if (_options.HasStandby)
+        {
+            counts["standby steps"] = _standbySteps;
         }
 
         if (Access is not null)

@@ -102,6 +102,9 @@ public sealed record SimOptions
     /// <summary>Readers that keep a copy of a key range.</summary>
     public int Watchers { get; init; }
 
+    /// <summary>The services of a standby follow the cluster, and the standby is promoted.</summary>
+    public bool HasStandby { get; init; }
+
     /// <summary>Range deletes would remove their lock, so the load must have none.</summary>
     public int FairLockCallers { get; init; }
 
@@ -193,6 +196,17 @@ public sealed record SimOptions
         UpdatedWithinMs = 0,
         RolledBackWithinMs = 0,
         Load = Load with { ScanningShare = 0.15 + (Seed % 11 * 0.05), RangeShare = 0 },
+    };
+
+    /// <summary>
+    /// The same world with a standby, which needs the newest protocol. Stores forget changes early in some.
+    /// </summary>
+    public SimOptions WithStandby() => this with
+    {
+        HasStandby = true,
+        UpdatedWithinMs = 0,
+        RolledBackWithinMs = 0,
+        Store = Store with { WatchRingBytes = 256L << (int)(Seed % 13), WatchKeepMs = 1_000L << (int)(Seed % 5) },
     };
 
     /// <summary>What came later, so that all else stays what it was for each seed.</summary>

@@ -55,6 +55,7 @@ public sealed class KubernetesTests : IAsyncLifetime
         await LoseAVolumeAndUpgradeAsync();
         await CheckLoadAsync();
         await RunTheBackupJobAsync();
+        await _lab.RunAsync("kubectl apply --dry-run=server --validate=strict -f config/kubernetes/standby.yaml");
     }
 
     [Fact]

@@ -15,6 +15,7 @@ public static class SimCommand
           --regions R     user regions (default: drawn)
           --stores S      stores (default: drawn, 3 to 5)
           --scans         every world has transactions that scan (default: some have)
+          --standby       every world has a standby (default: none has)
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
           --no-shrink     prints a failing seed as it is
@@ -70,6 +71,7 @@ public static class SimCommand
                 "--minutes" => settings with { Minutes = (int)Number(name, Value()) },
                 "--report" => settings with { ReportFile = Value() },
                 "--scans" => settings with { Scans = true },
+                "--standby" => settings with { Standby = true },
                 "--twice" => settings with { Twice = true },
                 "--hashes" => settings with { PrintHashes = true },
                 "--no-shrink" => settings with { Shrink = false },
@@ -113,6 +115,8 @@ public sealed record RunSettings
 
     public bool Scans { get; init; }
 
+    public bool Standby { get; init; }
+
     public bool Twice { get; init; }
 
     public bool PrintHashes { get; init; }
@@ -130,6 +134,7 @@ public sealed record RunSettings
     public SimOptions OptionsOf(ulong seed)
     {
         var world = SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10));
+        world = Standby ? world.WithStandby() : world;
         return (Scans ? world.WithScans() : world) with
         {
             Canary = Canary,

@@ -31,7 +31,8 @@ public static partial class PlantRule
             string symbol = line.Split('|')[0].Trim();
             if (!Row().IsMatch(line) || !listed.Add(symbol))
             {
-                yield return list.At(i + 1, Name, "a line is 'symbol | sim, raft or a test class | what is wrong'");
+                yield return list.At(
+                    i + 1, Name, "a line is 'symbol | sim, standby, raft or a test class | what is wrong'");
             }
             else if (!patches.Contains($"{symbol}.patch"))
             {
@@ -74,7 +75,8 @@ public static partial class PlantRule
         return git.ExitCode == 0 ? null : $"{patch}: {error.Trim()}";
     }
 
-    [GeneratedRegex(@"^[A-Z][A-Z0-9_]* \| (sim|raft|[A-Z]\w*\.\w+Tests|Kv\.[\w.]+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
+    [GeneratedRegex(
+        @"^[A-Z][A-Z0-9_]* \| (sim|standby|raft|[A-Z]\w*\.\w+Tests|Kv\.[\w.]+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
     private static partial Regex Row();
 
     [GeneratedRegex(@"^\s*#\s*(if|elif)\b.*\bPLANT_")]

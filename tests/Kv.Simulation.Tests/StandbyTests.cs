@@ -1,0 +1,33 @@
+namespace Kv.Simulation.Tests;
+
+/// <summary>The services of a standby follow a simulated cluster through its faults and their own.</summary>
+public sealed class StandbyTests
+{
+    [Fact]
+    public void OneWorld_IsCopiedStepByStep_AndRepeatsItself()
+    {
+        SimOptions world = SimOptions.Draw(seed: 2, stores: 3, regions: 3, faultSeconds: 8).WithStandby();
+
+        SimReport report = Run(world);
+
+        Assert.InRange(report.ByKind["standby steps"], 3, long.MaxValue);
+        Assert.Equal(report.Hash, Run(world).Hash);
+    }
+
+    [Long]
+    [Fact]
+    public void ManyWorlds_AreCopiedStepByStep()
+    {
+        long[] steps = [.. TestVariables.Seeds(first: 1, count: 40).AsParallel().WithDegreeOfParallelism(2)
+            .Select(seed => Run(SimOptions.Draw(seed, 0, 0, faultSeconds: 20).WithStandby()).ByKind["standby steps"])];
+
+        Assert.All(steps, count => Assert.InRange(count, 1, long.MaxValue));
+    }
+
+    private static SimReport Run(SimOptions world)
+    {
+        SimReport report = new SimCluster(world).Run();
+        Assert.True(report.Problems.Count == 0, $"seed {world.Seed}: {string.Join('\n', report.Problems)}");
+        return report;
+    }
+}

@@ -1,0 +1,132 @@
+using System.Runtime.CompilerServices;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Ctl.Standby;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+
+namespace Kv.Simulation.Standby;
+
+/// <summary>What one view has held, and when it was known to be open.</summary>
+internal sealed record ViewTruth(List<ViewRow> Rows, DateTimeOffset RegionTime, DateTimeOffset OpenedAt);
+
+/// <summary>The simulated cluster as a standby's primary. It also reads each view whole, for the checks.</summary>
+internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvider clock) : IPrimary
+{
+    /// <summary>The slowest links take half a second for what has to be said meanwhile.</summary>
+    private const int PauseMs = 3_000;
+
+    /// <summary>By the view's cursor. A view that was lost before it was read is missing.</summary>
+    public Dictionary<string, ViewTruth> Truths { get; } = [];
+
+    public async IAsyncEnumerable<KvChanges> WatchAsync(
+        KvCursor? from, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var batches = new Queue<KvChanges>();
+        var news = new TaskCompletionSource();
+        var options = new KvWatchOptions
+        {
+            From = from,
+            FromNow = true,
+            KeysOnly = true,
+            Touches = true,
+            RestMs = ClusterPrimary.RestMs,
+        };
+        var watch = new WatchOperation(KeyInterval.All, options, OnBatch) { Completed = _ => Wake() };
+        pump.Submit(watch);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(watch.Cancel);
+        try
+        {
+            while (!watch.IsCompleted)
+            {
+                await news.Task;
+                news = new TaskCompletionSource();
+                while (batches.TryDequeue(out KvChanges? batch))
+                {
+                    watch.OnRead(batch);
+                    yield return batch;
+                }
+            }
+        }
+        finally
+        {
+            watch.Cancel();
+        }
+
+        throw watch.Error!;
+
+        void OnBatch(KvChanges batch)
+        {
+            batches.Enqueue(batch);
+            Wake();
+        }
+
+        void Wake() => events.After(1_000, "standby watch", () => news.TrySetResult());
+    }
+
+    public async Task<PrimaryView> OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken)
+    {
+        OpenViewOperation opening = await RunAsync(
+            done => new OpenViewOperation
+            {
+                Start = default,
+                End = default,
+                PauseMs = PauseMs,
+                OnPause = onPause,
+                Completed = done
+            },
+            cancellationToken);
+        IReadOnlyList<ViewPart> parts = opening.Parts;
+        var reader = new ViewReader(parts, (page, token) =>
+        {
+            pump.Submit(new TellViewOperation(parts, keeps: true));
+            return RunAsync(done => Repeat(page, done), token);
+        });
+        Task truth = ReadTruthAsync(reader, ViewReader.TimeOf(parts.Max(part => part.RegionTime)));
+        return new PrimaryView(reader, async () =>
+        {
+            await truth;
+            pump.Submit(new TellViewOperation(parts, keeps: false));
+        });
+    }
+
+    private static ViewPageOperation Repeat(ViewPageOperation page, Action<ClientOperation> done) => new()
+    {
+        Part = page.Part,
+        Start = page.Start,
+        End = page.End,
+        Keys = page.Keys,
+        Sequences = page.Sequences,
+        Completed = done,
+    };
+
+    private async Task ReadTruthAsync(ViewReader reader, DateTimeOffset regionTime)
+    {
+        var truth = new ViewTruth([], regionTime, clock.GetUtcNow());
+        try
+        {
+            await foreach ((_, ViewRow row) in reader.ReadRangeAsync(KvRange.All, sequences: true, default))
+            {
+                truth.Rows.Add(row);
+            }
+
+            Truths[reader.Cursor.ToString()] = truth;
+        }
+        catch (KvException)
+        {
+            // That step is not judged.
+        }
+    }
+
+    private async ValueTask<T> RunAsync<T>(Func<Action<ClientOperation>, T> create, CancellationToken cancellationToken)
+        where T : ClientOperation
+    {
+        events.RequireOwnThread();
+        var done = new TaskCompletionSource();
+        T operation = create(_ => events.After(1_000, "standby read", done.SetResult));
+        pump.Submit(operation);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(operation.Cancel);
+        await done.Task;
+        return operation.Error is { } error ? throw error : operation;
+    }
+}
