@@ -35,7 +35,8 @@ build_debian_package() {
   architecture=$(dpkg --print-architecture)
   [ "$name" != linux-arm64 ] || architecture=arm64
   ln -s -t "$root/usr/bin" /opt/kvstore/{kvserver,kvctl}
-  install -m 644 -t "$root/lib/systemd/system" config/kvserver.service config/backup/kvbackup.timer
+  install -m 644 -t "$root/lib/systemd/system" config/kvserver.service config/backup/kvbackup.timer \
+    config/standby/*.service
   # The package cannot know whether there is a node_exporter, so its backups write no metric.
   sed 's|^ExecStart=.*|ExecStart=/opt/kvstore/kvbackup.sh --points /var/backups/kvstore 7|' \
     config/backup/kvbackup.service >"$root/lib/systemd/system/kvbackup.service"

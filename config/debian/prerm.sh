@@ -3,5 +3,5 @@
 set -euo pipefail
 
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-  systemctl disable --now kvserver.service kvbackup.timer
+  systemctl disable --now kvserver.service kvbackup.timer kvstandby-send.service kvstandby-apply.service
 fi

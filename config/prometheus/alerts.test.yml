@@ -107,3 +107,21 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 29h30m
         exp_samples: []
+  - name: a delayed standby whose services stop, until it is promoted
+    interval: 1m
+    input_series:
+      - { series: 'kv_placement_standby{job="kvstore"}', values: 1x60 0x20 }
+      - { series: 'kv_placement_standby_received_seconds{job="kvstore"}', values: 0+60x40 2400x19 0x20 }
+      - { series: 'kv_placement_standby_applied_seconds{job="kvstore"}', values: -600+60x40 1800x19 0x20 }
+      - { series: 'kv_placement_standby_delay_seconds{job="kvstore"}', values: 600x60 0x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="KvStandbyLags"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []

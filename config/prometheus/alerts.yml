@@ -126,3 +126,13 @@ groups:
         annotations:
           summary: "The cluster has no verified backup of the last 26 hours"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvbackuptooold
+      - alert: KvStandbyLags
+        # The metrics are times, so this also fires when both services are dead, and for a first copy that takes long.
+        expr: >
+          kv_placement_standby == 1 and (time() - kv_placement_standby_received_seconds > 120
+          or time() - kv_placement_standby_applied_seconds - kv_placement_standby_delay_seconds > 120)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby is more than two minutes behind its primary"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvstandbylags
