@@ -10,8 +10,9 @@ namespace Kv.Bench;
 
 /// <summary>
 /// A load on a running cluster, for the scripts in bench/turns. Each line of input gets one line of output:
-/// <c>fill</c> loads the keys, <c>KIND CALLERS</c> replaces the callers, and <c>take</c> returns the latencies since
-/// the last take, as counts by <see cref="BucketsPerDoubling"/> times the binary logarithm of their microseconds.
+/// <c>fill</c> loads the keys, <c>KIND CALLERS [PER_SECOND]</c> replaces the callers, and <c>take</c> returns the
+/// latencies since the last take, as counts by <see cref="BucketsPerDoubling"/> times the binary logarithm of their
+/// microseconds.
 /// </summary>
 internal sealed class DrivenLoad(Workload workload)
 {
@@ -54,11 +55,14 @@ internal sealed class DrivenLoad(Workload workload)
         _stops = true;
         await _callers;
         _stops = false;
-        if (words is [string name, string callers])
+        if (words is [string name, string callers, ..])
         {
             var kind = Enum.Parse<LoadKind>(name, ignoreCase: true);
             int count = int.Parse(callers, CultureInfo.InvariantCulture);
-            _callers = Task.WhenAll(Enumerable.Range(0, count).Select(_ => CallAsync(kind, ++_lastSeed)));
+            TimeSpan interval = words is [_, _, string rate]
+                ? TimeSpan.FromSeconds(count / double.Parse(rate, CultureInfo.InvariantCulture))
+                : TimeSpan.Zero;
+            _callers = Task.WhenAll(Enumerable.Range(0, count).Select(_ => CallAsync(kind, ++_lastSeed, interval)));
         }
         else
         {
@@ -68,12 +72,20 @@ internal sealed class DrivenLoad(Workload workload)
         return [];
     }
 
-    private async Task CallAsync(LoadKind kind, ulong seed)
+    /// <summary>A caller that is behind its interval catches up, so that the rate holds.</summary>
+    private async Task CallAsync(LoadKind kind, ulong seed, TimeSpan interval)
     {
         var random = new DeterministicRandom(seed * 7919);
         await Task.Yield();
-        while (!_stops)
+        long start = Stopwatch.GetTimestamp();
+        for (long number = 0; !_stops; number++)
         {
+            if (interval > TimeSpan.Zero
+                && (interval * number) - Stopwatch.GetElapsedTime(start) is { Ticks: > 0 } early)
+            {
+                await Task.Delay(early);
+            }
+
             long began = Stopwatch.GetTimestamp();
             await workload.StepAsync(kind, random);
             double microseconds = Math.Max(1, Stopwatch.GetElapsedTime(began).TotalMicroseconds);

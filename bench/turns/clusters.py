@@ -31,6 +31,7 @@ class Shape:
     keys: int
     value_bytes: int
     secure: bool = False
+    stores: int = 3
 
 
 def new_address() -> str:
@@ -81,13 +82,19 @@ class Cluster:
         self.shape = shape
         self.folder = Path(tempfile.mkdtemp(prefix="kvturns-"))
         self.stores: list[subprocess.Popen[bytes]] = []
+        self._services: list[subprocess.Popen[bytes]] = []
         self.load: subprocess.Popen[str] | None = None
         self._checkout = ROOT if self.target == "etcd" else Path(self.target).resolve()
         self._environment = {name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")}
         self._environment.update(variable.partition("=")[::2] for variable in variables)
-        self._clients = [new_address() for _ in range(3)]
-        self._peers = [new_address() for _ in range(3)]
-        self._seeds = ",".join(self._clients)
+        self._clients = [new_address() for _ in range(shape.stores)]
+        self._peers = [new_address() for _ in range(shape.stores)]
+        self.seeds = ",".join(self._clients)
+
+    @property
+    def pids(self) -> list[int]:
+        """Of the stores and the load."""
+        return [store.pid for store in self.stores] + ([self.load.pid] if self.load else [])
 
     def start(self) -> None:
         if self.target == "etcd":
@@ -109,9 +116,9 @@ class Cluster:
         self._start_store(new_address(), new_address(), "--join", self._peers[0])
 
     def start_load(self) -> None:
-        command = [str(load_generator(self._checkout)), "--drive", self._seeds]
+        command = [str(load_generator(self._checkout)), "--drive", self.seeds]
         command += ["--keys", str(self.shape.keys), "--value", str(self.shape.value_bytes)]
-        command += ["--etcd", self._seeds] if self.target == "etcd" else []
+        command += ["--etcd", self.seeds] if self.target == "etcd" else []
         # The client has its final code and number of threads from the start.
         steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
         self.load = subprocess.Popen(
@@ -129,11 +136,13 @@ class Cluster:
             raise BenchError(f"the load on {self.name} has failed")
         return list(json.loads(line))
 
+    def start_service(self, *words: str) -> subprocess.Popen[bytes]:
+        """Starts a command of kvctl that runs until the cluster is closed."""
+        self._services.append(subprocess.Popen(self._kvctl_command(words), env=self._environment))
+        return self._services[-1]
+
     def kvctl(self, *words: str) -> Any:
-        program = self._checkout / "artifacts/native/kvctl"
-        if not program.exists():
-            program = self._checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
-        command = [str(program), *words, "--seeds", self._seeds, "--output", "json", "--timeout", "1m"]
+        command = self._kvctl_command(words)
         done = subprocess.run(
             command, capture_output=True, text=True, check=False, cwd=self.folder, env=self._environment
         )
@@ -148,12 +157,20 @@ class Cluster:
             self.load.send_signal(number)
 
     def close(self) -> None:
+        for service in self._services:
+            service.kill()
         self.signal(9)
-        for store in self.stores:
-            store.wait()
+        for process in self._services + self.stores:
+            process.wait()
         if self.load:
             self.load.wait()
         shutil.rmtree(self.folder)
+
+    def _kvctl_command(self, words: tuple[str, ...]) -> list[str]:
+        program = self._checkout / "artifacts/native/kvctl"
+        if not program.exists():
+            program = self._checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
+        return [str(program), *words, "--seeds", self.seeds, "--output", "json", "--timeout", "1m"]
 
     def _require_running(self) -> None:
         if any(store.poll() is not None for store in self.stores):

@@ -32,6 +32,12 @@ class Tally:
     def rate(self) -> float:
         return sum(self.operations) / sum(self.seconds)
 
+    def add(self, cluster: Cluster, latencies: list[int], seconds: float) -> None:
+        self.operations.append(sum(latencies))
+        self.seconds.append(seconds)
+        self.latencies.update(dict(enumerate(latencies)))
+        self.resident_mb.append(resident_mb(cluster))
+
     def shares(self) -> list[float]:
         """The rate of each block, relative to the whole."""
         return [count / seconds / self.rate for count, seconds in zip(self.operations, self.seconds)]
@@ -114,10 +120,7 @@ def measure(loads: dict[Cluster, str], seconds: float, freezes: bool) -> list[Ta
     before = [thread_times(cluster) for cluster in clusters]
     for _ in range(BLOCKS):
         for cluster, tally, (latencies, running) in zip(clusters, tallies, block(seconds / BLOCKS)):
-            tally.operations.append(sum(latencies))
-            tally.seconds.append(running)
-            tally.latencies.update(dict(enumerate(latencies)))
-            tally.resident_mb.append(resident_mb(cluster))
+            tally.add(cluster, latencies, running)
     for cluster, tally, times in zip(clusters, tallies, before):
         tally.thread_ns = thread_times(cluster) - times
         cluster.signal(signal.SIGCONT)
