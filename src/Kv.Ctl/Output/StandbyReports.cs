@@ -10,6 +10,7 @@ internal static class StandbyReports
 {
     public static Report Status(StandbyState state, DateTimeOffset now) => new Report()
         .Fact("state", "state", Cell.Of(NameOf(state)))
+        .Fact("problem", "problem", Cell.OfOrNone(ProblemOf(state) ?? ""))
         .Fact("primary", "primary_cluster_id", Cell.Of(new ClusterId(state.Role.Primary).ToString()))
         .Fact("lag", "lag_ms", Span(now - state.ReceivedAt))
         .Fact("received up to", "received_unix_ms", Time(state.ReceivedAt))
@@ -34,7 +35,7 @@ internal static class StandbyReports
     /// <summary>Null = the standby is within the bound.</summary>
     public static string? WhyLate(StandbyState state, DateTimeOffset now, TimeSpan bound)
     {
-        if (state.Sent.Halted is { } reason)
+        if (ProblemOf(state) is { } reason)
         {
             return reason;
         }
@@ -55,9 +56,13 @@ internal static class StandbyReports
             : null;
     }
 
+    private static string? ProblemOf(StandbyState state) => state.Role.Phase == StandbyPhase.Following
+        ? state.WhyHalted()
+        : StandbyState.Unfinished(state.Role.Phase).Message;
+
     private static string NameOf(StandbyState state) => state.Role.Phase == StandbyPhase.Cancelled ? "cancelling"
         : state.Role.Phase != StandbyPhase.Following ? "promoting"
-        : state.Sent.Halted is not null ? "halted"
+        : state.WhyHalted() is not null ? "halted"
         : state.Sent.WholeAt is null ? "copying"
         : "following";
 

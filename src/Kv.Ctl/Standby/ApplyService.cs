@@ -41,7 +41,7 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
             if (recordedAt is not { } last || options.Clock.GetElapsedTime(last) >= RecordInterval)
             {
                 recordedAt = options.Clock.GetTimestamp();
-                await RecordAsync(cancellationToken);
+                await RecordAsync(steps, cancellationToken);
             }
         }
     }
@@ -50,11 +50,17 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
     private bool IsDue(StepHeader header, AppliedSteps applied) => applied.IsNextBegun || !applied.IsWhole
         || applied.Delay == TimeSpan.Zero || header.Time + applied.Delay <= options.Clock.GetUtcNow();
 
-    private async Task RecordAsync(CancellationToken cancellationToken)
+    private async Task RecordAsync(StepApplier steps, CancellationToken cancellationToken)
     {
         // An idle service learns here that it has been replaced.
         await _fence.CommitAsync([], cancellationToken);
-        StandbyProgress progress = (await StandbyState.ReadAsync(standby, cancellationToken)).ToProgress();
+        StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
+        if (state.IsHeaderLost)
+        {
+            throw await steps.NoteLostHeaderAsync(cancellationToken);
+        }
+
+        StandbyProgress progress = state.ToProgress();
         try
         {
             if (!progress.Equals(_recorded))

@@ -8,6 +8,9 @@ namespace Kv.Ctl.Standby;
 /// <summary>Makes a standby an ordinary cluster, with the primary's state of one step. It can be run again.</summary>
 internal sealed class Promotion(IStandby standby, StandbyOptions options)
 {
+    /// <summary>The time of the last applied step is printed in whole seconds, and rounded up.</summary>
+    private static readonly TimeSpan Rounding = TimeSpan.FromSeconds(2);
+
     private readonly Fence _fence = new(standby, StandbyKeys.ApplyFence, options.Process);
 
     /// <exception cref="CtlException">The standby has no state of that time.</exception>
@@ -33,6 +36,11 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
                 "the standby has already applied later changes: its earliest time is "
                     + $"{Text.TimeText.Format(earliest)}; only the delay of 'kvctl standby apply' keeps earlier ones");
         }
+
+        if (state.IsStuck && !(state.Applied.IsConsistent() && (at ?? state.Role.At) <= earliest + Rounding))
+        {
+            throw CtlException.Failure(state.WhyHalted()!);
+        }
     }
 
     /// <summary>Returns the primary's moment that the cluster now holds.</summary>
@@ -46,6 +54,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             state = await ApplyLastStepsAsync(state, cancellationToken);
         }
 
+        await _fence.CommitAsync([StandbyKeys.Row(StandbyKeys.Raise, value: null)], cancellationToken);
         await DeleteRecordsAsync(cancellationToken);
         DateTimeOffset moment = state.Applied.Number == state.Sent.Number ? state.Sent.CurrentAt : state.Applied.Time;
         return moment > state.Role.At ? state.Role.At.Value : moment;
@@ -125,10 +134,11 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     private async Task<StandbyState> ApplyLastStepsAsync(StandbyState state, CancellationToken cancellationToken)
     {
         var steps = new StepApplier(standby, _fence, state, options);
-        while (steps.Applied.Number < state.Sent.Number)
+        RequirePossible(state, state.Role.At);
+        while (steps.Applied.Number < state.Sent.Number && !state.IsStuck)
         {
-            StepHeader header = await steps.FindNextAsync(cancellationToken) ?? throw await steps.NoteCorruptAsync(
-                StandbyKeys.Header(state.Role.Id, steps.Applied.Number + 1), "it is missing", cancellationToken);
+            StepHeader header = await steps.FindNextAsync(cancellationToken)
+                ?? throw await steps.NoteLostHeaderAsync(cancellationToken);
             if (header.Time > state.Role.At && steps.Applied is { IsWhole: true, IsNextBegun: false })
             {
                 break;

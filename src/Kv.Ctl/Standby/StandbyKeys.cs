@@ -12,6 +12,7 @@ internal static class StandbyKeys
     public const string Role = Prefix + "role";
     public const string Sent = Prefix + "sent";
     public const string Applied = Prefix + "applied";
+    public const string Raise = Prefix + "raise";
     public const string SendFence = Prefix + "fence/send";
     public const string ApplyFence = Prefix + "fence/apply";
     public const string Steps = Prefix + "steps/";

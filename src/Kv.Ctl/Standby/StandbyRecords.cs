@@ -97,7 +97,7 @@ internal sealed record AppliedSteps
 
     public bool IsWhole { get; init; }
 
-    /// <summary>The next step cannot be read, so only a new init leads on.</summary>
+    /// <summary>The next step cannot be read, so the standby cannot follow any further.</summary>
     public bool IsNextCorrupt { get; init; }
 
     public TimeSpan Delay { get; init; }
@@ -106,11 +106,25 @@ internal sealed record AppliedSteps
 
     /// <summary>The range that has differed from the primary last.</summary>
     public StoredRange? Mismatch { get; init; }
+
+    /// <summary>Whether the keys show a state of the primary.</summary>
+    public bool IsConsistent() => IsWhole && !IsNextBegun;
+
+    /// <summary>What can be done when the next step cannot be read.</summary>
+    public string DescribeWaysOut()
+    {
+        const string Copy = "copy the primary again with 'kvctl standby init --replace', and restart both services";
+        string time = $"{Time.AddSeconds(1).UtcDateTime:s}Z";
+        return IsConsistent()
+            ? $"{Copy}; if the primary is lost, run 'kvctl standby promote --at {time}'"
+            : $"{Copy}; if the primary is lost, restore a backup into a new cluster";
+    }
 }
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(StandbyRole))]
+[JsonSerializable(typeof(InitRaise))]
 [JsonSerializable(typeof(StepHeader))]
 [JsonSerializable(typeof(SentSteps))]
 [JsonSerializable(typeof(AppliedSteps))]
@@ -134,6 +148,21 @@ internal sealed partial class StandbyRecords : JsonSerializerContext
 
     public static async Task<T?> ReadAsync<T>(IStandby standby, string key, CancellationToken cancellationToken)
         where T : class => Parse<T>(key, await standby.GetAsync(key, cancellationToken));
+
+    /// <summary>Null = it is missing or corrupt.</summary>
+    public static async Task<StepHeader?> FindHeaderAsync(
+        IStandby standby, string id, long number, CancellationToken cancellationToken)
+    {
+        byte[]? value = await standby.GetAsync(StandbyKeys.Header(id, number), cancellationToken);
+        try
+        {
+            return value is null ? null : JsonSerializer.Deserialize(value, TypeOf<StepHeader>());
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
 
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Default.GetTypeInfo(typeof(T))!;
 }

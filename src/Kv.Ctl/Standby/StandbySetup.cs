@@ -65,9 +65,19 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         if (Replaces || state?.Role is not { Phase: StandbyPhase.Following } role || role.Primary != primary.ClusterId)
         {
             RequireNoOnlyCopy(state);
-            ulong highest = HighestOf(primary);
-            await RequireReplaceableAsync(state, highest, isPrimaryEmpty: primaryRow is null, cancellationToken);
-            await _standby.RaiseRevisionsAsync(RaisedRevisions.Choose(clock.GetUtcNow(), highest), cancellationToken);
+            (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
+            ulong raised = RaisedRevisions.Choose(clock.GetUtcNow(), HighestOf(primary));
+            if (row is not null)
+            {
+                ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
+                ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
+                RequireReplaceable(
+                    state, row, isPrimaryEmpty: primaryRow is null, RaisedRevisions.IsRaisedLater(before, other));
+                byte[] record = StandbyRecords.Write(new InitRaise(before, Math.Max(raised, HighestOf(own))));
+                await _standby.CommitAsync([], [StandbyKeys.Row(StandbyKeys.Raise, record)], cancellationToken);
+            }
+
+            await _standby.RaiseRevisionsAsync(raised, cancellationToken);
             await WriteRoleAsync(primary.ClusterId, state, cancellationToken);
             state = await StandbyState.ReadAsync(_standby, cancellationToken);
         }
@@ -86,7 +96,7 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
     /// <summary>A promotion loses nothing, and after it an init can be undone.</summary>
     private static void RequireNoOnlyCopy(StandbyState? state)
     {
-        if (state is { ReceivedAt: not null, Applied.IsNextCorrupt: false, Role.Phase: not StandbyPhase.Cancelled })
+        if (state is { ReceivedAt: not null, IsStuck: false, Role.Phase: not StandbyPhase.Cancelled })
         {
             throw CtlException.Failure(
                 $"the cluster of --seeds is a standby of cluster {new ClusterId(state.Role.Primary)} already, and may "
@@ -133,15 +143,8 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         }
     }
 
-    private async Task RequireReplaceableAsync(
-        StandbyState? state, ulong primaryRevision, bool isPrimaryEmpty, CancellationToken cancellationToken)
+    private void RequireReplaceable(StandbyState? state, KvViewRow row, bool isPrimaryEmpty, bool isNewer)
     {
-        (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
-        if (row is null)
-        {
-            return;
-        }
-
         string holds = state is null
             ? $"holds data, such as the key {ByteText.Format(row.Key.Span)}"
             : $"is a standby of cluster {new ClusterId(state.Role.Primary)}";
@@ -152,7 +155,7 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
                     + "everything; --seeds names the standby, and --primary the cluster that the applications use");
         }
 
-        if (state is null && RaisedRevisions.IsRaisedLater(HighestOf(own), primaryRevision) && !DiscardsNewer)
+        if (state is null && isNewer && !DiscardsNewer)
         {
             throw CtlException.Failure(
                 "the cluster of --seeds was promoted or restored after that of --primary, so it may have the newer "

@@ -11,12 +11,18 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
     /// <summary>Holds while no further step was begun.</summary>
     public required Condition SameApplied { get; init; }
 
-    /// <summary>The primary's moment that a promotion would give; null = the first copy is not finished.</summary>
+    /// <summary>The next step was sent, and its header is missing or corrupt.</summary>
+    public bool IsHeaderLost { get; init; }
+
+    /// <summary>The next step cannot be read.</summary>
+    public bool IsStuck => Applied.IsNextCorrupt || IsHeaderLost;
+
+    /// <summary>The primary's moment up to which steps have arrived; null = the first copy is not finished.</summary>
     public DateTimeOffset? ReceivedAt => Sent.WholeAt is null ? null : Sent.CurrentAt;
 
     /// <summary>The primary's moment that the keys show, or are being brought to; null = they show none yet.</summary>
     public DateTimeOffset? AppliedAt =>
-        !Applied.IsWhole ? null : OldestWaitingAt is null ? Sent.CurrentAt : Applied.Time;
+        !Applied.IsWhole ? null : OldestWaitingAt is null && !IsStuck ? Sent.CurrentAt : Applied.Time;
 
     /// <summary>The time of the first step that is not applied; null = all are.</summary>
     public DateTimeOffset? OldestWaitingAt { get; init; }
@@ -53,10 +59,16 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         byte[]? applied = await standby.GetAsync(StandbyKeys.Applied, cancellationToken);
         SentSteps? sent = await StandbyRecords.ReadAsync<SentSteps>(standby, StandbyKeys.Sent, cancellationToken);
         AppliedSteps steps = StandbyRecords.Parse<AppliedSteps>(StandbyKeys.Applied, applied) ?? new();
-        StepHeader? waiting = await StandbyRecords.ReadAsync<StepHeader>(
-            standby, StandbyKeys.Header(role.Id, steps.Number + 1), cancellationToken);
+        StepHeader? waiting =
+            await StandbyRecords.FindHeaderAsync(standby, role.Id, steps.Number + 1, cancellationToken);
+
+        // Apply deletes a step only after it has noted it as applied.
+        bool isHeaderLost = waiting is null && sent?.Number > steps.Number
+            && role.Phase is StandbyPhase.Following or StandbyPhase.Promoting
+            && (await standby.GetAsync(StandbyKeys.Applied, cancellationToken)).AsSpan().SequenceEqual(applied);
         return new StandbyState(role, sent ?? new SentSteps(), steps)
         {
+            IsHeaderLost = isHeaderLost,
             OldestWaitingAt = waiting?.Time,
             SameRole = new Condition(StandbyKeys.Role, roleValue),
             SameApplied = new Condition(StandbyKeys.Applied, applied),
@@ -69,12 +81,17 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
             "the cluster of --seeds is no standby: it was promoted, or never was one. --seeds names the standby, and "
                 + "only 'kvctl standby init' makes one");
 
+    /// <summary>Why the standby cannot follow any further; null = it can.</summary>
+    public string? WhyHalted() => IsStuck
+        ? $"the standby's step {Applied.Number + 1} is missing or corrupt; {Applied.DescribeWaysOut()}"
+        : Sent.Halted;
+
     public StandbyProgress ToProgress() => new()
     {
         Id = Role.Id,
         ReceivedUnixMs = (ulong)(ReceivedAt?.ToUnixTimeMilliseconds() ?? 0),
         // The first step after an idle time is late only from its own time on.
-        AppliedUnixMs = Applied.IsWhole ? (ulong)(OldestWaitingAt ?? Sent.CurrentAt).ToUnixTimeMilliseconds() : 0,
+        AppliedUnixMs = Applied.IsWhole ? (ulong)(OldestWaitingAt ?? AppliedAt)!.Value.ToUnixTimeMilliseconds() : 0,
         DelayMs = (ulong)Applied.Delay.TotalMilliseconds,
     };
 }

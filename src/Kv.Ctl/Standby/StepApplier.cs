@@ -15,11 +15,17 @@ internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState st
 
     /// <summary>Null = the standby has no further step whole.</summary>
     public Task<StepHeader?> FindNextAsync(CancellationToken cancellationToken) =>
-        StandbyRecords.ReadAsync<StepHeader>(standby, StandbyKeys.Header(_id, Applied.Number + 1), cancellationToken);
+        StandbyRecords.FindHeaderAsync(standby, _id, Applied.Number + 1, cancellationToken);
 
     public async Task ApplyAsync(StepHeader header, CancellationToken cancellationToken)
     {
         long number = Applied.Number + 1;
+        if (Applied.IsConsistent())
+        {
+            // A step that cannot be read whole is not begun, so the one before it can still be promoted.
+            await ReadAsync(number, header, cancellationToken).CountAsync(cancellationToken);
+        }
+
         DateTimeOffset time = header.Time > Applied.Time ? header.Time : Applied.Time;
         await SaveAsync(Applied with { IsNextBegun = true, IsNextCorrupt = false, Time = time }, cancellationToken);
         await using (var writes = new TaskWindow(size: 4))
@@ -93,13 +99,14 @@ internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState st
         }
     }
 
-    public async Task<CtlException> NoteCorruptAsync(string key, string why, CancellationToken cancellationToken)
+    public Task<CtlException> NoteLostHeaderAsync(CancellationToken cancellationToken) => NoteCorruptAsync(
+        StandbyKeys.Header(_id, Applied.Number + 1), "it is missing or corrupt", cancellationToken);
+
+    private async Task<CtlException> NoteCorruptAsync(string key, string why, CancellationToken cancellationToken)
     {
         // It fails if a process has taken over, which deletes chunks too.
         await SaveAsync(Applied with { IsNextCorrupt = true }, cancellationToken);
-        return CtlException.Failure(
-            $"the standby's key {key} cannot be read: {why}; copy the primary again with 'kvctl standby init "
-                + "--replace'");
+        return CtlException.Failure($"the standby's key {key} cannot be read: {why}; {Applied.DescribeWaysOut()}");
     }
 
     private IAsyncEnumerable<KvViewRow> ChangesOfAsync(StepBlock block, CancellationToken cancellationToken)

@@ -198,7 +198,58 @@ public sealed class StandbyTests
         (await sites.RunAsync("promote", "--yes")).FailedWith(1, "kvctl standby cancel");
         (await sites.RunAsync("cancel")).Succeeded();
 
-        Assert.Equal("new", (await sites.Reader.ScanAsync().SingleAsync()).ValueText);
+        string[] left = await sites.Reader.ScanAsync().Select(row => row.KeyText).ToArrayAsync();
+        Assert.Equal([StandbyKeys.Raise, "order"], left);
+        Assert.Equal("new", await sites.Reader.GetTextAsync("order"));
+
+        string[] back = ["standby", .. init, sites.Standby.Seeds[0], "--replace", "--yes"];
+        for (int round = 0; round < 2; round++)
+        {
+            (await KvctlProcess.RunAsync(sites.Primary.Seeds, back)).Succeeded();
+            (await KvctlProcess.RunAsync(sites.Primary.Seeds, "standby", "cancel")).Succeeded();
+            (await sites.RunAsync([.. init, sites.PrimarySeeds, "--replace", "--yes"])).FailedWith(1, "the newer data");
+        }
+    }
+
+    [Theory]
+    [InlineData("chunk", null)]
+    [InlineData("header", null)]
+    [InlineData("header", "garbage")]
+    public async Task UnreadableStep_HaltsTheStandby_AndTheStepBeforeCanBePromoted(string part, string? value)
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.Writer.PutAsync("order", "old");
+        await sites.InitAsync();
+        Process[] services = [sites.StartSend(), sites.StartApply()];
+        await sites.WaitEqualAsync();
+        async Task<AppliedSteps> AppliedAsync() =>
+            StandbyRecords.Parse<AppliedSteps>("", await sites.Reader.GetAsync(StandbyKeys.Applied))!;
+        await Wait.UntilAsync(async () => (await AppliedAsync()).IsConsistent() ? null : "the first step");
+        services[1].Kill();
+        await services[1].WaitForExitAsync();
+        await sites.Writer.PutAsync("order", "new");
+        await sites.WaitReceivedAsync();
+        services[0].Kill();
+        StandbyRole role = StandbyRecords.Parse<StandbyRole>("", await sites.Reader.GetAsync(StandbyKeys.Role))!;
+        AppliedSteps applied = await AppliedAsync();
+        string key = part == "header"
+            ? StandbyKeys.Header(role.Id, applied.Number + 1)
+            : StandbyKeys.Chunk(role.Id, applied.Number + 1, 0);
+        await sites.Reader.BatchAsync(value is null ? new WriteBatch().Delete(key) : new WriteBatch().Put(key, value));
+
+        KvctlResult apply = await sites.RunAsync("apply");
+        KvctlResult status = await sites.RunAsync("status", "--lag-max", "1h");
+        KvctlResult rejected = await sites.RunAsync("promote", "--yes");
+
+        Assert.Equal(1, apply.ExitCode);
+        Assert.Matches($"{key}.*init --replace.*promote --at", apply.Error);
+        Assert.Equal(7, status.ExitCode);
+        Assert.Contains("halted", status.Output);
+        rejected.FailedWith(1, "missing or corrupt");
+        string time = System.Text.RegularExpressions.Regex.Match(rejected.Error, "--at (.+)'").Groups[1].Value;
+        await Wait.UntilAsync(() => DateTimeOffset.UtcNow > DateTimeOffset.Parse(time));
+        (await sites.RunAsync("promote", "--at", time, "--yes")).Succeeded();
+        Assert.Equal("old", (await sites.Reader.ScanAsync().SingleAsync()).ValueText);
     }
 
     [Fact]
