@@ -122,7 +122,8 @@ internal sealed record AppliedSteps
 }
 
 [JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true)]
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(StandbyRole))]
 [JsonSerializable(typeof(InitRaise))]
 [JsonSerializable(typeof(StepHeader))]

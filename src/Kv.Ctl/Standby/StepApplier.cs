@@ -84,6 +84,10 @@ internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState st
                 yield return await DecodeAsync(key, block.ToArray(), cancellationToken);
                 block.SetLength(0);
             }
+            else if (goesOn != 1 || index == header.ChunkCount - 1)
+            {
+                throw await NoteCorruptAsync(key, "its first byte is wrong", cancellationToken);
+            }
         }
     }
 

@@ -213,7 +213,10 @@ public sealed class StandbyTests
 
     [Theory]
     [InlineData("chunk", null)]
+    [InlineData("chunk", "garbage")]
+    [InlineData("chunk", "\u0001continues")]
     [InlineData("header", null)]
+    [InlineData("header", "{}")]
     [InlineData("header", "garbage")]
     public async Task UnreadableStep_HaltsTheStandby_AndTheStepBeforeCanBePromoted(string part, string? value)
     {
