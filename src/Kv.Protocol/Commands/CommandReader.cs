@@ -9,7 +9,7 @@ public ref struct CommandReader
     private SpanReader _reader;
     private int _left;
 
-    internal CommandReader(ReadOnlySpan<byte> command)
+    public CommandReader(ReadOnlySpan<byte> command)
     {
         _reader = new SpanReader(command);
         byte kind = _reader.ReadByte();

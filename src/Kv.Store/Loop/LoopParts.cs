@@ -38,6 +38,7 @@ internal sealed class LoopParts
         Reads = new IndexReads(this);
         Views = new ViewOpenings(this);
         Sleep = new RegionSleep(this);
+        Ranges = new Transactions.RangeChecks(Writes, Reads, Sleep, Stores, post);
         Cuts = new LogCuts(this);
         Stopped = new StoppedPeers(this);
         Transfers = new LeaderTransfers(this);
@@ -138,6 +139,8 @@ internal sealed class LoopParts
     public PeerLifecycle Life { get; }
 
     public WriteProposals Writes { get; }
+
+    public Transactions.RangeChecks Ranges { get; }
 
     public IndexReads Reads { get; }
 

@@ -18,6 +18,9 @@ internal sealed class ProposalQueue
     /// <summary>Entries proposed here and not yet applied, by rising index.</summary>
     public Queue<ProposalBatch> Proposed { get; } = new();
 
+    /// <summary>Decides whose ranges are being checked, until they are proposed; null = there never was one.</summary>
+    public List<PendingWrite>? Checking { get; set; }
+
     /// <summary>Newest region time that this leader put into an entry.</summary>
     public ulong Time { get; private set; }
 

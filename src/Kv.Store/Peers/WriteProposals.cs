@@ -43,6 +43,10 @@ internal sealed class WriteProposals(LoopParts loop)
             {
                 Propose(peer, write, order);
             }
+            else if (write.Ranges is { UnscannedCount: > 0 } ranges)
+            {
+                loop.Ranges.Begin(peer, write, ranges);
+            }
             else if (peer.Writes.Gather(write, loop.Now))
             {
                 _proposers.Add(peer);
@@ -145,6 +149,11 @@ internal sealed class WriteProposals(LoopParts loop)
             if (WhyNot(peer, write) is { } refused)
             {
                 write.Fail(refused);
+                continue;
+            }
+
+            if (!Transactions.RangeChecks.Admit(peer, write))
+            {
                 continue;
             }
 

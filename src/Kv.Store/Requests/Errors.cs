@@ -120,6 +120,12 @@ internal static class Errors
         InvalidRequest = new InvalidRequest { Field = field },
     };
 
+    public static RegionError NeedsIntents(bool isContended) => new()
+    {
+        Message = isContended ? "another request writes to the ranges" : "the leader cannot check the ranges now",
+        NeedsIntents = new NeedsIntents { IsContended = isContended },
+    };
+
     public static RegionError LogFull(long bytes, long bytesMax) => new()
     {
         Message = $"the raft log holds {bytes} bytes, at most {bytesMax} are allowed (log.bytesMax): writes wait until "

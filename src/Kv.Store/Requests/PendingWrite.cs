@@ -44,7 +44,10 @@ internal sealed class PendingWrite(
     public Instant Deadline => deadline;
 
     /// <summary>Propose only while this store leads the region in this term; zero = in any.</summary>
-    public Term RequiredTerm { get; init; }
+    public Term RequiredTerm { get; set; }
+
+    /// <summary>What the leader has to check before it proposes the write; null = nothing.</summary>
+    public Transactions.RangeCheck? Ranges { get; init; }
 
     /// <summary>
     /// What is asked of the region as a whole, which gets an entry of its own; null = a write of keys.

@@ -15,4 +15,7 @@ internal readonly record struct Proposal(
     public long WorkBytes { get; init; }
 
     public long ReturnedBytes { get; init; }
+
+    /// <inheritdoc cref="PendingWrite.Ranges"/>
+    public Transactions.RangeCheck? Ranges { get; init; }
 }

@@ -123,6 +123,7 @@ internal sealed class Proposer(
             proposal.RequestId, proposal.Sink, region, proposal.Version, proposal.Command, proposal.Deadline, credits)
         {
             RequiredTerm = proposal.RequiredTerm,
+            Ranges = proposal.Ranges,
             Cost = cost,
             IsUrgent = proposal.IsOwn || FairShare.PriorityOf(cost, memory?.IsUrgent == true) == Priority.Urgent,
             ReservedValueBytes = proposal.ReturnedBytes,

@@ -2,6 +2,7 @@
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
+using Kv.Store.Transactions;
 
 namespace Kv.Store.Requests;
 
@@ -95,22 +96,34 @@ internal static class StepChecks
                 return Errors.Invalid("mutations", $"a transaction has no mutation of kind {mutation.Kind}");
             }
 
-            if (mutation.Kind == MutationKind.CheckRange && Range(step.Kind, mutation, ++rangeCount, limits) is { } bad)
+            if (mutation.Kind == MutationKind.CheckRange && Range(mutation, ++rangeCount, limits) is { } bad)
             {
                 return bad;
             }
+        }
+
+        if (step.Kind == StepKind.Decide && rangeCount > 0 && !MayCheckRanges(step.Mutations, rangeCount))
+        {
+            return Errors.Invalid(
+                "mutations",
+                $"a DECIDE takes at most {RangeCheckLimits.RangesMax} ranges, after its other mutations, and "
+                    + $"{RangeCheckLimits.MutationsMax} mutations with them; other ranges need a HOLD step");
         }
 
         return MutationChecks.CheckAnyKinds(
             new WriteCommand { Mutations = { step.Mutations } }, limits, protocol, out _, out _);
     }
 
+    private static bool MayCheckRanges(IList<Mutation> mutations, int rangeCount) =>
+        rangeCount <= RangeCheckLimits.RangesMax && mutations.Count <= RangeCheckLimits.MutationsMax
+        && rangeCount < mutations.Count && mutations.TakeLast(rangeCount).All(RangeCheck.IsRange);
+
     /// <summary>An open end must not mean the region's end: the rest of the range would be unlocked.</summary>
-    private static RegionError? Range(StepKind kind, Mutation range, int number, Limits limits)
+    private static RegionError? Range(Mutation range, int number, Limits limits)
     {
-        if (kind != StepKind.Hold || range.EndKey.IsEmpty)
+        if (range.EndKey.IsEmpty)
         {
-            return Errors.Invalid("mutations", "a range intent needs a HOLD step and an end key");
+            return Errors.Invalid("mutations", "a range needs an end key");
         }
 
         return number > Limits.TransactionRangesMax

@@ -4,6 +4,7 @@ using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Store.Expiring;
+using Kv.Store.Transactions;
 
 namespace Kv.Store.Requests;
 
@@ -134,15 +135,21 @@ internal sealed class WriteDoor(
             PatienceMs = step.PatienceMs,
             Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
         };
-        byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, step.Mutations);
+
+        // The leader checks the ranges of a Decide, so its entry has none.
+        var ranges = RangeCheck.Of(step);
+        IReadOnlyList<Mutation> logged =
+            ranges is null ? step.Mutations : [.. step.Mutations.SkipLast(ranges.Scans.Length)];
+        keys.RemoveRange(logged.Count, keys.Count - logged.Count);
+        byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, logged);
         if (step is { Kind: StepKind.Hold or StepKind.Decide, Identity: not null })
         {
-            options |= ShortenedOutcome(step.Identity, step.Mutations);
+            options |= ShortenedOutcome(step.Identity, logged);
         }
 
         EntryCodec.AddOptions(encoded, options);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return proposer.Submit(proposal with { WorkBytes = intentBytes }, step.Mutations, keys);
+        return proposer.Submit(proposal with { WorkBytes = intentBytes, Ranges = ranges }, logged, keys);
     }
 
     /// <summary>
@@ -348,7 +355,7 @@ internal sealed class WriteDoor(
         if (step.Kind == StepKind.Hold)
         {
             return step.Mutations.Sum(
-                one => (long)Transactions.HoldTable.MarkBytes + one.Key.Length + one.EndKey.Length + step.Key.Length);
+                one => (long)HoldTable.MarkBytes + one.Key.Length + one.EndKey.Length + step.Key.Length);
         }
 
         long spanBytes = step.Spans.Sum(static span => (long)span.CalculateSize());

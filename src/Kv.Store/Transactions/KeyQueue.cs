@@ -183,7 +183,7 @@ internal sealed class KeyQueue(RegionHandle region)
             return;
         }
 
-        bool leavesNothing = isAdmitted && waiter.IsWrite && !waiter.TakesHolds;
+        bool leavesNothing = isAdmitted && waiter is { IsWrite: true, TakesHolds: false, ChecksRanges: false };
         foreach (KeyClaim claim in waiter.Claims)
         {
             KeyUse left = claim.Use == KeyUse.Write ? KeyUse.Admitted : KeyUse.None;

@@ -75,6 +75,9 @@ internal sealed class KeyWaiter(
 
     public bool TakesHolds => request.Step is { Kind: StepKind.Hold };
 
+    /// <summary>Whether it reaches the log only after a scan, so that later writes could overtake it.</summary>
+    public bool ChecksRanges => RangeCheck.IsIn(request.Step);
+
     public bool Settles => request.Step is { Kind: StepKind.Settle };
 
     /// <summary>Whether it goes through the log.</summary>

@@ -86,6 +86,12 @@ class LogFull(_message.Message):
     log_bytes_max: int
     def __init__(self, log_bytes: _Optional[int] = ..., log_bytes_max: _Optional[int] = ...) -> None: ...
 
+class NeedsIntents(_message.Message):
+    __slots__ = ["is_contended"]
+    IS_CONTENDED_FIELD_NUMBER: _ClassVar[int]
+    is_contended: bool
+    def __init__(self, is_contended: bool = ...) -> None: ...
+
 class NotLeader(_message.Message):
     __slots__ = ["leader", "leader_store", "region_id"]
     LEADER_FIELD_NUMBER: _ClassVar[int]
@@ -141,7 +147,7 @@ class RegionEpoch(_message.Message):
     def __init__(self, conf_version: _Optional[int] = ..., version: _Optional[int] = ...) -> None: ...
 
 class RegionError(_message.Message):
-    __slots__ = ["deadline_exceeded", "epoch_not_match", "invalid_request", "key_held", "key_not_in_region", "log_full", "maybe_applied", "message", "not_leader", "not_placement_leader", "not_ready", "region_not_found", "server_is_busy", "stamp_too_old", "undetermined", "view_lost"]
+    __slots__ = ["deadline_exceeded", "epoch_not_match", "invalid_request", "key_held", "key_not_in_region", "log_full", "maybe_applied", "message", "needs_intents", "not_leader", "not_placement_leader", "not_ready", "region_not_found", "server_is_busy", "stamp_too_old", "undetermined", "view_lost"]
     DEADLINE_EXCEEDED_FIELD_NUMBER: _ClassVar[int]
     EPOCH_NOT_MATCH_FIELD_NUMBER: _ClassVar[int]
     INVALID_REQUEST_FIELD_NUMBER: _ClassVar[int]
@@ -150,6 +156,7 @@ class RegionError(_message.Message):
     LOG_FULL_FIELD_NUMBER: _ClassVar[int]
     MAYBE_APPLIED_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    NEEDS_INTENTS_FIELD_NUMBER: _ClassVar[int]
     NOT_LEADER_FIELD_NUMBER: _ClassVar[int]
     NOT_PLACEMENT_LEADER_FIELD_NUMBER: _ClassVar[int]
     NOT_READY_FIELD_NUMBER: _ClassVar[int]
@@ -166,6 +173,7 @@ class RegionError(_message.Message):
     log_full: LogFull
     maybe_applied: bool
     message: str
+    needs_intents: NeedsIntents
     not_leader: NotLeader
     not_placement_leader: NotPlacementLeader
     not_ready: NotReady
@@ -174,7 +182,7 @@ class RegionError(_message.Message):
     stamp_too_old: StampTooOld
     undetermined: Undetermined
     view_lost: ViewLost
-    def __init__(self, message: _Optional[str] = ..., maybe_applied: bool = ..., not_leader: _Optional[_Union[NotLeader, _Mapping]] = ..., epoch_not_match: _Optional[_Union[EpochNotMatch, _Mapping]] = ..., region_not_found: _Optional[_Union[RegionNotFound, _Mapping]] = ..., key_not_in_region: _Optional[_Union[KeyNotInRegion, _Mapping]] = ..., server_is_busy: _Optional[_Union[ServerIsBusy, _Mapping]] = ..., stamp_too_old: _Optional[_Union[StampTooOld, _Mapping]] = ..., undetermined: _Optional[_Union[Undetermined, _Mapping]] = ..., invalid_request: _Optional[_Union[InvalidRequest, _Mapping]] = ..., log_full: _Optional[_Union[LogFull, _Mapping]] = ..., not_ready: _Optional[_Union[NotReady, _Mapping]] = ..., deadline_exceeded: _Optional[_Union[DeadlineExceeded, _Mapping]] = ..., not_placement_leader: _Optional[_Union[NotPlacementLeader, _Mapping]] = ..., key_held: _Optional[_Union[KeyHeld, _Mapping]] = ..., view_lost: _Optional[_Union[ViewLost, _Mapping]] = ...) -> None: ...
+    def __init__(self, message: _Optional[str] = ..., maybe_applied: bool = ..., not_leader: _Optional[_Union[NotLeader, _Mapping]] = ..., epoch_not_match: _Optional[_Union[EpochNotMatch, _Mapping]] = ..., region_not_found: _Optional[_Union[RegionNotFound, _Mapping]] = ..., key_not_in_region: _Optional[_Union[KeyNotInRegion, _Mapping]] = ..., server_is_busy: _Optional[_Union[ServerIsBusy, _Mapping]] = ..., stamp_too_old: _Optional[_Union[StampTooOld, _Mapping]] = ..., undetermined: _Optional[_Union[Undetermined, _Mapping]] = ..., invalid_request: _Optional[_Union[InvalidRequest, _Mapping]] = ..., log_full: _Optional[_Union[LogFull, _Mapping]] = ..., not_ready: _Optional[_Union[NotReady, _Mapping]] = ..., deadline_exceeded: _Optional[_Union[DeadlineExceeded, _Mapping]] = ..., not_placement_leader: _Optional[_Union[NotPlacementLeader, _Mapping]] = ..., key_held: _Optional[_Union[KeyHeld, _Mapping]] = ..., view_lost: _Optional[_Union[ViewLost, _Mapping]] = ..., needs_intents: _Optional[_Union[NeedsIntents, _Mapping]] = ...) -> None: ...
 
 class RegionNotFound(_message.Message):
     __slots__ = ["region_id"]
