@@ -80,6 +80,11 @@ internal sealed class MemoryHolds(MemoryWrites writes)
             return new Response { Error = held };
         }
 
+        if (step is { Kind: StepKind.Decide, Mutations: [.., { Kind: MutationKind.CheckRange }] })
+        {
+            return new Response { Error = new() { Message = "ranges need intents", NeedsIntents = new() } };
+        }
+
         var write = new WriteCommand { Mutations = { step.Mutations } };
         WriteResult result = step.Kind switch
         {

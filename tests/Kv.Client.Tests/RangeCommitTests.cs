@@ -33,6 +33,78 @@ public sealed class RangeCommitTests
     }
 
     [Fact]
+    public void Commit_InOneRegion_IsOneDecideWithItsRangesLast()
+    {
+        CommitOperation commit = _rig.Submit(new CommitOperation([Range("b", "m"), Row("c", 5), Put("d")]));
+
+        Request decide = _rig.Expect(storeId: 1);
+        _rig.ReplyWrite(1, decide);
+
+        Assert.Equal((StepKind.Decide, "Check c.., Put d.., CheckRange b..m"), (decide.Step.Kind, TextOf(decide)));
+        Assert.True(commit.Committed);
+        _rig.ExpectNothing();
+    }
+
+    [Theory]
+    [InlineData("b", "n", "d")]
+    [InlineData("l", "t", "p")]
+    [InlineData("n", "t", "d")]
+    public void Commit_WithAKeyOrRangeInAnotherRegion_TakesIntents(string start, string end, string key)
+    {
+        _rig.Submit(new CommitOperation([Range(start, end), Put(key)]));
+
+        Assert.Equal((StepKind.Hold, StepKind.Hold), (_rig.Expect(1).Step.Kind, _rig.Expect(2).Step.Kind));
+    }
+
+    [Fact]
+    public void Commit_WithAnIdempotencyKey_WhoseLastKeyStartsARange_TakesIntents()
+    {
+        _rig.Submit(new CommitOperation([Put("a"), Range("b", "f")]) { Once = new TransactionId() });
+
+        Assert.Equal(StepKind.Hold, _rig.Expect(storeId: 1).Step.Kind);
+    }
+
+    [Theory]
+    [InlineData(false, StepKind.Decide)]
+    [InlineData(true, StepKind.Hold)]
+    public void RangesThatTheLeaderDoesNotCheck_GetIntents_AndAnOlderStoreIsNotAskedAgain(bool isOlder, StepKind next)
+    {
+        _rig.Submit(new CommitOperation([Range("b", "f"), Put("d")]));
+
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), isOlder ? new() { InvalidRequest = new() } : NeedsIntents());
+
+        Request hold = _rig.Expect(storeId: 1);
+        Assert.Equal((StepKind.Hold, "CheckRange b..f, Put d.."), (hold.Step.Kind, TextOf(hold)));
+        _rig.Submit(new CommitOperation([Range("g", "k"), Put("h")]));
+        Assert.Equal(next, _rig.Expect(storeId: 1).Step.Kind);
+    }
+
+    [Fact]
+    public void DecideInDoubt_WhoseRangesHaveChanged_IsAskedFor_SinceItMayHaveChangedThemItself()
+    {
+        CommitOperation commit = _rig.Submit(new CommitOperation([Range("b", "f"), Put("d")]));
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), new() { MaybeApplied = true, DeadlineExceeded = new() });
+
+        _rig.ReplyError(1, _rig.ExpectSoon(storeId: 1), NeedsIntents());
+
+        Request ask = _rig.Expect(storeId: 1);
+        _rig.ReplyWrite(1, ask);
+        Assert.Equal((StepKind.Ask, Text("d"), true), (ask.Step.Kind, ask.Step.Key, commit.Committed));
+    }
+
+    [Fact]
+    public void FirstRun_WhoseRangesAreContended_EndsUncommitted()
+    {
+        var turn = new CommitTurn(WaitedMs: 0, Reservation: 0, Yields: true);
+        CommitOperation commit = _rig.Submit(new CommitOperation([Range("b", "f"), Put("d")]) { Turn = turn });
+
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), NeedsIntents());
+
+        Assert.Equal((true, false), (commit.IsCompleted, commit.Committed));
+        _rig.ExpectNothing();
+    }
+
+    [Fact]
     public void PrimaryKey_IsTheLastKeyBeforeCutting()
     {
         _rig.Submit(new CommitOperation([Range("b", "t")]));
@@ -167,6 +239,8 @@ public sealed class RangeCommitTests
 
     private static Mutation Row(string key, ulong revision) =>
         new() { Kind = MutationKind.Check, Key = Text(key), Expected = new Expectation { Revision = revision } };
+
+    private static RegionError NeedsIntents() => new() { NeedsIntents = new() { IsContended = true } };
 
     private static Mutation Put(string key) => new() { Key = Text(key) };
 

@@ -251,6 +251,7 @@ public sealed partial class ClientPump
 
         _lastFailure = $"{lane.Address}: {reason}";
         lane.OnFailed(Now, reason, _random);
+        lane.EndDelay();
         while (lane.Ready.First is { } call)
         {
             lane.Ready.Remove(call);

@@ -12,7 +12,11 @@ public sealed partial class ClientPump
     /// </summary>
     internal void Queue(Call call, StoreLane lane)
     {
-        if (!lane.IsDown)
+        if (!lane.IsDown && call is RegionCall { AttemptCount: 0, Operation.IsDelayed: true })
+        {
+            lane.Delay(call, Now);
+        }
+        else if (!lane.IsDown)
         {
             lane.Ready.Add(call);
         }

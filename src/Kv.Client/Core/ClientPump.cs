@@ -82,6 +82,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
             foreach (StoreLane lane in _stores.Lanes)
             {
                 due = lane.AttemptsDue < due ? lane.AttemptsDue : due;
+                due = lane.DelayedDue < due ? lane.DelayedDue : due;
             }
 
             return due;
@@ -122,6 +123,9 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     /// <summary>Where placement answered last; null = not known.</summary>
     internal StoreLane? PlacementLane { get; set; }
+
+    /// <summary>Until then, no commit asks a leader to check its ranges.</summary>
+    internal Instant NeedsIntentsUntil { get; set; }
 
     /// <summary>Set once, before the first turn.</summary>
     public void SetTransport(IClientTransport transport)

@@ -24,6 +24,9 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>Whether it completes with <see cref="WasHeld"/> instead of waiting for an intent.</summary>
     internal bool EndsIfHeld { get; set; }
 
+    /// <summary>Whether its calls wait briefly for another request to their store, to share that one's sync.</summary>
+    internal bool IsDelayed { get; init; }
+
     /// <summary>Whether it has ended at an intent, and has no result.</summary>
     internal bool WasHeld { get; private set; }
 

@@ -30,6 +30,17 @@ internal sealed class CallList
         Count++;
     }
 
+    public void AddFirst(Call call)
+    {
+        Invariant.Require(call.List is null);
+        call.List = this;
+        call.NextInList = First;
+        First?.PreviousInList = call;
+        First = call;
+        Last ??= call;
+        Count++;
+    }
+
     public void Remove(Call call)
     {
         Invariant.Require(call.List == this);

@@ -46,6 +46,11 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
         bool any = false;
         foreach (StoreLane lane in stores.Lanes)
         {
+            if (lane.Ready.Count > 0 || lane.DelayedDue <= now)
+            {
+                lane.EndDelay();
+            }
+
             PipelineRequest? message = null;
             int bytes = 0;
             bool hasLarge = false;

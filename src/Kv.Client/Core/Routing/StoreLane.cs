@@ -10,6 +10,9 @@ internal sealed class StoreLane(string address)
     private const int RetryCapMs = 1000;
     private const int SlowerParts = 64;
 
+    private const int DelayMsMax = 5;
+
+    private readonly CallList _delayed = new();
     private Call? _probe;
     private int _failureCount;
 
@@ -20,6 +23,9 @@ internal sealed class StoreLane(string address)
 
     /// <summary>Calls to send when the window allows, in order.</summary>
     public CallList Ready { get; } = new();
+
+    /// <summary>When the delayed calls are sent even if no other call is.</summary>
+    public Instant DelayedDue { get; private set; } = Instant.Never;
 
     public CallList Flying { get; } = new();
 
@@ -60,6 +66,25 @@ internal sealed class StoreLane(string address)
     /// again.
     /// </summary>
     public bool MayProbe(Instant now) => IsDown && !IsProbing && now >= RetryAt;
+
+    /// <summary>Keeps the call until another one is ready, or for a few milliseconds.</summary>
+    public void Delay(Call call, Instant now)
+    {
+        _delayed.Add(call);
+        DelayedDue = DelayedDue == Instant.Never ? now.PlusMs(DelayMsMax) : DelayedDue;
+    }
+
+    /// <summary>The delayed calls go first, since the others may need the keys that they release.</summary>
+    public void EndDelay()
+    {
+        while (_delayed.Last is { } call)
+        {
+            _delayed.Remove(call);
+            Ready.AddFirst(call);
+        }
+
+        DelayedDue = Instant.Never;
+    }
 
     public bool IsProbedBy(Call call) => _probe == call;
 

@@ -27,6 +27,9 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
     /// <summary>Of the attempt, before any call is cut.</summary>
     public int Count { get; private set; } = given.Count;
 
+    /// <summary>Whether the attempt is one Decide, whose ranges the leader checks.</summary>
+    public bool IsOneRound { get; private set; }
+
     public int GivenCount => _given.Length;
 
     /// <summary>The same for all copies of a transaction, whatever their regions (Once law).</summary>
@@ -107,8 +110,32 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
                 _given.Where(one => one.Kind != MutationKind.CheckRange && !Ranges.Rows.ContainsKey(one.Key));
             _cut = [.. Sorted(Ranges.All.Select(NewRange).Concat(held))];
             Count = _cut.Count;
+            IsOneRound = false;
         }
     }
+
+    /// <summary>Makes the attempt one Decide with its ranges last, if it is small and lies in the region.</summary>
+    /// <param name="region">That of the last key.</param>
+    /// <param name="needsLastKey">The Decide must have <see cref="LastKey"/> as its last key (Once law).</param>
+    public bool TryOneRound(CachedRegion region, bool needsLastKey)
+    {
+        if (Ranges is not { All.Count: > 0 and <= RangeCheckLimits.RangesMax } || IsReadOnly
+            || GivenCount > RangeCheckLimits.MutationsMax || !LiesIn(region)
+            || (needsLastKey && _given[^1].Kind == MutationKind.CheckRange))
+        {
+            return false;
+        }
+
+        _cut = [.. _given.Where(static one => one.Kind != MutationKind.CheckRange), .. Ranges.All.Select(NewRange)];
+        Count = _cut.Count;
+        IsOneRound = true;
+        return true;
+    }
+
+    /// <summary>Whether the region has all keys and ranges, of which there is at least one.</summary>
+    public bool LiesIn(CachedRegion region) => _given[0].Key.Span.SequenceCompareTo(region.Start.Span) >= 0
+        && region.IsBelowEnd(_given[^1].Key.Span)
+        && (region.End.IsEmpty || Ranges!.All[^1].End.Span.SequenceCompareTo(region.End.Span) <= 0);
 
     /// <summary>Whether the region, which has the call's first key, has all of them.</summary>
     public bool Fits(RegionCall call, CachedRegion region) => call.MutationCount == 0

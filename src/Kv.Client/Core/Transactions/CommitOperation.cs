@@ -1,7 +1,8 @@
 // Owns the commit of one transaction: attempts under identities of their own, until one has taken effect or a condition
 // does not hold (Verdict law). All regions but the last hold their keys, then the last one decides. With ranges, the
-// last one holds too, and the rescan comes before the Decide (Range law). Invariants: a Decide is never cut, joined or
-// stamped anew; holds go freely only while no Decide has left, afterwards the client asks first.
+// last one holds too, and the rescan comes before the Decide, unless one region has all and its leader checks them
+// (Range law). Invariants: a Decide is never cut, joined or stamped anew; holds go freely only while no Decide has
+// left, afterwards the client asks first.
 using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
@@ -29,6 +30,9 @@ public sealed class CommitOperation : RegionOperation
     // The same for each region whose keys are held only after those of the one before.
     private const int PatienceRoundTripsPerRegion = 4;
 
+    // Stores before 0.5.0 reject a Decide with ranges.
+    private const int OlderStoreMs = 60_000;
+
     private readonly CommitMutations _mutations;
     private readonly List<RegionCall> _holds = [];
     private RegionCall? _start;
@@ -42,6 +46,8 @@ public sealed class CommitOperation : RegionOperation
     private int _abortCount;
     private int _regionCount;
     private bool _hasYielded;
+    private bool _needsIntents;
+    private bool _delaysSettling;
     private int _retryCount;
     private string? _lastError;
 
@@ -102,6 +108,9 @@ public sealed class CommitOperation : RegionOperation
             return;
         }
 
+        // A client that commits one transaction after another will soon send requests that the cleanup can join.
+        _delaysSettling = pump.Abandoned.SettlingCount > 0 && Turn.Reservation == 0;
+        _needsIntents = Turn.NeedsIntents || pump.Now < pump.NeedsIntentsUntil;
         pump.DispatchSoon(NewStart(pump));
     }
 
@@ -116,7 +125,7 @@ public sealed class CommitOperation : RegionOperation
             _start.Settle(BatchPartOutcome.Applied, revision: 0, error: null);
             Prepare(pump, region);
         }
-        else if (_mutations.Fits(call, region))
+        else if (Fits(call, region))
         {
             return;
         }
@@ -199,6 +208,7 @@ public sealed class CommitOperation : RegionOperation
         }
 
         Outcome = result.Outcome;
+        _delaysSettling &= response.WaitedMs == 0;
         switch (result.Outcome)
         {
             case WriteOutcome.Applied when call == _decide || call == _ask:
@@ -287,7 +297,7 @@ public sealed class CommitOperation : RegionOperation
             return true;
         }
 
-        return false;
+        return TryTakeIntents(pump, call, error);
     }
 
     internal override void OnCallFailed(ClientPump pump, RegionCall call, KvException error)
@@ -350,6 +360,33 @@ public sealed class CommitOperation : RegionOperation
         call?.Detach();
     }
 
+    private bool Fits(RegionCall call, CachedRegion region) =>
+        call == _decide && _mutations.IsOneRound ? _mutations.LiesIn(region) : _mutations.Fits(call, region);
+
+    /// <summary>False = the error does not say that the leader has left the ranges of the Decide unconfirmed.</summary>
+    private bool TryTakeIntents(ClientPump pump, RegionCall call, RegionError error)
+    {
+        bool isRejected = error.InvalidRequest is not null && KvAccessDeniedException.Of(error) is null;
+        if (call != _decide || !_mutations.IsOneRound || (error.NeedsIntents is null && !isRejected))
+        {
+            return false;
+        }
+
+        pump.NeedsIntentsUntil = isRejected ? pump.Now.PlusMs(OlderStoreMs) : pump.NeedsIntentsUntil;
+        _needsIntents = true;
+        _hasYielded = Turn.Yields && error.NeedsIntents is { IsContended: true };
+        if (call.MaybeExecuted)
+        {
+            GiveUpDecide(pump);
+        }
+        else
+        {
+            Retry(pump);
+        }
+
+        return true;
+    }
+
     /// <summary>A rescan could wait in a cycle, as could holds sent side by side or beside a reservation.</summary>
     private bool MayWait(RegionCall call) => !Turn.Yields && _rescan?.Owns(call) != true
         && (call == _decide || IsInOrder || (_holds.Count == 1 && Turn.Reservation == 0));
@@ -364,7 +401,8 @@ public sealed class CommitOperation : RegionOperation
 
     private void Prepare(ClientPump pump, CachedRegion last)
     {
-        int first = _mutations.Count;
+        bool isOneRound = !_needsIntents && _mutations.TryOneRound(last, needsLastKey: Once is not null);
+        int first = isOneRound ? 0 : _mutations.Count;
         while (_mutations.Ranges is null && first > 0
             && _mutations[first - 1].Key.Span.SequenceCompareTo(last.Start.Span) >= 0)
         {
@@ -541,6 +579,9 @@ public sealed class CommitOperation : RegionOperation
                 [.. sent.Select(hold => (_mutations.SpanOf(hold), (RegionCall?)hold))])
             {
                 Span = Span,
+
+                // A test's clock may stand still, and then no delay ends.
+                IsDelayed = committed && _delaysSettling && CollisionCount == 0 && pump.Now > SubmittedAt,
             });
         }
     }

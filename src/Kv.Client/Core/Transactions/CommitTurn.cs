@@ -6,4 +6,10 @@ namespace Kv.Client.Core;
 /// <param name="Yields">
 /// Ends uncommitted at a contended key instead of waiting, since the values that it has read will change meanwhile.
 /// </param>
-internal readonly record struct CommitTurn(long WaitedMs, ulong Reservation, bool Yields);
+internal readonly record struct CommitTurn(long WaitedMs, ulong Reservation, bool Yields)
+{
+    /// <summary>
+    /// The leader is not asked to check its ranges. If it cannot, the commit has used up its reservation for nothing.
+    /// </summary>
+    public bool NeedsIntents { get; init; }
+}

@@ -67,7 +67,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 }
 
                 TransactionDraft draft = state.End();
-                if (await CommitAsync(draft, isFirstRun: run == 1).ConfigureAwait(false))
+                if (await CommitAsync(draft, run).ConfigureAwait(false))
                 {
                     return result;
                 }
@@ -104,7 +104,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         draft.DropWrites();
         try
         {
-            return await CommitAsync(draft, isFirstRun: false).ConfigureAwait(false);
+            return await CommitAsync(draft, run: int.MaxValue).ConfigureAwait(false);
         }
         catch (KvInvalidRequestException)
         {
@@ -113,10 +113,13 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         }
     }
 
-    private async ValueTask<bool> CommitAsync(TransactionDraft draft, bool isFirstRun)
+    private async ValueTask<bool> CommitAsync(TransactionDraft draft, int run)
     {
         ReservedKey[]? reserved = _reservation?.Keys;
-        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, Yields: isFirstRun && draft.DependsOnReads);
+        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, Yields: run == 1 && draft.DependsOnReads)
+        {
+            NeedsIntents = run > 2,
+        };
         ClientOperation? commit = draft.Commit(turn, out bool committed);
         for (ClientOperation? next = commit; next is not null; next = draft.Continue(next, turn, out committed))
         {
