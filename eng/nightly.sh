@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Simulates clusters for a given time and writes what was seen:
 #
-#   eng/nightly.sh [MINUTES] [FIRST_SEED]   the long tier and eng/platforms.sh, then 480 minutes from a seed made of today's date
+#   eng/nightly.sh [MINUTES] [FIRST_SEED]   the long tier, eng/platforms.sh and bench/Kv.Micro, then 480 minutes from a
+#                                           seed made of today's date
 #   eng/nightly.sh seeds N [FIRST_SEED]     so many seeds, however long they take
 #   eng/nightly.sh hashes N [FIRST_SEED]    each seed twice in Release and twice in Debug: all four alike
 #   eng/nightly.sh placement [STORES] [REGIONS] [OPTION...]
@@ -96,6 +97,8 @@ case "${1:-}" in
     check_number "$first"
     ./test.sh --long || stop "the long tier of the tests failed"
     eng/platforms.sh
+    dotnet run -c Release --project bench/Kv.Micro -- --filter '*' --inProcess --artifacts "$folder/micro" ||
+      stop "a benchmark of bench/Kv.Micro failed"
     run "$minutes minutes" --seed "$first" --minutes "$minutes"
     ;;
 esac

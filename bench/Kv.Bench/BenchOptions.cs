@@ -10,8 +10,7 @@ internal sealed record BenchOptions
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
         + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
-        + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB | --gets KEYS | --engine KEYS] "
-        + "[--large KEYS] "
+        + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB] [--large KEYS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS] | --report FOLDER";
 
     public int Regions { get; private init; } = 8;
@@ -51,14 +50,6 @@ internal sealed record BenchOptions
 
     /// <summary>The start of a store with so many GiB is measured instead; 0 = it is not.</summary>
     public int RestartGib { get; private init; }
-
-    /// <summary>
-    /// Gets of the engine alone over so many keys are compared with those over few; 0 = they are not.
-    /// </summary>
-    public int EngineGets { get; private init; }
-
-    /// <summary>Puts, gets and scans of the engine alone over so many keys; 0 = none.</summary>
-    public int EngineKeys { get; private init; }
 
     /// <summary>The benchmark beyond memory runs instead, with so many keys; 0 = it does not.</summary>
     public int LargeKeys { get; private init; }
@@ -110,8 +101,6 @@ internal sealed record BenchOptions
                 "--backup" => options with { BackupGib = Number(value, 1, 100), Regions = 1 },
                 "--rate" => options with { BackupRate = Number(value, 1, 100_000) },
                 "--restart" => options with { RestartGib = Number(value, 1, 1_000), Regions = 1 },
-                "--gets" => options with { EngineGets = Number(value, 1_000, 100_000_000) },
-                "--engine" => options with { EngineKeys = Number(value, 1_000, 100_000_000) },
                 "--large" => options with { LargeKeys = Number(value, 100_000, 2_000_000_000) },
                 "--data" => options with { Folder = value },
                 "--drive" => options with { DrivenSeeds = value },
@@ -123,7 +112,7 @@ internal sealed record BenchOptions
             };
         }
 
-        return options.ValueBytes >= Records.ValueBytesMin || options.EngineGets + options.EngineKeys > 0
+        return options.ValueBytes >= Records.ValueBytesMin
             ? options
             : throw new ArgumentException($"--value is below the {Records.ValueBytesMin} bytes of key and checksum");
     }

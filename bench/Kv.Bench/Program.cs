@@ -48,12 +48,6 @@ if (options.LargeKeys > 0)
     return await LargeRun.RunAsync(options);
 }
 
-if (options.EngineGets + options.EngineKeys > 0)
-{
-    RunEngine(options);
-    return 0;
-}
-
 using var sampler = new ActivityListener
 {
     ShouldListenTo = source => options.TracePercent > 0 && source.Name == "Kv.Client",
@@ -189,26 +183,6 @@ finally
         {
             Directory.Delete(folder, recursive: true);
         }
-    }
-}
-
-static void RunEngine(BenchOptions options)
-{
-    string folder = Directory.CreateTempSubdirectory("kvbench-").FullName;
-    try
-    {
-        if (options.EngineGets > 0)
-        {
-            EngineRun.RunGets(folder, options.EngineGets, options.ValueBytes);
-        }
-        else
-        {
-            EngineRun.RunLoad(folder, options.EngineKeys, options.ValueBytes);
-        }
-    }
-    finally
-    {
-        Directory.Delete(folder, recursive: true);
     }
 }
 

@@ -1,5 +1,9 @@
 // Measures single operations, with their allocations: see docs/reference/performance.md.
+using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 using Kv.Micro;
 
-BenchmarkSwitcher.FromAssembly(typeof(ClientOperations).Assembly).Run(args);
+Summary[] summaries = [.. BenchmarkSwitcher.FromAssembly(typeof(ClientOperations).Assembly).Run(args)];
+bool hasFailed = summaries.Any(
+    static summary => summary.HasCriticalValidationErrors || summary.Reports.Any(static report => !report.Success));
+return hasFailed ? 1 : 0;
