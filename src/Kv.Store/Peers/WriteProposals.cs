@@ -202,9 +202,19 @@ internal sealed class WriteProposals(LoopParts loop)
         loop.Sleep.Wake(peer);
         ulong time = Math.Max(loop.RegionClock.Now(peer.Handle), peer.Writes.Time);
         order.RegionTime = time;
-        if (Submit(peer, RegionCommandCodec.Encode(order), time, [write]) is { } place && view is not null)
+        if (Submit(peer, RegionCommandCodec.Encode(order), time, [write]) is not { } place)
+        {
+            return;
+        }
+
+        if (view is not null)
         {
             loop.Views.OnProposed(peer, view, place);
+        }
+        else if (order.KeepChanges is not null)
+        {
+            // Watchers renew this regularly, and must not keep views from opening.
+            peer.Pause.NoteEntryWithoutRows(place.Index, place.Term);
         }
     }
 

@@ -68,7 +68,7 @@ internal sealed class ViewOpenings(LoopParts loop)
     /// <summary>The entry that opens a view was proposed.</summary>
     public void OnProposed(StorePeer peer, ViewStep step, ProposeResult place)
     {
-        peer.Pause.NoteOpening(place.Index, place.Term);
+        peer.Pause.NoteEntryWithoutRows(place.Index, place.Term);
         if (FollowsPause(step))
         {
             peer.Pause.End(step.ViewId, loop.Now);

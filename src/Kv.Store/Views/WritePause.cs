@@ -20,8 +20,8 @@ internal sealed class WritePause
 
     public bool IsOn(Instant now) => now < Until;
 
-    /// <summary>An entry that opens a view was proposed.</summary>
-    public void NoteOpening(LogIndex index, Term term)
+    /// <summary>An entry was proposed that opens a view, or keeps changes for watchers.</summary>
+    public void NoteEntryWithoutRows(LogIndex index, Term term)
     {
         if (term != _term || index != _last.Next())
         {
@@ -53,7 +53,7 @@ internal sealed class WritePause
     }
 
     /// <summary>
-    /// Whether nothing stands in the log behind the index but entries of this term that open views.
+    /// Whether nothing stands in the log behind the index but entries of this term without rows.
     /// </summary>
     public bool IsLast(LogIndex index, Term term, LogIndex lastOfLog) =>
         index == lastOfLog || (term == _term && index.Next() >= _first && index <= _last && lastOfLog == _last);

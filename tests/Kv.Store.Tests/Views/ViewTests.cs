@@ -127,6 +127,19 @@ public sealed class ViewTests
     }
 
     [Fact]
+    public void OpeningAfterAPause_IsNotKeptOutByAWatchThatBeginsMeanwhile()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        ViewStepResult paused = Pause(group, leader).Response!.View;
+        var poll = new ChangesRequest { EndKey = StoreGroup.KeyOf("b"), Steps = { new RevisionStep() } };
+        group.Ask(leader, new Request { Changes = poll, RegionId = 2, Version = 1 });
+        group.Pass(100);
+
+        Assert.Equal(paused.Index + 2, OpenAfter(group, leader, paused).Response!.View?.Index);
+    }
+
+    [Fact]
     public void ListedKeys_AreReturnedAlone_AndMustLieWithinThePagesBounds()
     {
         using var group = new StoreGroup(3);
