@@ -19,7 +19,8 @@ public sealed class StandbyTests
     public void ManyWorlds_AreCopiedStepByStep()
     {
         long[] steps = [.. TestVariables.Seeds(first: 1, count: 40).AsParallel().WithDegreeOfParallelism(2)
-            .Select(seed => Run(SimOptions.Draw(seed, 0, 0, faultSeconds: 20).WithStandby()).ByKind["standby steps"])];
+            .Select(seed => Run(SimOptions.Draw(seed, null, null, faultSeconds: 20).WithStandby()))
+            .Select(report => report.ByKind["standby steps"])];
 
         Assert.All(steps, count => Assert.InRange(count, 1, long.MaxValue));
     }

@@ -8,6 +8,9 @@ namespace Kv.Orleans.Tests.Differential;
 /// </summary>
 internal sealed class RandomCaller(Providers providers, int seed)
 {
+    /// <summary>Our ETags are revisions, so a small number could be a row's own.</summary>
+    private const string UnusedETag = "1000000000";
+
     private static readonly GrainId[] Grains =
         [.. new[] { "a", "b", "a/b", "ä ö", "a:b", "7" }.Select(key => GrainId.Create("cart", key))];
 
@@ -40,7 +43,7 @@ internal sealed class RandomCaller(Providers providers, int seed)
     {
         IReminderTable table = providers.Reminders;
         (GrainId grain, string name) = (Pick(Grains), Pick(Names));
-        _reminderETags.TryAdd((grain, name), ["1"]);
+        _reminderETags.TryAdd((grain, name), [UnusedETag]);
         List<string> eTags = _reminderETags[(grain, name)];
         switch (_random.Next(200) is var draw && draw == 0 ? -1 : draw % 6)
         {
