@@ -11,7 +11,7 @@ internal sealed record BenchOptions
         + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
         + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB] [--large KEYS] "
-        + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS] | --report FOLDER";
+        + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS [--http host:port,...]]";
 
     public int Regions { get; private init; } = 8;
 
@@ -64,10 +64,8 @@ internal sealed record BenchOptions
 
     public string? JsonPath { get; private init; }
 
-    /// <summary>
-    /// Nothing is measured, and the runs that bench/compare/run.sh left in this folder are compared; null = no.
-    /// </summary>
-    public string? ReportFolder { get; private init; }
+    /// <summary>The HTTP addresses of <see cref="DrivenSeeds"/>.</summary>
+    public IReadOnlyList<string> HttpAddresses { get; private init; } = [];
 
     public IReadOnlyList<string> Etcd { get; private init; } = [];
 
@@ -105,7 +103,7 @@ internal sealed record BenchOptions
                 "--data" => options with { Folder = value },
                 "--drive" => options with { DrivenSeeds = value },
                 "--json" => options with { JsonPath = value },
-                "--report" => options with { ReportFolder = value },
+                "--http" => options with { HttpAddresses = value.Split(',') },
                 "--etcd" => options with { Etcd = value.Split(',') },
                 "--pids" => options with { ProcessIds = Numbers(value) },
                 _ => throw new ArgumentException($"unknown option {args[i]}; {Usage}"),

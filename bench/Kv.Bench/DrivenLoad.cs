@@ -20,6 +20,7 @@ internal sealed class DrivenLoad(Workload workload)
 
     private readonly long[] _latencies = new long[32 * BucketsPerDoubling];
     private Task _callers = Task.CompletedTask;
+    private LoadKind? _prepared;
     private ulong _lastSeed;
     private volatile bool _stops;
 
@@ -34,6 +35,12 @@ internal sealed class DrivenLoad(Workload workload)
                 TokenFile = Environment.GetEnvironmentVariable("KVCTL_TOKEN_FILE"),
                 Tls = Environment.GetEnvironmentVariable("KVCTL_CA") is { } ca ? new() { CaFile = ca } : null,
             }));
+        target = options.Via switch
+        {
+            "http" => new HttpTarget(target, options.HttpAddresses),
+            "grpc" when options.Etcd.Count == 0 => await GatewayTarget.ConnectAsync(target, [options.DrivenSeeds!]),
+            _ => target,
+        };
         var load = new DrivenLoad(new Workload(target, new Records(options.Keys, options.ValueBytes)));
         while (await ReadLineOffThePoolAsync() is { } line)
         {
@@ -59,6 +66,12 @@ internal sealed class DrivenLoad(Workload workload)
         {
             var kind = Enum.Parse<LoadKind>(name, ignoreCase: true);
             int count = int.Parse(callers, CultureInfo.InvariantCulture);
+            if (count > 0 && kind != _prepared)
+            {
+                _prepared = kind;
+                await workload.PrepareAsync(kind);
+            }
+
             TimeSpan interval = words is [_, _, string rate]
                 ? TimeSpan.FromSeconds(count / double.Parse(rate, CultureInfo.InvariantCulture))
                 : TimeSpan.Zero;

@@ -1,6 +1,5 @@
 // The load generator: puts, gets and scans against a three-store loopback cluster that it starts itself, or against
-// etcd members that are running. Prints one table; with --json also a line per run for comparisons, which --report
-// prints.
+// etcd members that are running. Prints one table; with --json also a line per run, as bench/turns reads it.
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
@@ -21,20 +20,6 @@ catch (ArgumentException e)
 {
     await Console.Error.WriteLineAsync(e.Message);
     return 2;
-}
-
-if (options.ReportFolder is { } results)
-{
-    try
-    {
-        new Comparison(ComparedRuns.Load(results)).WriteTo(Console.Out);
-        return 0;
-    }
-    catch (FormatException cause)
-    {
-        await Console.Error.WriteLineAsync(cause.Message);
-        return 1;
-    }
 }
 
 if (options.DrivenSeeds is not null)

@@ -33,6 +33,9 @@ class Shape:
     secure: bool = False
     stores: int = 3
 
+    # "grpc" or "http"; None = the client library.
+    via: str | None = None
+
 
 def new_address() -> str:
     while True:
@@ -89,6 +92,7 @@ class Cluster:
         self._environment.update(variable.partition("=")[::2] for variable in variables)
         self._clients = [new_address() for _ in range(shape.stores)]
         self._peers = [new_address() for _ in range(shape.stores)]
+        self._http: list[str] = self._clients if self.target == "etcd" else []
         self.seeds = ",".join(self._clients)
 
     @property
@@ -119,6 +123,7 @@ class Cluster:
         command = [str(load_generator(self._checkout)), "--drive", self.seeds]
         command += ["--keys", str(self.shape.keys), "--value", str(self.shape.value_bytes)]
         command += ["--etcd", self.seeds] if self.target == "etcd" else []
+        command += ["--via", self.shape.via, "--http", ",".join(self._http)] if self.shape.via else []
         # The client has its final code and number of threads from the start.
         steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
         self.load = subprocess.Popen(
@@ -190,7 +195,9 @@ class Cluster:
 
     def _start_store(self, client: str, peer: str, *more: str) -> None:
         program = self._environment.get("KVSERVER_PATH", str(self._checkout / "artifacts/native/kvserver"))
-        command = [program, "--data", f"store{len(self.stores)}", "--listen-http", new_address()]
+        self._http.append(new_address())
+        command = [program, "--data", f"store{len(self.stores)}", "--listen-http", self._http[-1]]
+        command += ["--set", "http.api=true"] if self.shape.via == "http" else []
         command += ["--listen-client", client, "--listen-peer", peer, *more]
         if self.shape.secure:
             certificate = next(file for file in self.folder.rglob("*.crt") if file.name != "ca.crt")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares up to four builds or settings, or a build and etcd. README.md describes the method."""
+"""Compares up to four builds, settings or systems. README.md describes the method."""
 
 import argparse
 import contextlib
@@ -11,15 +11,18 @@ import sys
 import time
 
 from clusters import BenchError, Cluster, Shape
-from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times
+from programs import PREFIX, Program
+from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times, unfrozen_block
 
 # With more, a side would be frozen for half of its leases.
 SIDES_MAX = 4
 
+KINDS = "put|get|scan|grow|pair|apart|lock|rooms?|event|crowd|fanout|watched|import|[a-f]"
+
 
 def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
-    parser.add_argument("sides", nargs="+", help="a built checkout or etcd, and any variables: 'PATH NAME=VALUE'")
+    parser.add_argument("sides", nargs="+", help="'CHECKOUT [NAME=VALUE...]', etcd or command=PATH")
     parser.add_argument("--loads", default="put:256", help="KIND:CALLERS or import:ROWS, separated by commas")
     parser.add_argument("--seconds", type=float, default=60, help="frozen turns per side and load; 0: none")
     parser.add_argument("--unfrozen", type=float, default=0, help="seconds of a further run without freezing")
@@ -27,12 +30,17 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--keys", type=int, default=100_000, help="keys that are loaded first, at least 1000")
     parser.add_argument("--value", type=int, default=256, help="bytes of a value")
     parser.add_argument("--tls", action="store_true", help="with TLS and access control")
+    parser.add_argument("--via", choices=["grpc", "http"], help="puts and gets without the client library")
     parser.add_argument("--threads", action="store_true", help="also print the stores' CPU time by thread")
     options = parser.parse_args()
     if len(options.sides) > SIDES_MAX:
         parser.error(f"at most {SIDES_MAX} sides can take turns")
+    if options.tls and (options.via or any(side.startswith(PREFIX) for side in options.sides)):
+        parser.error("--tls is not available with --via or command=PATH")
+    if "import:" in options.loads and any(side == "etcd" or side.startswith(PREFIX) for side in options.sides):
+        parser.error("only checkouts can import")
     for load in options.loads.split(","):
-        if not re.fullmatch(r"(put|get|scan|grow|pair|apart|lock|rooms?|import|[a-f]):[1-9][0-9]*", load):
+        if not re.fullmatch(rf"({KINDS}):[1-9][0-9]*", load):
             parser.error(f"'{load}' is no load such as put:64")
     return options
 
@@ -57,11 +65,33 @@ def measure_import(clusters: list[Cluster], rows: int) -> list[Tally]:
     return tallies
 
 
+def measure_in_rounds(sides: list[Cluster | Program], kind: str, callers: str, seconds: float) -> list[Tally]:
+    """A program cannot be frozen, so each side runs a whole block at a time."""
+    tallies = [Tally() for _ in sides]
+    for _ in range(BLOCKS):
+        for side, tally in zip(sides, tallies):
+            if isinstance(side, Program):
+                side.run(kind, callers, seconds / BLOCKS, tally)
+                continue
+            load = {side: f"{kind} {callers}"}
+            unfrozen_block(load, 1)  # Warms up.
+            before = thread_times(side)
+            tally.add(side, *unfrozen_block(load, seconds / BLOCKS)[0])
+            tally.thread_ns += thread_times(side) - before
+    return tallies
+
+
 def main() -> None:
     options = read_options()
-    shape = Shape(options.regions, options.keys, options.value, options.tls)
+    shape = Shape(options.regions, options.keys, options.value, options.tls, via=options.via)
     with contextlib.ExitStack() as stack:
-        clusters = [stack.enter_context(contextlib.closing(Cluster(side, shape))) for side in options.sides]
+        sides: list[Cluster | Program] = [
+            Program(side, shape)
+            if side.startswith(PREFIX)
+            else stack.enter_context(contextlib.closing(Cluster(side, shape)))
+            for side in options.sides
+        ]
+        clusters = [side for side in sides if isinstance(side, Cluster)]
         for cluster in clusters:
             cluster.start()
         for cluster in clusters:
@@ -70,6 +100,10 @@ def main() -> None:
             kind, _, count = load.partition(":")
             if kind == "import":
                 report(load, options.sides, measure_import(clusters, int(count)), False, options.threads)
+                continue
+            if len(clusters) < len(sides):
+                tallies = measure_in_rounds(sides, kind, count, options.seconds or options.unfrozen)
+                report(f"{load}, unfrozen", options.sides, tallies, True, options.threads)
                 continue
             loads = dict.fromkeys(clusters, f"{kind} {count}")
             if options.seconds > 0:

@@ -28,6 +28,9 @@ class Tally:
     thread_ns: Counter[str] = field(default_factory=Counter)
     resident_mb: list[float] = field(default_factory=list)
 
+    # In place of the latencies: the percentiles that a program has reported for each block.
+    reported_ms: list[dict[float, float]] = field(default_factory=list)
+
     @property
     def rate(self) -> float:
         return sum(self.operations) / sum(self.seconds)
@@ -43,6 +46,8 @@ class Tally:
         return [count / seconds / self.rate for count, seconds in zip(self.operations, self.seconds)]
 
     def percentile_ms(self, share: float) -> float:
+        if self.reported_ms:
+            return statistics.median(block[share] for block in self.reported_ms)
         seen = 0
         for bucket in sorted(self.latencies):
             seen += self.latencies[bucket]

@@ -23,7 +23,7 @@ internal enum LoadKind
     /// <summary>Puts of new keys.</summary>
     Grow,
 
-    /// <summary>YCSB's workloads, as bench/compare/README.md lists them.</summary>
+    /// <summary>YCSB's workloads, as bench/turns/README.md lists them.</summary>
     A,
     B,
     C,
@@ -31,7 +31,7 @@ internal enum LoadKind
     E,
     F,
 
-    /// <summary>Watches and locks, as bench/compare/README.md lists them.</summary>
+    /// <summary>Watches and locks, as bench/turns/README.md lists them.</summary>
     Event,
     Crowd,
     Fanout,
@@ -40,8 +40,8 @@ internal enum LoadKind
 }
 
 /// <summary>
-/// Figures of one run. As a line of JSON they are what <c>--json</c> writes and what bench/compare/README.md asks of
-/// other programs; lines of earlier releases can be read too.
+/// Figures of one run. As a line of JSON they are what <c>--json</c> writes and what bench/turns/README.md asks of
+/// other programs.
 /// </summary>
 internal sealed record LoadResult(
     string Target, LoadKind Kind, int Concurrency, long Operations, double Seconds, double P50Ms, double P99Ms,
@@ -52,34 +52,9 @@ internal sealed record LoadResult(
     private static readonly JsonSerializerOptions Json = new()
     {
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
     };
 
     public double PerSecond => Operations / Seconds;
-
-    /// <exception cref="FormatException">It is no result; the message says why.</exception>
-    public static LoadResult Parse(string line)
-    {
-        LoadResult? result;
-        try
-        {
-            result = JsonSerializer.Deserialize<LoadResult>(line, Json);
-        }
-        catch (JsonException cause)
-        {
-            throw new FormatException(cause.Message, cause);
-        }
-
-        return result switch
-        {
-            null => throw new FormatException("null is no result"),
-            { Operations: < 1 } => throw new FormatException("Operations is less than 1"),
-            { Seconds: not > 0 } => throw new FormatException("Seconds is not more than 0"),
-            _ when !Enum.IsDefined(result.Kind) => throw new FormatException($"there is no kind {(int)result.Kind}"),
-            _ => result,
-        };
-    }
 
     public string ToJson() => JsonSerializer.Serialize(this, Json);
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Starts three etcd members on this machine, loads them with Kv.Bench, and ends them. The target etcd of run.sh, and an
-# example of the contract in README.md beside it:
+# Starts three etcd members on this machine, loads them with Kv.Bench, and ends them. An example of the contract for
+# command=PATH in README.md:
 #
-#   bench/compare/etcd-cluster.sh --kinds put --concurrency 1,64 --seconds 5 --regions 8 --json FILE
+#   bench/turns/etcd-cluster.sh --kinds put --concurrency 1,64 --seconds 5 --regions 8 --json FILE
 #
 # FILE is an absolute path. etcd has no regions.
 set -euo pipefail

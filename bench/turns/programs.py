@@ -1,0 +1,89 @@
+"""A side that starts its own members for each run, by the contract in README.md."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+from clusters import BenchError, Shape
+from turns import Tally
+
+PREFIX = "command="
+FIELDS = ("Operations", "Seconds", "P50Ms", "P99Ms", "CpuMicrosPerOperation", "ResidentMegabytes")
+STOP_SECONDS = 10
+
+
+def started_in(folder: str) -> list[int]:
+    """Some of a program's processes have left its session, but all have inherited its TMPDIR."""
+    pids = []
+    for environment in Path("/proc").glob("[0-9]*/environ"):
+        with contextlib.suppress(OSError):
+            if f"TMPDIR={folder}".encode() in environment.read_bytes().split(b"\0"):
+                pids.append(int(environment.parent.name))
+    return pids
+
+
+def end_processes(folder: str) -> None:
+    deadline = time.monotonic() + STOP_SECONDS
+    asked: set[int] = set()
+    while pids := started_in(folder):
+        is_late = time.monotonic() > deadline
+        for pid in pids:
+            if is_late or pid not in asked:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL if is_late else signal.SIGTERM)
+        asked.update(pids)
+        time.sleep(0.1)
+
+
+class Program:
+    def __init__(self, description: str, shape: Shape) -> None:
+        self._path = Path(description.removeprefix(PREFIX)).resolve()
+        self._shape = shape
+        if not self._path.is_file() or not os.access(self._path, os.X_OK):
+            raise BenchError(f"{self._path} is no program")
+
+    def run(self, kind: str, callers: str, seconds: float, tally: Tally) -> None:
+        """Adds one block to the tally."""
+        result = self._read(self._call(kind, callers, max(1, round(seconds))))
+        tally.operations.append(int(result["Operations"]))
+        tally.seconds.append(result["Seconds"])
+        tally.thread_ns["all"] += round(result["CpuMicrosPerOperation"] * result["Operations"] * 1000)
+        tally.resident_mb.append(result["ResidentMegabytes"])
+        tally.reported_ms.append({0.5: result["P50Ms"], 0.99: result["P99Ms"]})
+
+    def _call(self, kind: str, callers: str, seconds: int) -> str:
+        shape = self._shape
+        with tempfile.TemporaryDirectory(prefix="kvturns-") as folder, tempfile.TemporaryFile() as log:
+            results = Path(folder, "results.json")
+            command = [str(self._path), "--kinds", kind, "--concurrency", callers, "--seconds", str(seconds)]
+            command += ["--regions", str(shape.regions), "--json", str(results)]
+            command += ["--keys", str(shape.keys), "--value", str(shape.value_bytes)]
+            command += ["--via", shape.via] if shape.via else []
+            environment = os.environ | {"TMPDIR": folder}
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+            try:
+                process.wait()
+            finally:
+                end_processes(folder)
+            if process.returncode != 0 or not results.exists():
+                log.seek(0)
+                output = log.read()[-2000:].decode(errors="replace")
+                raise BenchError(f"{self._path} has exited with {process.returncode}, without a result:\n{output}")
+            return results.read_text(encoding="utf-8-sig", errors="replace")
+
+    def _read(self, line: str) -> dict[str, float]:
+        try:
+            fields = json.loads(line)
+            result = {name: float(fields[name]) for name in FIELDS}
+        except KeyError as missing:
+            raise BenchError(f"the result of {self._path} lacks the field {missing}") from None
+        except (ValueError, TypeError) as error:
+            raise BenchError(f"{self._path} has not written one line of JSON with numbers: {error}") from None
+        if not (result["Operations"] >= 1 and result["Seconds"] > 0):
+            raise BenchError(f"the result of {self._path} needs Operations and Seconds above 0")
+        return result
