@@ -1,8 +1,9 @@
 // Owns the commit of one transaction: attempts under identities of their own, until one has taken effect or a condition
 // does not hold (Verdict law). All regions but the last hold their keys, then the last one decides. With ranges, the
-// last one holds too, and the rescan comes before the Decide, unless one region has all and its leader checks them
-// (Range law). Invariants: a Decide is never cut, joined or stamped anew; holds go freely only while no Decide has
-// left, afterwards the client asks first.
+// last one holds too, and the client scans again before the Decide. If one region has all keys and ranges, its leader
+// checks the ranges instead (Range law).
+// Invariants: a Decide is never split, batched or given a new timestamp. Once a Decide was sent, the client asks for
+// its outcome before it discards any intent.
 using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Protocol;
@@ -363,7 +364,7 @@ public sealed class CommitOperation : RegionOperation
     private bool Fits(RegionCall call, CachedRegion region) =>
         call == _decide && _mutations.IsOneRound ? _mutations.LiesIn(region) : _mutations.Fits(call, region);
 
-    /// <summary>False = the error does not say that the leader has left the ranges of the Decide unconfirmed.</summary>
+    /// <summary>Starts again with intents if the leader has not checked the ranges. False = another error.</summary>
     private bool TryTakeIntents(ClientPump pump, RegionCall call, RegionError error)
     {
         bool isRejected = error.InvalidRequest is not null && KvAccessDeniedException.Of(error) is null;

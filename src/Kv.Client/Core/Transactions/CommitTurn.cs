@@ -9,7 +9,8 @@ namespace Kv.Client.Core;
 internal readonly record struct CommitTurn(long WaitedMs, ulong Reservation, bool Yields)
 {
     /// <summary>
-    /// The leader is not asked to check its ranges. If it cannot, the commit has used up its reservation for nothing.
+    /// Whether the commit takes range intents at once. A leader that declines to check the ranges still uses up the
+    /// reservation, so a transaction that keeps conflicting must not risk that again.
     /// </summary>
     public bool NeedsIntents { get; init; }
 }
