@@ -1,5 +1,7 @@
 """A cluster on loopback with its load generator: one side of a comparison."""
 
+import contextlib
+import http.client
 import itertools
 import json
 import os
@@ -154,6 +156,17 @@ class Cluster:
         if done.returncode != 0:
             raise BenchError(f"{self.name}: {done.stderr}")
         return json.loads(done.stdout)
+
+    def allocated_bytes(self) -> float:
+        """Of all stores since their start. They must not be frozen."""
+        metric = "go_memstats_alloc_bytes_total" if self.target == "etcd" else "dotnet_gc_heap_total_allocated"
+        total = 0.0
+        for address in self._http:
+            with contextlib.closing(http.client.HTTPConnection(address, timeout=30)) as connection:
+                connection.request("GET", "/metrics")
+                lines = connection.getresponse().read().decode().splitlines()
+            total += sum(float(line.split()[-1]) for line in lines if line.startswith(metric))
+        return total
 
     def signal(self, number: int) -> None:
         for store in self.stores:

@@ -31,7 +31,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--value", type=int, default=256, help="bytes of a value")
     parser.add_argument("--tls", action="store_true", help="with TLS and access control")
     parser.add_argument("--via", choices=["grpc", "http"], help="puts and gets without the client library")
-    parser.add_argument("--threads", action="store_true", help="also print the stores' CPU time by thread")
+    parser.add_argument("--threads", action="store_true", help="also print CPU time by thread, and allocation")
     options = parser.parse_args()
     if len(options.sides) > SIDES_MAX:
         parser.error(f"at most {SIDES_MAX} sides can take turns")

@@ -28,6 +28,9 @@ class Tally:
     thread_ns: Counter[str] = field(default_factory=Counter)
     resident_mb: list[float] = field(default_factory=list)
 
+    # Of all stores, including the warm-up's operations; NaN = not measured.
+    allocated_bytes_per_operation: float = math.nan
+
     # In place of the latencies: the percentiles that a program has reported for each block.
     reported_ms: list[dict[float, float]] = field(default_factory=list)
 
@@ -115,12 +118,14 @@ def measure(loads: dict[Cluster, str], seconds: float, freezes: bool) -> list[Ta
     def block(length: float) -> list[tuple[list[int], float]]:
         return frozen_block(clusters, length) if freezes else unfrozen_block(loads, length)
 
+    meters = [cluster for cluster in clusters if not cluster.shape.secure]
+    allocated = {cluster: cluster.allocated_bytes() for cluster in meters}
     if freezes:
         for cluster, load in loads.items():
             cluster.ask(load)
         for cluster in clusters:
             cluster.signal(signal.SIGSTOP)
-    block(1)  # Warms up.
+    warm_up = [sum(latencies) for latencies, _ in block(1)]
     tallies = [Tally() for _ in clusters]
     before = [thread_times(cluster) for cluster in clusters]
     for _ in range(BLOCKS):
@@ -131,6 +136,10 @@ def measure(loads: dict[Cluster, str], seconds: float, freezes: bool) -> list[Ta
         cluster.signal(signal.SIGCONT)
     for cluster in clusters:
         cluster.ask("put 0")
+    for cluster, tally, unmeasured in zip(clusters, tallies, warm_up):
+        if cluster in allocated:
+            operations = unmeasured + sum(tally.operations) + sum(cluster.ask("take"))
+            tally.allocated_bytes_per_operation = (cluster.allocated_bytes() - allocated[cluster]) / operations
     return tallies
 
 
@@ -147,3 +156,4 @@ def report(title: str, names: list[str], tallies: list[Tally], has_latency: bool
         if has_threads:
             busiest = tally.thread_ns.most_common(10)
             print(" " * 10, ", ".join(f"{thread} {ns * per_operation:.1f}" for thread, ns in busiest))
+            print(" " * 10, f"allocated: {tally.allocated_bytes_per_operation:.0f} bytes per operation")
