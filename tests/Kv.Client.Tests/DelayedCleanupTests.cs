@@ -39,6 +39,22 @@ public sealed class DelayedCleanupTests
         Assert.Equal(StepKind.Settle, _rig.Expect(storeId: 1).Step.Kind);
     }
 
+    [Fact]
+    public void BusyClient_ThatSendsOnlyToOtherStores_ResolvesWithinTwentyMilliseconds()
+    {
+        CommitTwice();
+
+        for (int ms = 0; ms < 20; ms += 2)
+        {
+            _rig.Get("y");
+            _rig.ReplyGet(2, _rig.Expect(storeId: 2), value: null);
+            _rig.ExpectNothing();
+            _rig.AdvanceMs(2);
+        }
+
+        Assert.Equal(StepKind.Settle, _rig.Expect(storeId: 1).Step.Kind);
+    }
+
     [Theory]
     [InlineData(3, 1)]
     [InlineData(0, 0)]

@@ -82,7 +82,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
             foreach (StoreLane lane in _stores.Lanes)
             {
                 due = lane.AttemptsDue < due ? lane.AttemptsDue : due;
-                due = lane.DelayedDue < due ? lane.DelayedDue : due;
+                Instant delayed = _window.DelayedDue(lane);
+                due = delayed < due ? delayed : due;
             }
 
             return due;

@@ -109,8 +109,9 @@ internal sealed class PumpHost : IThreadPoolWorkItem, IAsyncDisposable
 
         // A timer runs by a coarser clock than the pump and may fire early: what is still due then needs it again.
         bool fired = Interlocked.Exchange(ref _timerFired, 0) == 1;
-        if (due == _timerDue && !fired)
+        if (due >= _timerDue && !fired)
         {
+            // A timer that is too early costs one empty turn, and changing it wakes the timer's thread.
             return;
         }
 

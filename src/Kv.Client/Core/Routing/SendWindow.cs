@@ -19,8 +19,14 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
     // The time for an attempt of one call doubles so often at most.
     private const int AttemptDoublingsMax = 4;
 
+    // Delayed calls wait for another call to their store. They leave alone when the client has sent nothing for the
+    // first time, or after the second.
+    private const int DelayIdleMs = 5;
+    private const int DelayMsMax = 20;
+
     private readonly Dictionary<ulong, Call> _inFlight = [];
     private ulong _lastRequestId;
+    private Instant _lastSentAt;
 
     private static KeyWait NoWait { get; } = new();
 
@@ -41,12 +47,28 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
         call.RequestId = 0;
     }
 
+    /// <summary>When the lane's delayed calls are sent even if no other call is.</summary>
+    public Instant DelayedDue(StoreLane lane)
+    {
+        if (lane.DelayedSince == Instant.Never)
+        {
+            return Instant.Never;
+        }
+
+        Instant idleSince = _lastSentAt > lane.DelayedSince ? _lastSentAt : lane.DelayedSince;
+        Instant whenIdle = idleSince.PlusMs(DelayIdleMs);
+        Instant atLatest = lane.DelayedSince.PlusMs(DelayMsMax);
+        return whenIdle < atLatest ? whenIdle : atLatest;
+    }
+
     public bool Flush(IClientTransport transport, Instant now, ulong clusterId)
     {
         bool any = false;
+        bool hasNewCalls = false;
         foreach (StoreLane lane in stores.Lanes)
         {
-            if (lane.Ready.Count > 0 || lane.DelayedDue <= now)
+            hasNewCalls |= lane.Ready.Count > 0;
+            if (lane.Ready.Count > 0 || DelayedDue(lane) <= now)
             {
                 lane.EndDelay();
             }
@@ -92,6 +114,7 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
             }
         }
 
+        _lastSentAt = hasNewCalls ? now : _lastSentAt;
         return any;
     }
 

@@ -10,8 +10,6 @@ internal sealed class StoreLane(string address)
     private const int RetryCapMs = 1000;
     private const int SlowerParts = 64;
 
-    private const int DelayMsMax = 5;
-
     private readonly CallList _delayed = new();
     private Call? _probe;
     private int _failureCount;
@@ -24,8 +22,8 @@ internal sealed class StoreLane(string address)
     /// <summary>Calls to send when the window allows, in order.</summary>
     public CallList Ready { get; } = new();
 
-    /// <summary>When the delayed calls are sent even if no other call is.</summary>
-    public Instant DelayedDue { get; private set; } = Instant.Never;
+    /// <summary>When the oldest of the delayed calls was queued; never = there is none.</summary>
+    public Instant DelayedSince { get; private set; } = Instant.Never;
 
     public CallList Flying { get; } = new();
 
@@ -67,11 +65,11 @@ internal sealed class StoreLane(string address)
     /// </summary>
     public bool MayProbe(Instant now) => IsDown && !IsProbing && now >= RetryAt;
 
-    /// <summary>Keeps the call until another one is ready, or for a few milliseconds.</summary>
+    /// <summary>Keeps the call until <see cref="EndDelay"/>.</summary>
     public void Delay(Call call, Instant now)
     {
         _delayed.Add(call);
-        DelayedDue = DelayedDue == Instant.Never ? now.PlusMs(DelayMsMax) : DelayedDue;
+        DelayedSince = DelayedSince == Instant.Never ? now : DelayedSince;
     }
 
     /// <summary>The delayed calls go first, since the others may need the keys that they release.</summary>
@@ -83,7 +81,7 @@ internal sealed class StoreLane(string address)
             Ready.AddFirst(call);
         }
 
-        DelayedDue = Instant.Never;
+        DelayedSince = Instant.Never;
     }
 
     public bool IsProbedBy(Call call) => _probe == call;
