@@ -48,6 +48,9 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     private volatile bool _holdsExpiring;
     private volatile bool _isContended;
 
+    // Set at admission, cleared by the thread that responds.
+    private Transactions.UnqueuedSettle? _settling;
+
     // Only ever set, by the apply loop and the sweeper.
     private volatile bool _hasLeases;
 
@@ -302,4 +305,14 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
             table.NoteApplied(this);
         }
     }
+
+    /// <summary>The newest Settle in flight that has passed the key queue by; null = there is none.</summary>
+    public Transactions.UnqueuedSettle? Settling
+    {
+        get => Volatile.Read(ref _settling);
+        set => Volatile.Write(ref _settling, value);
+    }
+
+    public void EndSettling(Transactions.UnqueuedSettle settle) =>
+        Interlocked.CompareExchange(ref _settling, null, settle);
 }

@@ -70,6 +70,9 @@ internal sealed class KeyQueue(RegionHandle region)
         }
     }
 
+    /// <summary>A hold may have ended without passing through here.</summary>
+    public void OnReleased() => IsChanged = true;
+
     public void OnAnswered(KeyWaiter waiter, bool succeeded, Instant now)
     {
         IsChanged = true;
@@ -159,8 +162,7 @@ internal sealed class KeyQueue(RegionHandle region)
                 isRetry |= hold.Transaction == waiter.Transaction;
 
                 // A write may follow the end of a hold into the same log entry; a read needs it applied.
-                if (!isRetry
-                    && !(waiter.IsWrite && _admitted.Exists(one => one.Settles && one.Transaction == hold.Transaction)))
+                if (!isRetry && !(waiter.IsWrite && IsEnding(hold)))
                 {
                     return (key, hold);
                 }
@@ -174,6 +176,9 @@ internal sealed class KeyQueue(RegionHandle region)
 
         return queued is null || isRetry ? null : (queued, null);
     }
+
+    private bool IsEnding(Hold hold) => region.Settling?.Transaction == hold.Transaction
+        || _admitted.Exists(one => one.Settles && one.Transaction == hold.Transaction);
 
     private void Take(KeyWaiter waiter, bool isAdmitted)
     {

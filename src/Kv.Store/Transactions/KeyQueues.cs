@@ -2,6 +2,7 @@
 // the order: an admitted request is checked like any other, so a change of leader loses nothing but places in a queue
 // (Verdict law).
 using Kv.Base;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Transactions;
@@ -20,6 +21,8 @@ internal sealed class KeyQueues : Pump
     private readonly Action<Request, IResponseSink> _admit;
     private readonly Action<KeyWaiter, bool> _answered;
     private readonly Mailbox<(KeyWaiter Waiter, bool? Succeeded)> _mailbox;
+    private readonly Action<RegionHandle> _released;
+    private readonly Mailbox<RegionHandle> _releases;
     private readonly List<KeyQueue> _queues = [];
     private readonly List<KeyWaiter> _ready = [];
     private readonly KeyWaitCosts _costs = new();
@@ -37,6 +40,10 @@ internal sealed class KeyQueues : Pump
         _admit = admit;
         _mailbox = new(this, MailMax);
         _answered = (waiter, succeeded) => _mailbox.Post((waiter, succeeded));
+
+        // Bounded by the credits of the writes.
+        _releases = new(this, int.MaxValue);
+        _released = _releases.Post;
     }
 
     public override string Name => "keys";
@@ -48,7 +55,15 @@ internal sealed class KeyQueues : Pump
     /// <summary>Queues a request if its keys may be contended, otherwise admits it. Safe from any thread.</summary>
     public void Submit(Request request, IResponseSink sink)
     {
-        if (NewWaiter(request, sink) is not { } waiter || Buggify.At("store.keys.full")
+        RegionHandle? region = RegionOf(request);
+        if (region is { IsContended: false } && request.Step is { Kind: StepKind.Settle } step)
+        {
+            // On this thread it shares a log write with the other requests of its message.
+            var settle = new UnqueuedSettle(TransactionIdentity.FromMessage(step.Transaction), region, sink, _released);
+            region.Settling = settle;
+            _admit(request, settle);
+        }
+        else if (region is null || NewWaiter(request, sink, region) is not { } waiter || Buggify.At("store.keys.full")
             || !_mailbox.TryPost((waiter, null)))
         {
             _admit(request, sink);
@@ -58,13 +73,15 @@ internal sealed class KeyQueues : Pump
     public override bool RunOnce()
     {
         List<(KeyWaiter Waiter, bool? Succeeded)> mail = _mailbox.Drain();
+        List<RegionHandle> releases = _releases.Drain();
         Instant now = Instant.Now(_clock);
         bool isDue = _nextLook <= now;
-        if (mail.Count == 0 && !isDue)
+        if (mail.Count == 0 && releases.Count == 0 && !isDue)
         {
             return false;
         }
 
+        releases.ForEach(region => QueueOf(region).OnReleased());
         foreach ((KeyWaiter waiter, bool? succeeded) in mail)
         {
             if (succeeded is { } known)
@@ -74,9 +91,12 @@ internal sealed class KeyQueues : Pump
             else
             {
                 QueueOf(waiter.Region).Add(waiter, now);
+                waiter.Region.IsContended = true;
             }
         }
 
+        // Before the holds are read: see UnqueuedSettle.
+        Interlocked.MemoryBarrier();
         _costs.Clear();
         foreach (KeyQueue queue in _queues)
         {
@@ -115,16 +135,12 @@ internal sealed class KeyQueues : Pump
         return found;
     }
 
-    private KeyWaiter? NewWaiter(Request request, IResponseSink sink)
-    {
-        RegionHandle? region = request.RegionId != 0
-            ? _regions.Find(new RegionId(request.RegionId))
-            : KeyClaim.Of(request) is [var first, ..] ? _regions.FindByKey(first.Key.Span) : null;
-        if (region is null)
-        {
-            return null;
-        }
+    private RegionHandle? RegionOf(Request request) => request.RegionId != 0
+        ? _regions.Find(new RegionId(request.RegionId))
+        : KeyClaim.Of(request) is [var first, ..] ? _regions.FindByKey(first.Key.Span) : null;
 
+    private KeyWaiter? NewWaiter(Request request, IResponseSink sink, RegionHandle region)
+    {
         HoldSet? holds = region.Holds;
         bool changesQueue = request is { Step.Kind: StepKind.Settle } or { Wait.Reservation: not 0 };
         bool isQueued = changesQueue || region.IsContended;
@@ -134,11 +150,16 @@ internal sealed class KeyQueues : Pump
         }
 
         KeyClaim[] claims = KeyClaim.Of(request);
-        return changesQueue || (isQueued ? claims.Length > 0 : IsBlocked(claims, holds))
+        return changesQueue || (isQueued ? claims.Length > 0 : IsBlocked(request, claims, region))
             ? new KeyWaiter(request, sink, region, claims, _answered) { ArrivedAt = Instant.Now(_clock) }
             : null;
     }
 
-    private static bool IsBlocked(KeyClaim[] claims, HoldSet? holds) =>
-        claims.Any(claim => claim.BlockingHolds(holds).Any());
+    /// <summary>A write may follow the end of a hold into the log.</summary>
+    private static bool IsBlocked(Request request, KeyClaim[] claims, RegionHandle region)
+    {
+        TransactionIdentity? ending = KeyWaiter.Writes(request) ? region.Settling?.Transaction : null;
+        HoldSet? holds = region.Holds;
+        return claims.Any(claim => claim.BlockingHolds(holds).Any(blocking => blocking.Hold.Transaction != ending));
+    }
 }

@@ -81,10 +81,12 @@ internal sealed class KeyWaiter(
     public bool Settles => request.Step is { Kind: StepKind.Settle };
 
     /// <summary>Whether it goes through the log.</summary>
-    public bool IsWrite => request is not { Write: null, Step: null };
+    public bool IsWrite => Writes(request);
 
     /// <summary>The transaction whose keys it holds or settles.</summary>
     public TransactionIdentity? Transaction { get; } = TransactionIdentity.FromMessage(request.Step?.Transaction);
+
+    public static bool Writes(Request request) => request is not { Write: null, Step: null };
 
     public void Admit(Action<Request, IResponseSink> admit, Instant now)
     {
