@@ -1,5 +1,6 @@
 // Owns what peers of one group say to each other. A message is a value: never changed once made, so it may be kept,
 // sent again or dropped (raft survives all three).
+using System.Runtime.InteropServices;
 using Kv.Base;
 
 namespace Kv.Raft;
@@ -40,7 +41,8 @@ public enum MessageKind : byte
 /// ReadId, SentAt echoed, LogIndex, Reject.</item>
 /// </list>
 /// </summary>
-public sealed record Message
+[StructLayout(LayoutKind.Auto)]
+public readonly record struct Message()
 {
     public required MessageKind Kind { get; init; }
 

@@ -14,7 +14,7 @@ internal static class MessageCheck
     public static bool IsResponse(MessageKind kind) => kind is MessageKind.PreVoteResponse or MessageKind.VoteResponse
         or MessageKind.AppendResponse or MessageKind.HeartbeatResponse or MessageKind.ReadIndexResponse;
 
-    public static bool IsWellFormed(Message message, PeerId self, Term current, Instant now)
+    public static bool IsWellFormed(in Message message, PeerId self, Term current, Instant now)
     {
         if (message.To != self || message.From == self || message.From.IsNone || message.Term == Term.Zero)
         {
@@ -45,10 +45,10 @@ internal static class MessageCheck
     }
 
     /// <summary>Index 0 is before every log and has no term; every other place has one.</summary>
-    private static bool IsPlace(Message message) =>
+    private static bool IsPlace(in Message message) =>
         (message.LogIndex == LogIndex.Zero) == (message.LogTerm == Term.Zero);
 
-    private static bool AreConsecutive(Message message)
+    private static bool AreConsecutive(in Message message)
     {
         LogIndex index = message.LogIndex;
         Term term = message.LogTerm;
@@ -69,7 +69,7 @@ internal static class MessageCheck
         return index <= IndexMax;
     }
 
-    private static bool IsSnapshot(Message message)
+    private static bool IsSnapshot(in Message message)
     {
         if (message.Snapshot is not { } snapshot || snapshot.Index == LogIndex.Zero || snapshot.Index > IndexMax
             || snapshot.Term == Term.Zero || snapshot.Term > message.Term)

@@ -88,7 +88,7 @@ public sealed class RaftPeer
     /// Takes a message from another peer. What is malformed, not for this peer, or from a peer that has no say is
     /// dropped and counted. May wake a sleeping peer (see <see cref="IsAsleep"/>).
     /// </summary>
-    public void Step(Message message, Instant now)
+    public void Step(in Message message, Instant now)
     {
         if (!MessageCheck.IsWellFormed(message, _core.Id, _core.Term, now)
             || (MessageCheck.IsResponse(message.Kind) && !_core.Tracker.IsKnown(message.From)))
@@ -349,7 +349,7 @@ public sealed class RaftPeer
 
     /// <summary>A message of a higher term: follow that term, unless it asks for what a promise forbids. False =
     /// refused.</summary>
-    private bool AdoptTerm(Message message, Instant now)
+    private bool AdoptTerm(in Message message, Instant now)
     {
         switch (message.Kind)
         {
@@ -372,7 +372,7 @@ public sealed class RaftPeer
 
     /// <summary>A message of an older term does nothing, but its sender may need to learn that the term has
     /// passed.</summary>
-    private void OnStaleMessage(Message message)
+    private void OnStaleMessage(in Message message)
     {
         switch (message.Kind)
         {
@@ -393,10 +393,10 @@ public sealed class RaftPeer
         }
     }
 
-    private void Refuse(MessageKind kind, Message message) =>
+    private void Refuse(MessageKind kind, in Message message) =>
         _core.Output.SendClaim(_core.NewMessage(kind, message.From) with { Reject = true });
 
-    private void Dispatch(Message message, Instant now)
+    private void Dispatch(in Message message, Instant now)
     {
         switch (message.Kind)
         {

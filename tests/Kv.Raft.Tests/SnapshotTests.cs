@@ -73,8 +73,8 @@ public sealed class SnapshotTests
         group[1].Log.SnapshotToSend = new SnapshotMeta(group[1].Core.Applied, term, group[1].Core.Conf);
         group[1].Log.CutTo(group[1].Core.Applied);
         group.Lose = null;
-        Assert.Equal(first.Index, held!.Snapshot!.Index);
-        group.Deliver(held);
+        Assert.Equal(first.Index, held!.Value.Snapshot!.Index);
+        group.Deliver(held.Value);
         group.Tick(6);
         Assert.Equal(group[1].Core.LastIndex, group[3].Core.Applied);
     }
@@ -105,7 +105,7 @@ public sealed class SnapshotTests
         group.Tick(5);
         group.Lose = null;
         group[3].PersistAll();
-        group.Deliver(snapshot!);
+        group.Deliver(snapshot!.Value);
         group[3].Drain();
         group.Sent.Clear();
         Assert.Equal(1, group[3].PendingWriteCount);

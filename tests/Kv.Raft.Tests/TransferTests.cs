@@ -127,7 +127,7 @@ public sealed class TransferTests
         Assert.True(group.Propose(3, 1).IsAccepted);
 
         group[2].IsPaused = false;
-        group.Deliver(order!);
+        group.Deliver(order!.Value);
         Assert.Equal((Role.Candidate, term.Next()), (group[2].Core.Role, group[2].Core.Term));
         group.Tick(30);
         Assert.Equal((true, term.Next()), (group[3].Core.IsLeader, group[3].Core.Term));

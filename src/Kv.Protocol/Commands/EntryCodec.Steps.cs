@@ -30,7 +30,7 @@ public static partial class EntryCodec
         Invariant.Require(internalKeys.Count == mutations.Count);
         int bytes = StepHeadBytes + step.Anchor.Length + step.Spans.Length
             + mutations.Sum(static mutation => mutation.CalculateSize() + SpanWriter.VarUInt64BytesMax);
-        var output = new ArrayBufferWriter<byte>(bytes);
+        ArrayBufferWriter<byte> output = Scratch(bytes);
         var writer = new SpanWriter(output);
         WriteStart(output, writer, CommandKind.Step, StepVersionOf(step.Kind, mutations), identity);
         writer.WriteByte((byte)step.Kind);

@@ -78,6 +78,11 @@ public static partial class EntryCodec
     /// <summary>Bytes that a mutation takes beside those of its caller: kind, prefixes, lengths, expectation.</summary>
     private const int MutationOverheadBytesMax = 32;
 
+    private const int ScratchBytes = 8 * 1024;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _scratch;
+
     /// <summary>Most bytes of a write that keeps to the limits, when its ranges name their ends.</summary>
     public static long WriteBytesMax(Limits limits) => WriteHeaderBytesMax + limits.BatchBytesMax
         + ((long)limits.BatchCountMax * MutationOverheadBytesMax);
@@ -109,7 +114,7 @@ public static partial class EntryCodec
             }
         }
 
-        var output = new ArrayBufferWriter<byte>(size);
+        ArrayBufferWriter<byte> output = Scratch(size);
         var writer = new SpanWriter(output);
         WriteStart(output, writer, CommandKind.Write, version, identity);
         if (version != PlainVersion)
@@ -192,6 +197,19 @@ public static partial class EntryCodec
 
         Invariant.Require(at == size);
         return entry;
+    }
+
+    /// <summary>An empty buffer for one command, whose bytes the caller copies before it encodes another.</summary>
+    private static ArrayBufferWriter<byte> Scratch(int bytes)
+    {
+        if (bytes > ScratchBytes)
+        {
+            return new ArrayBufferWriter<byte>(bytes);
+        }
+
+        _scratch ??= new ArrayBufferWriter<byte>(ScratchBytes);
+        _scratch.ResetWrittenCount();
+        return _scratch;
     }
 
     private static void WriteStart(

@@ -164,16 +164,35 @@ internal sealed class RaftLog
     public int CountFrom(LogIndex from) => CapacityFor(from, LastIndex);
 
     /// <summary>The next page for apply, at most <paramref name="bytesMax"/> bytes but at least one entry.</summary>
-    public List<Entry> TakeCommitted(long bytesMax)
+    /// <param name="bytesMax">Of the payloads.</param>
+    /// <param name="known">Entries of this log that are in memory. They become the page if they fit.</param>
+    public List<Entry> TakeCommitted(long bytesMax, List<Entry>? known = null)
     {
         Invariant.Require(Applicable > HandedToApply);
         LogIndex from = HandedToApply.Next();
+        if (known?[0].Index == from && known[^1].Index <= Applicable && BytesOf(known) <= bytesMax)
+        {
+            HandedToApply = known[^1].Index;
+            return known;
+        }
+
         var page = new List<Entry>(CapacityFor(from, Applicable));
         bool found = Slice(from, Applicable.Next(), bytesMax, page);
         Invariant.Require(
             found && page.Count > 0 && page[0].Index == from, $"entry {from} is committed and not in the log");
         HandedToApply = page[^1].Index;
         return page;
+    }
+
+    public static long BytesOf(List<Entry> entries)
+    {
+        long bytes = 0;
+        foreach (Entry entry in entries)
+        {
+            bytes += entry.Data.Length;
+        }
+
+        return bytes;
     }
 
     private static int CapacityFor(LogIndex from, LogIndex last) => (int)Math.Min(last - from + 1, CapacityMax);

@@ -78,15 +78,17 @@ internal sealed class UnstableLog(LogIndex offset)
         CapWrites(LogIndex.Zero, dropSnapshots: true);
     }
 
-    /// <summary>Hands out what is new as write <paramref name="number"/>.</summary>
-    public (IReadOnlyList<Entry> Entries, SnapshotMeta? Snapshot) HandOut(ulong number, HardState hardState)
+    /// <summary>Hands out what is new as write <paramref name="number"/>, in the empty list if one is given.</summary>
+    public (IReadOnlyList<Entry> Entries, SnapshotMeta? Snapshot) HandOut(
+        ulong number, HardState hardState, List<Entry>? entries = null)
     {
+        entries ??= [];
         SnapshotMeta? snapshot = _snapshotHanded ? null : Snapshot;
-        Entry[] entries = Count > _handedCount ? CollectionsMarshal.AsSpan(_entries)[_handedCount..].ToArray() : [];
+        entries.AddRange(CollectionsMarshal.AsSpan(_entries)[_handedCount..]);
         _handedCount = Count;
         _snapshotHanded = Snapshot is not null;
         Invariant.Require(_writes.Count == 0 || _writes[^1].Number < number);
-        LogIndex last = entries.Length > 0 ? entries[^1].Index : LogIndex.Zero;
+        LogIndex last = entries.Count > 0 ? entries[^1].Index : LogIndex.Zero;
         _writes.Add(new HandedWrite(number, last, snapshot is not null, hardState));
         return (entries, snapshot);
     }

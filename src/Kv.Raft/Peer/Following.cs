@@ -15,7 +15,7 @@ internal sealed class Following(PeerCore core)
     /// </summary>
     public string? Contradiction { get; private set; }
 
-    public void OnAppend(Message message, Instant now)
+    public void OnAppend(in Message message, Instant now)
     {
         if (!FollowLeader(message, now))
         {
@@ -57,7 +57,7 @@ internal sealed class Following(PeerCore core)
         AcknowledgeAppend(message, lastNew);
     }
 
-    public void OnHeartbeat(Message message, Instant now)
+    public void OnHeartbeat(in Message message, Instant now)
     {
         if (!FollowLeader(message, now))
         {
@@ -87,7 +87,7 @@ internal sealed class Following(PeerCore core)
         });
     }
 
-    public void OnSnapshot(Message message, Instant now)
+    public void OnSnapshot(in Message message, Instant now)
     {
         if (!FollowLeader(message, now))
         {
@@ -122,7 +122,7 @@ internal sealed class Following(PeerCore core)
     }
 
     /// <summary>The sender leads in this term: follow it and renew the promise. False = impossible, dropped.</summary>
-    private bool FollowLeader(Message message, Instant now)
+    private bool FollowLeader(in Message message, Instant now)
     {
         if (core.IsLeader || (!core.Leader.IsNone && core.Leader != message.From))
         {
@@ -136,7 +136,7 @@ internal sealed class Following(PeerCore core)
         return true;
     }
 
-    private bool AgreesWithCommitted(Message message)
+    private bool AgreesWithCommitted(in Message message)
     {
         if (!Agrees(message.LogIndex, message.LogTerm))
         {
@@ -167,7 +167,7 @@ internal sealed class Following(PeerCore core)
     /// <summary>
     /// No leader contradicts what is committed here, unless a majority has lost it: nothing of the message is believed.
     /// </summary>
-    private void Contradict(Message message, LogIndex index, Term term)
+    private void Contradict(in Message message, LogIndex index, Term term)
     {
         core.Log.TryTermAt(index, out Term own);
         core.NoteDropped();
@@ -187,7 +187,7 @@ internal sealed class Following(PeerCore core)
         return at;
     }
 
-    private void AcknowledgeAppend(Message message, LogIndex held)
+    private void AcknowledgeAppend(in Message message, LogIndex held)
     {
         Invariant.Require(held <= core.Log.LastIndex);
         core.Output.SendAfterPersist(new Message
@@ -202,7 +202,7 @@ internal sealed class Following(PeerCore core)
         });
     }
 
-    private void RejectAppend(Message message)
+    private void RejectAppend(in Message message)
     {
         LogIndex hint = LogIndex.Min(message.LogIndex, core.Log.LastIndex);
         (LogIndex hintIndex, Term hintTerm) = core.Log.FindConflictByTerm(hint, message.LogTerm);

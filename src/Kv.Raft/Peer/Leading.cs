@@ -21,6 +21,10 @@ internal sealed class Leading(PeerCore core)
 
     private List<Entry>? _sharedSlice;
 
+    // Use: the next entries to apply, as they were sent, so that they need not be read back from the log. Invariant:
+    // null unless leading, since only a leader's entries are never replaced.
+    private List<Entry>? _sent;
+
     // Use: these are the last appends of a leader that was taken out.
     private bool _tellsAll;
 
@@ -37,6 +41,7 @@ internal sealed class Leading(PeerCore core)
     public void End()
     {
         _flushNeeded = false;
+        _sent = null;
         UncommittedBytes = 0;
         _quorumCheckElapsed = 0;
     }
@@ -68,6 +73,14 @@ internal sealed class Leading(PeerCore core)
         {
             UncommittedBytes -= entry.Data.Length;
         }
+    }
+
+    /// <summary>The entries behind those handed to apply, if they are still in memory from their append.</summary>
+    public List<Entry>? TakeSent()
+    {
+        List<Entry>? sent = _sent;
+        _sent = null;
+        return sent;
     }
 
     public void Tick(Instant now, Instant heardSince)
@@ -223,7 +236,7 @@ internal sealed class Leading(PeerCore core)
                 return TrySendSnapshot(peer);
             }
 
-            bytes = BytesOf(entries);
+            bytes = RaftLog.BytesOf(entries);
             window?.OnSent(bytes);
         }
 
@@ -264,6 +277,12 @@ internal sealed class Leading(PeerCore core)
 
         _sharedSliceFrom = from;
         _sharedSlice = entries;
+        if (from == core.Log.HandedToApply.Next() && from > core.Log.Persisted)
+        {
+            // Proposals that this store has just admitted, so their credits bound the memory (Queue law).
+            _sent = entries;
+        }
+
         return entries;
     }
 
@@ -330,7 +349,7 @@ internal sealed class Leading(PeerCore core)
         peer.OnCommitSent(commit);
     }
 
-    public void OnAppendResponse(Message message, Instant now)
+    public void OnAppendResponse(in Message message, Instant now)
     {
         if (!core.IsLeader || core.Tracker.Find(message.From) is not { } peer)
         {
@@ -357,7 +376,7 @@ internal sealed class Leading(PeerCore core)
         _flushNeeded &= !core.Sleep.IsAsleep;
     }
 
-    private void OnAppendRejected(Progress peer, Message message)
+    private void OnAppendRejected(Progress peer, in Message message)
     {
         LogIndex hint = LogIndex.Min(message.RejectHint, message.LogIndex);
         if (message.LogTerm > Term.Zero)
@@ -419,7 +438,7 @@ internal sealed class Leading(PeerCore core)
         core.Transfer.MaybeFinish(peer);
     }
 
-    public void OnHeartbeatResponse(Message message, Instant now)
+    public void OnHeartbeatResponse(in Message message, Instant now)
     {
         if (!core.IsLeader || core.Tracker.Find(message.From) is not { } peer)
         {
@@ -442,7 +461,7 @@ internal sealed class Leading(PeerCore core)
         }
     }
 
-    private static void NoteAnswer(Progress peer, Message message)
+    private static void NoteAnswer(Progress peer, in Message message)
     {
         peer.RecentActive = true;
         peer.SilentTicks = 0;
@@ -504,16 +523,5 @@ internal sealed class Leading(PeerCore core)
                 OnSnapshotReport(peer.Id, ok: false);
             }
         }
-    }
-
-    private static long BytesOf(List<Entry> entries)
-    {
-        long bytes = 0;
-        foreach (Entry entry in entries)
-        {
-            bytes += entry.Data.Length;
-        }
-
-        return bytes;
     }
 }

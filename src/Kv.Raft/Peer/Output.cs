@@ -24,6 +24,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private HardState _handedHardState = atStart;
 
     private HardState _durableHardState = atStart with { Term = core.Term };
+    private readonly ReadyLists _lists = core.Config.Lists;
     private ulong _lastPersistNumber;
     private List<Message>? _messages;
     private List<Message>? _afterPersist;
@@ -64,7 +65,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
             hardState = current == _handedHardState ? null : current;
             _handedHardState = current;
             number = ++_lastPersistNumber;
-            (entries, snapshot) = core.Log.Unstable.HandOut(number, current);
+            (entries, snapshot) = core.Log.Unstable.HandOut(number, current, _lists.Entries.Rent());
         }
 
         IReadOnlyList<Message> afterPersist = TakeAfterPersist(number);
@@ -118,9 +119,9 @@ internal sealed class Output(PeerCore core, HardState atStart)
         !DelaysApply && core.Log.Applicable > core.Log.HandedToApply
         && (_applyBytes < core.Config.CommittedBytesPerReadyMax || _applyPages.Count == 0);
 
-    public void Send(Message message) => (_messages ??= []).Add(message);
+    public void Send(in Message message) => (_messages ??= _lists.Messages.Rent()).Add(message);
 
-    public void SendClaim(Message message)
+    public void SendClaim(in Message message)
     {
         if (TermAndVoteDurable && core.Log.Unstable.Snapshot is null)
         {
@@ -132,7 +133,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
         }
     }
 
-    public void SendAfterPersist(Message message)
+    public void SendAfterPersist(in Message message)
     {
         if (TermAndVoteDurable && !core.Log.Unstable.HasUnhanded && !core.Log.Unstable.HasPendingWrites)
         {
@@ -148,9 +149,9 @@ internal sealed class Output(PeerCore core, HardState atStart)
     /// An acceptance takes the place of the one just before it that says less: all of them would be sent in the same
     /// moment.
     /// </summary>
-    private void AddAfterPersist(Message message)
+    private void AddAfterPersist(in Message message)
     {
-        _afterPersist ??= [];
+        _afterPersist ??= _lists.Messages.Rent();
         if (_afterPersist.Count > 0 && Supersedes(message, _afterPersist[^1]))
         {
             _afterPersist[^1] = message;
@@ -161,7 +162,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
         }
     }
 
-    private static bool Supersedes(Message newer, Message older) =>
+    private static bool Supersedes(in Message newer, in Message older) =>
         newer.Kind == older.Kind && newer.To == older.To && newer.Term == older.Term && !newer.Reject && !older.Reject
         && newer.SentAt >= older.SentAt
         && ((newer.Kind == MessageKind.AppendResponse && newer.LogIndex >= older.LogIndex)
@@ -183,7 +184,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
         if (!core.Log.Unstable.HasPendingWrites)
         {
             // What they waited for became durable in the meantime.
-            (_messages ??= []).AddRange(waiting);
+            (_messages ??= _lists.Messages.Rent()).AddRange(waiting);
             return [];
         }
 
@@ -226,7 +227,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
             return [];
         }
 
-        List<Entry> page = core.Log.TakeCommitted(core.Config.CommittedBytesPerReadyMax);
+        List<Entry> page = core.Log.TakeCommitted(core.Config.CommittedBytesPerReadyMax, core.Leading.TakeSent());
         long bytes = 0;
         foreach (Entry entry in page)
         {

@@ -21,12 +21,26 @@ internal abstract record ApplyWork
 internal sealed record CommittedEntries(
     RegionApplier Applier, IReadOnlyList<Entry> Entries, IReadOnlyList<ProposalBatch> Proposals) : ApplyWork
 {
-    public long Bytes { get; } = Entries.Sum(static entry => (long)entry.Data.Length);
+    public long Bytes { get; } = BytesOf(Entries);
 
     /// <summary>All that the region has applied before the first entry is durable (Cut law).</summary>
     public bool FollowsFlush { get; init; }
 
-    public override RegionId? SoleRegion() => Entries.Any(EntryCheck.ChangesRegion) ? null : Applier.Handle.Id;
+    public override RegionId? SoleRegion() => FindChange(from: 0) < 0 ? Applier.Handle.Id : null;
+
+    /// <summary>The place of the first entry that may change the region; -1 = there is none.</summary>
+    public int FindChange(int from)
+    {
+        for (int i = from; i < Entries.Count; i++)
+        {
+            if (EntryCheck.ChangesRegion(Entries[i]))
+            {
+                return i;
+            }
+        }
+
+        return -1;
+    }
 
     /// <summary>From <paramref name="start"/> to before <paramref name="end"/>, with their writes.</summary>
     public CommittedEntries Slice(int start, int end)
@@ -35,6 +49,17 @@ internal sealed record CommittedEntries(
         (LogIndex first, LogIndex last) = (entries[0].Index, entries[^1].Index);
         return new CommittedEntries(
             Applier, entries, [.. Proposals.Where(one => one.Index >= first && one.Index <= last)]);
+    }
+
+    private static long BytesOf(IReadOnlyList<Entry> entries)
+    {
+        long bytes = 0;
+        for (int i = 0; i < entries.Count; i++)
+        {
+            bytes += entries[i].Data.Length;
+        }
+
+        return bytes;
     }
 }
 

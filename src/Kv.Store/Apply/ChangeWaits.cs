@@ -5,7 +5,6 @@
 // Invariant: the entries of a region are passed on in their order. Only the raft loop calls it.
 using Kv.Base;
 using Kv.Engine;
-using Kv.Raft;
 
 namespace Kv.Store.Apply;
 
@@ -48,7 +47,7 @@ internal sealed class ChangeWaits(IEngine engine, Action<ApplyWork> pass, Action
             return;
         }
 
-        int change = engine.SkipsWal ? FindChange(work.Entries, from: followsFlush ? 1 : 0) : -1;
+        int change = engine.SkipsWal ? work.FindChange(from: followsFlush ? 1 : 0) : -1;
         if (change < 0)
         {
             pass(followsFlush ? work with { FollowsFlush = true } : work);
@@ -60,23 +59,15 @@ internal sealed class ChangeWaits(IEngine engine, Action<ApplyWork> pass, Action
             pass(work.Slice(0, change) with { FollowsFlush = followsFlush });
         }
 
-        waiting = [work.Slice(change, work.Entries.Count)];
-        WaitingBytes += waiting[0].Bytes;
-        _waiting.Add(work.Applier, waiting);
-        pass(new ApplyPing(0, () => afterFlush(() => Resume(work.Applier, waiting))));
+        WaitForFlush(work.Slice(change, work.Entries.Count));
     }
 
-    private static int FindChange(IReadOnlyList<Entry> entries, int from)
+    private void WaitForFlush(CommittedEntries work)
     {
-        for (int i = from; i < entries.Count; i++)
-        {
-            if (EntryCheck.ChangesRegion(entries[i]))
-            {
-                return i;
-            }
-        }
-
-        return -1;
+        List<CommittedEntries> waiting = [work];
+        WaitingBytes += work.Bytes;
+        _waiting.Add(work.Applier, waiting);
+        pass(new ApplyPing(0, () => afterFlush(() => Resume(work.Applier, waiting))));
     }
 
     private void Resume(RegionApplier region, List<CommittedEntries> waiting)

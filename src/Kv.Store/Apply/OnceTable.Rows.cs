@@ -97,7 +97,7 @@ internal sealed partial class OnceTable
             RaiseMark(session, theirs.Mark);
         }
 
-        _row.AddSession(id);
+        RowWriter.AddSession(id);
         foreach ((ulong sequence, Outcome outcome) in theirs.Outcomes.OrderBy(static pair => pair.Key))
         {
             for (Outcome? part = outcome; part is not null && sequence >= session.Mark; part = part.NextPart)
@@ -105,7 +105,7 @@ internal sealed partial class OnceTable
                 AddOutcome(
                     session, sequence, part.Stamp, part.First, part.Last, part.Revision, part.EndsBeforeLast,
                     part.Result);
-                _row.Add(
+                RowWriter.Add(
                     new CommandIdentity(id, sequence, part.Stamp, 0), part.First, part.Last, part.Revision,
                     part.EndsBeforeLast, part.Result);
             }

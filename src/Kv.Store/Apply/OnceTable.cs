@@ -41,12 +41,12 @@ internal sealed partial class OnceTable
 
     private readonly Dictionary<SessionId, Session> _sessions = [];
     private readonly Dictionary<ulong, Row> _rows = [];
-    private readonly OutcomeRowWriter _row = new();
     private readonly List<ulong> _deadRows = [];
     private readonly RegionDescriptor _within;
     private readonly long _bytesMax;
     private readonly Func<SessionId, (ulong Mark, ulong MaxStamp)> _markOf;
     private ulong _openRow;
+    private OutcomeRowWriter? _row;
 
     public OnceTable(RegionDescriptor within, long bytesMax)
     {
@@ -64,6 +64,8 @@ internal sealed partial class OnceTable
     public int OutcomeCount { get; private set; }
 
     public int RowCount => _rows.Count;
+
+    private OutcomeRowWriter RowWriter => _row ??= OutcomeRowWriter.Rent();
 
     /// <summary>
     /// Whether the write was executed before; if so, its revision and what else <see cref="RememberedResult"/> keeps.
@@ -117,7 +119,7 @@ internal sealed partial class OnceTable
         Session session = Touch(identity.Session);
         session.MaxStamp = Math.Max(session.MaxStamp, identity.Stamp);
         AddOutcome(session, identity.Sequence, identity.Stamp, firstKey, lastKey, revision, endsBeforeLast, result);
-        _row.Add(identity, firstKey, lastKey, revision, endsBeforeLast, result);
+        RowWriter.Add(identity, firstKey, lastKey, revision, endsBeforeLast, result);
         if (identity.LowestUnacknowledged > session.Mark)
         {
             RaiseMark(session, identity.LowestUnacknowledged);
@@ -132,7 +134,7 @@ internal sealed partial class OnceTable
     {
         if (_openRow != 0)
         {
-            Put(batch, _openRow, _row.End(_markOf));
+            Put(batch, _openRow, EndRow());
             _openRow = 0;
         }
 
@@ -155,7 +157,7 @@ internal sealed partial class OnceTable
                 unwritten = 0;
             }
 
-            ReadOnlySpan<byte> row = _row.End(_markOf);
+            ReadOnlySpan<byte> row = EndRow();
             if (row.Length <= OutcomeTail.RowBytesMax)
             {
                 tail = new OutcomeTail(new LogIndex(_openRow), row.ToArray());
@@ -178,6 +180,14 @@ internal sealed partial class OnceTable
 
         DeleteDeadRows(batch, unwritten);
         return floor;
+    }
+
+    /// <summary>The open row's bytes, valid until this thread begins another row.</summary>
+    private ReadOnlySpan<byte> EndRow()
+    {
+        OutcomeRowWriter writer = RowWriter;
+        _row = null;
+        return writer.End(_markOf);
     }
 
     private ulong RaiseFloor(ulong floor, ulong ageFloor)
@@ -240,7 +250,7 @@ internal sealed partial class OnceTable
             RowAt(_openRow).NewestOf++;
             if (session.NewestRow != 0)
             {
-                Row old = _rows[session.NewestRow];
+                ref Row old = ref KnownRow(session.NewestRow);
                 old.NewestOf--;
                 Bury(session.NewestRow, old);
             }
@@ -282,10 +292,13 @@ internal sealed partial class OnceTable
         Bytes += slot.Bytes;
     }
 
-    private Row RowAt(ulong index)
+    private ref Row RowAt(ulong index) => ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, index, out _);
+
+    private ref Row KnownRow(ulong index)
     {
-        ref Row? row = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, index, out _);
-        return row ??= new Row();
+        ref Row row = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, index, out bool isKnown);
+        Invariant.Require(isKnown);
+        return ref row;
     }
 
     private void RaiseMark(Session session, ulong mark)
@@ -331,7 +344,7 @@ internal sealed partial class OnceTable
 
     private void Release(Outcome part)
     {
-        Row row = _rows[part.Row];
+        ref Row row = ref KnownRow(part.Row);
         row.Live--;
         OutcomeCount--;
         Bytes -= part.Bytes;
@@ -361,7 +374,7 @@ internal sealed partial class OnceTable
             {
                 _sessions.Remove(id);
                 Bytes -= SessionBytes;
-                Row row = _rows[session.NewestRow];
+                ref Row row = ref KnownRow(session.NewestRow);
                 row.NewestOf--;
                 Bury(session.NewestRow, row);
             }
@@ -491,7 +504,7 @@ internal sealed partial class OnceTable
             base.Covers(key) && !(endsBeforeLast && key.SequenceEqual(Last));
     }
 
-    private sealed class Row
+    private struct Row
     {
         public int Live { get; set; }
 

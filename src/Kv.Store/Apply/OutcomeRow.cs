@@ -22,11 +22,22 @@ internal sealed class OutcomeRowWriter
 
     public const byte GuardedFormat = 2;
 
+    [ThreadStatic]
+    private static OutcomeRowWriter? _spare;
+
     private readonly List<SessionId> _sessions = [];
     private readonly ArrayBufferWriter<byte> _outcomes = new();
     private readonly ArrayBufferWriter<byte> _row = new();
     private int _count;
     private byte _flags;
+
+    /// <summary>A writer for one row. The regions of a thread take turns, so that its buffers stay cached.</summary>
+    public static OutcomeRowWriter Rent()
+    {
+        OutcomeRowWriter writer = _spare ?? new OutcomeRowWriter();
+        _spare = null;
+        return writer;
+    }
 
     /// <summary>A session of which the row keeps the mark, whether or not an outcome follows.</summary>
     public void AddSession(SessionId session) => _sessions.Add(session);
@@ -64,7 +75,7 @@ internal sealed class OutcomeRowWriter
         _count++;
     }
 
-    /// <summary>The row's bytes, valid until the next <see cref="Add"/>; starts the next row.</summary>
+    /// <summary>The row's bytes, valid until the next <see cref="Rent"/>, which may take this writer.</summary>
     public ReadOnlySpan<byte> End(Func<SessionId, (ulong Mark, ulong MaxStamp)> sessionState)
     {
         _row.ResetWrittenCount();
@@ -86,6 +97,7 @@ internal sealed class OutcomeRowWriter
         _outcomes.ResetWrittenCount();
         _count = 0;
         _flags = 0;
+        _spare = this;
         return _row.WrittenSpan;
     }
 }

@@ -43,7 +43,7 @@ internal sealed class ApplyDelays(LoopParts loop)
     }
 
     /// <summary>The peer's core has taken this message.</summary>
-    public void OnMessage(StorePeer peer, Message message)
+    public void OnMessage(StorePeer peer, in Message message)
     {
         if (message.Kind is not (MessageKind.Append or MessageKind.Heartbeat))
         {

@@ -154,7 +154,7 @@ internal sealed class Inbox(LoopParts loop)
         }
     }
 
-    private void OnPeerMessage(StorePeer peer, Message message)
+    private void OnPeerMessage(StorePeer peer, in Message message)
     {
         if ((loop.Progress.IsStalled && message.Kind == MessageKind.PreVote)
             || (message.Kind == MessageKind.TimeoutNow && loop.Transfers.IsOutdated(message)))
@@ -190,7 +190,7 @@ internal sealed class Inbox(LoopParts loop)
         Step(peer, message);
     }
 
-    private void Step(StorePeer peer, Message message)
+    private void Step(StorePeer peer, in Message message)
     {
         if (message.Entries.Count > 0 && !loop.Room.TryTakeIn(peer, message.Entries))
         {

@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Engine.Log;
+using Kv.Raft;
 
 namespace Kv.Store.Loop;
 
@@ -20,6 +21,7 @@ internal sealed class LogHandOver(LoopParts loop)
     private const int SmallWriteBytesMax = 2 * 1024;
     private const int SmallWritesMin = 32;
 
+    private readonly ListPool<LogEntry> _entryLists = new();
     private long _smallWritesInARow;
     private Instant _logHandedAt;
     private LogWork _building = new();
@@ -75,6 +77,20 @@ internal sealed class LogHandOver(LoopParts loop)
         return slowest;
     }
 
+    /// <summary>Adds the entries to the next write.</summary>
+    public void Append(RegionId region, IReadOnlyList<Entry> entries)
+    {
+        List<LogEntry> logged = _entryLists.Rent();
+        for (int i = 0; i < entries.Count; i++)
+        {
+            Entry entry = entries[i];
+            logged.Add(new LogEntry(entry.Index.Value, entry.Term.Value, (byte)entry.Kind, entry.Data, entry.DataCrc));
+        }
+
+        _building.EntryLists.Add(logged);
+        Batch.Append(region.Value, logged);
+    }
+
     /// <summary>A core hears of it when the write is durable; <paramref name="isUrgent"/>: it waits for that.</summary>
     public void Add(PersistedReady ready, bool isUrgent)
     {
@@ -102,6 +118,7 @@ internal sealed class LogHandOver(LoopParts loop)
                     loop.Outbox.Send(ready.Peer, ready.Messages[i]);
                 }
 
+                loop.Lists.Messages.Return(ready.Messages);
                 if (ready.Peer.Core.IsLeader)
                 {
                     ready.Peer.Writes.NoteSynced(ready.Peer.Core.Persisted, loop.Now);
@@ -113,6 +130,11 @@ internal sealed class LogHandOver(LoopParts loop)
             foreach (Action then in work.Then)
             {
                 then();
+            }
+
+            foreach (List<LogEntry> entries in work.EntryLists)
+            {
+                _entryLists.Return(entries);
             }
 
             work.Clear();

@@ -16,6 +16,9 @@ internal sealed class LogWork
 
     public List<PersistedReady> Readies { get; } = [];
 
+    /// <summary>The rented lists that the batch refers to.</summary>
+    public List<List<LogEntry>> EntryLists { get; } = [];
+
     /// <summary>What the raft loop does when all of it is durable.</summary>
     public List<Action> Then { get; } = [];
 
@@ -34,6 +37,7 @@ internal sealed class LogWork
     {
         Batch.Clear();
         Readies.Clear();
+        EntryLists.Clear();
         Then.Clear();
         KeepAlive = false;
         PurgeTarget = 0;

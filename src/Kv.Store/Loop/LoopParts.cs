@@ -17,7 +17,7 @@ internal sealed class LoopParts
         StartedAt = Instant.Now(Context.Clock);
         Now = StartedAt;
         Windows = new SendWindows(Context.Transport, Options.SendBytesMax);
-        Factory = new PeerFactory(Context, Windows);
+        Factory = new PeerFactory(Context, Windows, Lists);
         Random = new DeterministicRandom(Context.Seed);
         Log = new LogHandOver(this);
         Outbox = new Outbox(this);
@@ -88,6 +88,8 @@ internal sealed class LoopParts
     public Action<Action<Instant>> Post { get; }
 
     public SendWindows Windows { get; }
+
+    public Raft.ReadyLists Lists { get; } = new();
 
     public PeerFactory Factory { get; }
 

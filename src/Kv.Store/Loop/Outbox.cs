@@ -17,7 +17,7 @@ internal sealed class Outbox(LoopParts loop)
 
     private AppendOutbox Appends => field ??= new(loop.Context, loop.Stores, loop.Traces, ReportUnreachable);
 
-    public void Send(StorePeer peer, Message message)
+    public void Send(StorePeer peer, in Message message)
     {
         StoreId store = peer.StoreOf(message.To);
         if (store.IsNone || store == loop.Context.Id)

@@ -72,17 +72,10 @@ internal sealed class Readies(LoopParts loop)
 
         if (ready.Entries.Count > 0)
         {
-            var entries = new LogEntry[ready.Entries.Count];
-            for (int i = 0; i < entries.Length; i++)
-            {
-                Entry entry = ready.Entries[i];
-                entries[i] = new LogEntry(entry.Index.Value, entry.Term.Value, (byte)entry.Kind, entry.Data,
-                    entry.DataCrc);
-            }
-
-            loop.Log.Batch.Append(group, entries);
+            loop.Log.Append(peer.Handle.Id, ready.Entries);
         }
 
+        loop.Lists.Entries.Return(ready.Entries);
         if (ready.PersistNumber != 0)
         {
             loop.Log.Add(
@@ -95,6 +88,7 @@ internal sealed class Readies(LoopParts loop)
             loop.Outbox.Send(peer, ready.Messages[i]);
         }
 
+        loop.Lists.Messages.Return(ready.Messages);
         if (ready.CommittedEntries.Count > 0 && peer.Handle.Damage is null)
         {
             IReadOnlyList<ProposalBatch> proposals = loop.Writes.TakeCommitted(peer, ready.CommittedEntries);

@@ -8,7 +8,7 @@ using Kv.Store.Meta;
 
 namespace Kv.Store.Peers;
 
-internal sealed class PeerFactory(StoreContext context, SendWindows windows)
+internal sealed class PeerFactory(StoreContext context, SendWindows windows, ReadyLists lists)
 {
     /// <summary>The snapshot loop always says how a snapshot ended: the core's patience is a last resort.</summary>
     private const int SnapshotTicks = 100_000;
@@ -75,6 +75,7 @@ internal sealed class PeerFactory(StoreContext context, SendWindows windows)
             LeaseDriftMs = options.LeaseDriftMs,
             SnapshotTicks = SnapshotTicks,
             SendWindow = windows.Of(applier.Handle),
+            Lists = lists,
             CommitAtOnce = Buggify.At("store.raft.commitAtOnce"),
             FirstLeader = log is null ? firstLeader : default,
         };

@@ -49,8 +49,10 @@ internal static class MutationChecks
         }
 
         long bytes = 0;
-        foreach (Mutation mutation in write.Mutations)
+        keys.Capacity = write.Mutations.Count;
+        for (int i = 0; i < write.Mutations.Count; i++)
         {
+            Mutation mutation = write.Mutations[i];
             if (Check(mutation, limits, protocol) is { } wrong)
             {
                 return wrong;

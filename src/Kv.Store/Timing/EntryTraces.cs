@@ -58,7 +58,7 @@ internal sealed class EntryTraces
         }
     }
 
-    public void OnMessage(StorePeer peer, Message message, Instant now)
+    public void OnMessage(StorePeer peer, in Message message, Instant now)
     {
         if (message is not { Kind: MessageKind.AppendResponse, Reject: false })
         {

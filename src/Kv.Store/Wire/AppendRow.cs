@@ -18,8 +18,9 @@ internal readonly record struct AppendRow(RegionId Region, ulong ConfVersion, Me
     public static AppendRows Encode(ReadOnlySpan<AppendRow> rows, ArrayBufferWriter<byte> scratch)
     {
         var encoded = new AppendRows();
+        encoded.Payloads.Capacity = CountEntries(rows);
         scratch.ResetWrittenCount();
-        foreach (AppendRow row in rows)
+        foreach (ref readonly AppendRow row in rows)
         {
             Span<byte> bytes = scratch.GetSpan(RowBytesMax + (row.Message.Entries.Count * EntryBytesMax));
             scratch.Advance(row.Write(bytes, encoded));
@@ -65,6 +66,17 @@ internal readonly record struct AppendRow(RegionId Region, ulong ConfVersion, Me
         RaftMessage wire = RaftWire.ToWire(Region, Message);
         wire.ConfVersion = ConfVersion;
         return wire;
+    }
+
+    private static int CountEntries(ReadOnlySpan<AppendRow> rows)
+    {
+        int count = 0;
+        foreach (ref readonly AppendRow row in rows)
+        {
+            count += row.Message.Entries.Count;
+        }
+
+        return count;
     }
 
     private static AppendRow? Read(ref SpanReader reader, AppendRows encoded, ref int payload)
@@ -115,18 +127,19 @@ internal readonly record struct AppendRow(RegionId Region, ulong ConfVersion, Me
 
     private int Write(Span<byte> bytes, AppendRows encoded)
     {
+        Message message = Message;
         int at = 0;
         WriteVarints(
-            bytes, ref at, (ulong)Message.Kind, Message.Reject ? 1UL : 0, Region.Value, ConfVersion, Message.From.Value,
-            Message.To.Value, Message.Term.Value, Message.LogIndex.Value, Message.LogTerm.Value, Message.Commit.Value,
-            Message.RejectHint.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], Message.SentAt.Nanoseconds);
+            bytes, ref at, (ulong)message.Kind, message.Reject ? 1UL : 0, Region.Value, ConfVersion, message.From.Value,
+            message.To.Value, message.Term.Value, message.LogIndex.Value, message.LogTerm.Value, message.Commit.Value,
+            message.RejectHint.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], message.SentAt.Nanoseconds);
         at += sizeof(long);
-        WriteVarints(bytes, ref at, (ulong)Message.Entries.Count);
-        for (int i = 0; i < Message.Entries.Count; i++)
+        WriteVarints(bytes, ref at, (ulong)message.Entries.Count);
+        for (int i = 0; i < message.Entries.Count; i++)
         {
-            Entry entry = Message.Entries[i];
-            Invariant.Require(entry.Index.Value == Message.LogIndex.Value + 1 + (ulong)i);
+            Entry entry = message.Entries[i];
+            Invariant.Require(entry.Index.Value == message.LogIndex.Value + 1 + (ulong)i);
             WriteVarints(bytes, ref at, entry.Term.Value, (ulong)entry.Kind);
             BinaryPrimitives.WriteUInt32LittleEndian(bytes[at..], entry.DataCrc);
             at += sizeof(uint);

@@ -216,7 +216,7 @@ public sealed class ElectionRowTests
         Assert.True(group.Propose(1, 1).IsAccepted);
         group.Tick(2);
         group.Lose = null;
-        group.Deliver(held!);
+        group.Deliver(held!.Value);
         group.Isolate(1);
         group.Settle();
         Assert.True(group[2].Core.IsLeader);
