@@ -38,6 +38,12 @@ public static partial class HugePages
     {
         foreach (string line in maps)
         {
+            if (!line.Contains(" rw-p 00000000 00:00 ", StringComparison.Ordinal))
+            {
+                // Most lines are of files, and are not worth splitting.
+                continue;
+            }
+
             if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [string span, "rw-p", _, _, "0", .. var name]
                 && name is [] or ["[heap]"] && span.Split('-') is [string from, string to])
             {

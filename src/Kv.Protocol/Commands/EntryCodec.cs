@@ -78,6 +78,9 @@ public static partial class EntryCodec
     /// <summary>Bytes that a mutation takes beside those of its caller: kind, prefixes, lengths, expectation.</summary>
     private const int MutationOverheadBytesMax = 32;
 
+    /// <summary>Enough for the head of nearly every entry with one command.</summary>
+    private const int EntryHeadRoomBytes = 16;
+
     private const int ScratchBytes = 8 * 1024;
 
     [ThreadStatic]
@@ -96,7 +99,22 @@ public static partial class EntryCodec
         IReadOnlyList<byte[]> internalKeys,
         IReadOnlyList<Mutation> mutations,
         IReadOnlyList<byte[]?>? internalEnds = null,
-        uint firstIndex = 0)
+        uint firstIndex = 0) => EncodeInScratch(identity, internalKeys, mutations, internalEnds, firstIndex).ToArray();
+
+    /// <summary>The same, with room before the command for <see cref="EncodeEntryInPlace"/>.</summary>
+    public static ArraySegment<byte> EncodeWriteWithRoom(
+        CommandIdentity identity, IReadOnlyList<byte[]> internalKeys, IReadOnlyList<Mutation> mutations,
+        IReadOnlyList<byte[]?>? internalEnds, uint firstIndex)
+    {
+        ReadOnlySpan<byte> command = EncodeInScratch(identity, internalKeys, mutations, internalEnds, firstIndex);
+        byte[] bytes = new byte[EntryHeadRoomBytes + command.Length];
+        command.CopyTo(bytes.AsSpan(EntryHeadRoomBytes));
+        return new ArraySegment<byte>(bytes, EntryHeadRoomBytes, command.Length);
+    }
+
+    private static ReadOnlySpan<byte> EncodeInScratch(
+        CommandIdentity identity, IReadOnlyList<byte[]> internalKeys, IReadOnlyList<Mutation> mutations,
+        IReadOnlyList<byte[]?>? internalEnds, uint firstIndex)
     {
         Invariant.Require(internalKeys.Count == mutations.Count);
         Invariant.Require(firstIndex <= int.MaxValue);
@@ -123,7 +141,7 @@ public static partial class EntryCodec
         }
 
         WriteMutations(writer, internalKeys, mutations, internalEnds);
-        return output.WrittenSpan.ToArray();
+        return output.WrittenSpan;
     }
 
     private static void WriteMutations(
@@ -169,34 +187,80 @@ public static partial class EntryCodec
     }
 
     /// <summary>Changes an encoded command.</summary>
-    public static void AddOptions(byte[] command, OutcomeOptions options) => command[0] |= (byte)options;
+    public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;
 
     /// <summary>One entry of encoded commands, in order.</summary>
     public static byte[] EncodeEntry(ulong regionVersion, ulong regionTime, ReadOnlySpan<byte[]> commands)
     {
-        Invariant.Require(commands.Length is > 0 and <= CommandCountMax);
-        int size = 1 + SpanWriter.VarUInt64Length(regionVersion) + SpanWriter.VarUInt64Length(regionTime)
-            + SpanWriter.VarUInt64Length((ulong)commands.Length);
-        foreach (byte[] command in commands)
+        var segments = new ArraySegment<byte>[commands.Length];
+        for (int i = 0; i < segments.Length; i++)
         {
-            size += SpanWriter.VarUInt64Length((ulong)command.Length) + command.Length;
+            segments[i] = commands[i];
+        }
+
+        return CopyIntoEntry(regionVersion, regionTime, segments);
+    }
+
+    /// <summary>
+    /// The same, but a lone command with room before it is not copied. That room must be its own, and is used once.
+    /// </summary>
+    public static ReadOnlyMemory<byte> EncodeEntryInPlace(
+        ulong regionVersion, ulong regionTime, ReadOnlySpan<ArraySegment<byte>> commands)
+    {
+        if (commands is not [var command])
+        {
+            return CopyIntoEntry(regionVersion, regionTime, commands);
+        }
+
+        int headBytes = HeadBytes(regionVersion, regionTime, 1) + SpanWriter.VarUInt64Length((ulong)command.Count);
+        if (headBytes > command.Offset)
+        {
+            return CopyIntoEntry(regionVersion, regionTime, commands);
+        }
+
+        Memory<byte> entry = command.Array.AsMemory(command.Offset - headBytes, headBytes + command.Count);
+        Invariant.Require(entry.Span[0] == 0);
+        int at = WriteHead(entry.Span, regionVersion, regionTime, 1);
+        at += WriteVar(entry.Span[at..], (ulong)command.Count);
+        Invariant.Require(at == headBytes);
+        return entry;
+    }
+
+    private static byte[] CopyIntoEntry(
+        ulong regionVersion, ulong regionTime, ReadOnlySpan<ArraySegment<byte>> commands)
+    {
+        Invariant.Require(commands.Length is > 0 and <= CommandCountMax);
+        int size = HeadBytes(regionVersion, regionTime, commands.Length);
+        foreach (ArraySegment<byte> command in commands)
+        {
+            size += SpanWriter.VarUInt64Length((ulong)command.Count) + command.Count;
         }
 
         byte[] entry = new byte[size];
-        int at = 0;
-        entry[at++] = EntryFormat;
-        at += WriteVar(entry.AsSpan(at), regionVersion);
-        at += WriteVar(entry.AsSpan(at), regionTime);
-        at += WriteVar(entry.AsSpan(at), (ulong)commands.Length);
-        foreach (byte[] command in commands)
+        int at = WriteHead(entry, regionVersion, regionTime, commands.Length);
+        foreach (ArraySegment<byte> command in commands)
         {
-            at += WriteVar(entry.AsSpan(at), (ulong)command.Length);
-            command.CopyTo(entry.AsSpan(at));
-            at += command.Length;
+            at += WriteVar(entry.AsSpan(at), (ulong)command.Count);
+            command.AsSpan().CopyTo(entry.AsSpan(at));
+            at += command.Count;
         }
 
         Invariant.Require(at == size);
         return entry;
+    }
+
+    private static int HeadBytes(ulong regionVersion, ulong regionTime, int commandCount) =>
+        1 + SpanWriter.VarUInt64Length(regionVersion) + SpanWriter.VarUInt64Length(regionTime)
+        + SpanWriter.VarUInt64Length((ulong)commandCount);
+
+    private static int WriteHead(Span<byte> entry, ulong regionVersion, ulong regionTime, int commandCount)
+    {
+        int at = 0;
+        entry[at++] = EntryFormat;
+        at += WriteVar(entry[at..], regionVersion);
+        at += WriteVar(entry[at..], regionTime);
+        at += WriteVar(entry[at..], (ulong)commandCount);
+        return at;
     }
 
     /// <summary>An empty buffer for one command, whose bytes the caller copies before it encodes another.</summary>

@@ -11,8 +11,8 @@ internal sealed class UnstableLog(LogIndex offset)
 {
     private const int KeptCapacity = 64;
 
-    private readonly List<HandedWrite> _writes = [];
-    private List<Entry>? _entries;
+    private readonly List<HandedWrite> _writes = new(2);
+    private List<Entry>? _entries = new(2);
     private int _handedCount;
     private bool _snapshotHanded;
 

@@ -33,7 +33,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private List<HeldMessage>? _held;
 
     // Use: pages given to apply and not yet applied, oldest first, to bound what waits there.
-    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new();
+    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new(2);
 
     private long _applyBytes;
 

@@ -10,7 +10,7 @@ internal sealed class Inflights(int countMax, long bytesMax)
 {
     private const int FirstCapacity = 4;
 
-    private (LogIndex Last, long Bytes)[] _ring = [];
+    private (LogIndex Last, long Bytes)[] _ring = new (LogIndex, long)[FirstCapacity];
     private int _start;
 
     public int Count { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class Inflights(int countMax, long bytesMax)
 
     public void Clear()
     {
-        _ring = [];
+        _ring = _ring.Length > FirstCapacity ? [] : _ring;
         _start = 0;
         Count = 0;
         Bytes = 0;

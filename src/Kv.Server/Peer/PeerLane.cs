@@ -128,8 +128,9 @@ internal sealed class PeerLane : IAsyncDisposable
     {
         const int Fixed = 128;
         int size = Fixed + (envelope.Notices.Count * Fixed);
-        foreach (RaftMessage message in envelope.Messages)
+        for (int place = 0; place < envelope.Messages.Count; place++)
         {
+            RaftMessage message = envelope.Messages[place];
             size += Fixed;
             for (int i = 0; i < message.Entries.Count; i++)
             {
@@ -142,9 +143,9 @@ internal sealed class PeerLane : IAsyncDisposable
             size += (Fixed * envelope.Appends[i].Payloads.Count) + envelope.Appends[i].CalculateSize();
         }
 
-        foreach (SnapshotChunk chunk in envelope.SnapshotChunks)
+        for (int i = 0; i < envelope.SnapshotChunks.Count; i++)
         {
-            size += Fixed + chunk.Data.Length;
+            size += Fixed + envelope.SnapshotChunks[i].Data.Length;
         }
 
         for (int i = 0; i < envelope.Forwarded.Count; i++)

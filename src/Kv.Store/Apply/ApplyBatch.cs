@@ -22,6 +22,9 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
     private readonly List<RegionHandle> _regions = [];
     private SharedView? _view;
 
+    // What the engine had, which only this loop changes: forgotten when the batch is written.
+    private (ColumnFamily Family, byte[] Key, byte[]? Value)? _lastRead;
+
     /// <summary>All that went into the overlay, including rows that were replaced since.</summary>
     private long _overlaidBytes;
 
@@ -137,7 +140,7 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
 
     /// <summary>What the key holds once the batch is written; null = absent.</summary>
     public byte[]? Read(ColumnFamily family, byte[] key) =>
-        TryFind(family, key, out byte[]? value) ? value : engine.Get(family, key);
+        TryFind(family, key, out byte[]? value) ? value : ReadEngine(family, key);
 
     /// <summary>
     /// The key's stored value once the batch is written, without allocating it; empty = absent. Valid until the next
@@ -198,6 +201,7 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
             _batch.Clear();
         }
 
+        _lastRead = null;
         _regions.Clear();
         _overlaidBytes = 0;
         IsReadable = false;
@@ -207,6 +211,17 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
     {
         _view?.Release();
         _batch.Dispose();
+    }
+
+    /// <summary>A step of a transaction reads the same row twice in a row.</summary>
+    private byte[]? ReadEngine(ColumnFamily family, byte[] key)
+    {
+        if (_lastRead is not { } last || last.Family != family || !key.AsSpan().SequenceEqual(last.Key))
+        {
+            _lastRead = last = (family, key, engine.Get(family, key));
+        }
+
+        return last.Value;
     }
 
     private void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)

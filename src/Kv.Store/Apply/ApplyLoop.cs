@@ -122,6 +122,11 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
 
         for (int i = 0; i < works.Count; i++)
         {
+            if (i + 1 < works.Count && works[i + 1] is CommittedEntries next)
+            {
+                next.Applier.Prefetch();
+            }
+
             Run(works[i]);
 
             // The list outlives the turn, and must not keep the entries.

@@ -48,6 +48,9 @@ internal sealed partial class OnceTable
     private ulong _openRow;
     private OutcomeRowWriter? _row;
 
+    // The bytes of the tail before the present one. Apply may go back by one entry, but not by two.
+    private byte[]? _spareTail;
+
     public OnceTable(RegionDescriptor within, long bytesMax)
     {
         _within = within;
@@ -160,7 +163,10 @@ internal sealed partial class OnceTable
             ReadOnlySpan<byte> row = EndRow();
             if (row.Length <= OutcomeTail.RowBytesMax)
             {
-                tail = new OutcomeTail(new LogIndex(_openRow), row.ToArray());
+                byte[] bytes = _spareTail?.Length == row.Length ? _spareTail : new byte[row.Length];
+                row.CopyTo(bytes);
+                _spareTail = tail?.Row;
+                tail = new OutcomeTail(new LogIndex(_openRow), bytes);
             }
             else
             {

@@ -115,6 +115,16 @@ internal sealed partial class RegionApplier
         Handle.SetApplied(_state.Index, _state.Term);
     }
 
+    /// <summary>Fetches the handle, which is made just before this, and the table of outcomes.</summary>
+    public void Prefetch()
+    {
+        CacheLines.Prefetch(this, bytesBefore: 416, bytesAfter: 448);
+        if (_once is not null)
+        {
+            CacheLines.Prefetch(_once, bytesBefore: 0, bytesAfter: 1_024);
+        }
+    }
+
     /// <summary>An entry was applied by half: the data is given up, and the position stays before it.</summary>
     public void GoBackTo(AppliedState before) => _state = before;
 

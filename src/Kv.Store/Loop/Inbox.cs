@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
@@ -58,9 +59,9 @@ internal sealed class Inbox(LoopParts loop)
             loop.Contacts.OnHeartbeat(from, heartbeat);
         }
 
-        foreach (RaftMessage wire in envelope.Messages)
+        for (int i = 0; i < envelope.Messages.Count; i++)
         {
-            OnMessage(from, wire);
+            OnMessage(from, envelope.Messages[i]);
         }
 
         for (int i = 0; i < envelope.Appends.Count; i++)
@@ -130,8 +131,15 @@ internal sealed class Inbox(LoopParts loop)
     private void OnAppends(StoreId from, AppendRows appends)
     {
         _droppedMessages += AppendRow.TryDecode(appends, _rows) ? 0 : 1;
-        foreach (AppendRow row in _rows)
+        ReadOnlySpan<AppendRow> rows = CollectionsMarshal.AsSpan(_rows);
+        for (int i = 0; i < rows.Length; i++)
         {
+            if (i + 1 < rows.Length)
+            {
+                loop.Peers.Prefetch(rows[i + 1].Region);
+            }
+
+            ref readonly AppendRow row = ref rows[i];
             if (loop.Peers.Find(row.Region) is { } peer && row.Message.To == peer.Handle.Self
                 && peer.Handle.Descriptor.PeerOf(row.Message.From)?.Store == from)
             {

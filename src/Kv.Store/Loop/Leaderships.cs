@@ -9,7 +9,7 @@ namespace Kv.Store.Loop;
 /// </summary>
 internal sealed class Leaderships(LoopParts loop)
 {
-    private const long GateRefreshMs = 50;
+    private const long GateRefreshMs = 100;
 
     private Term _systemTerm = Term.Zero;
     private bool _beganToWaitForApply;
@@ -24,27 +24,24 @@ internal sealed class Leaderships(LoopParts loop)
     public bool IsOutdated(StorePeer peer)
     {
         RaftPeer core = peer.Core;
-        LeaderHint hint = peer.Handle.Leader;
-        if (hint.Peer != (core.IsLeader ? core.Id : core.Leader) || hint.Term != core.Term)
+        if (peer.KnownLeader != (core.IsLeader ? core.Id : core.Leader, core.Term))
         {
             return true;
         }
 
-        return core.IsLeader && (peer.Handle.Gate is not { } gate
-            || gate.LeaseEnd.MsSince(loop.Now) < loop.Options.LeaseMs - (2 * GateRefreshMs));
+        return core.IsLeader && (peer.Handle.Gate is null
+            || peer.KnownGate.LeaseEnd.MsSince(loop.Now) < loop.Options.LeaseMs - (2 * GateRefreshMs));
     }
 
     /// <summary>Notices that leadership came, went or moved, and tells everyone who acts on it.</summary>
     public void Update(StorePeer peer)
     {
         RaftPeer core = peer.Core;
-        LeaderHint hint = peer.Handle.Leader;
         PeerId leader = core.IsLeader ? core.Id : core.Leader;
-        if (hint.Peer != leader || hint.Term != core.Term)
+        if (peer.KnownLeader != (leader, core.Term))
         {
             StoreId store = leader.IsNone ? default : peer.StoreOf(leader);
-            peer.Handle.Leader = leader.IsNone ? LeaderHint.Unknown with { Term = core.Term } : new LeaderHint(
-                leader, store, core.Term);
+            peer.PublishLeader(new LeaderHint(leader, store, core.Term));
             loop.Reports.Soon(peer);
         }
 
@@ -96,7 +93,6 @@ internal sealed class Leaderships(LoopParts loop)
     public void UpdateGate(StorePeer peer)
     {
         RaftPeer core = peer.Core;
-        ReadGate? gate = peer.Handle.Gate;
         bool hasApplied = peer.Handle.AppliedTerm == core.Term;
         if (!core.IsLeader || peer.Sleep != SleepPhase.Awake || !hasApplied
             || peer.IsRangeChanging || !peer.MayRead)
@@ -106,7 +102,10 @@ internal sealed class Leaderships(LoopParts loop)
         }
 
         ulong version = peer.Handle.Descriptor.Epoch.Version;
-        if (peer.Handle.LeasesSince is not { } since || since.Term != core.Term || since.Version != version)
+        (Term knownTerm, ulong knownVersion, Instant knownEnd) = peer.KnownGate;
+        bool isOpen = peer.Handle.Gate is not null && knownTerm == core.Term && knownVersion == version;
+        if (!isOpen
+            && (peer.Handle.LeasesSince is not { } since || since.Term != core.Term || since.Version != version))
         {
             peer.Handle.LeasesSince = new LeaseStart(core.Term, version, loop.RegionClock.Now(peer.Handle));
         }
@@ -118,10 +117,9 @@ internal sealed class Leaderships(LoopParts loop)
             return;
         }
 
-        if (gate is null || gate.Term != core.Term || gate.Version != version
-            || leaseEnd < gate.LeaseEnd || leaseEnd.MsSince(gate.LeaseEnd) >= GateRefreshMs)
+        if (!isOpen || leaseEnd < knownEnd || leaseEnd.MsSince(knownEnd) >= GateRefreshMs)
         {
-            peer.Handle.Gate = new ReadGate(core.Term, version, leaseEnd);
+            peer.PublishGate(core.Term, version, leaseEnd);
         }
     }
 

@@ -105,8 +105,14 @@ internal sealed class LogHandOver(LoopParts loop)
             _logBusy = false;
             _slowestLogMs = Math.Max(_slowestLogMs, loop.Now.MsSince(_logHandedAt));
             _lastSync = loop.Now;
-            foreach (PersistedReady ready in work.Readies)
+            for (int place = 0; place < work.Readies.Count; place++)
             {
+                if (place + 1 < work.Readies.Count)
+                {
+                    work.Readies[place + 1].Peer.Prefetch();
+                }
+
+                PersistedReady ready = work.Readies[place];
                 if (ready.Peer.IsBuried)
                 {
                     continue;

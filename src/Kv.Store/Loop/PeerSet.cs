@@ -24,6 +24,9 @@ internal sealed class PeerSet
 
     public StorePeer? Find(RegionId region) => _peers.TryGetValue(region, out StorePeer? peer) ? peer : null;
 
+    /// <summary>Call it for the next region of a batch, before the work on the present one.</summary>
+    public void Prefetch(RegionId region) => Find(region)?.Prefetch();
+
     public void Add(StorePeer peer)
     {
         _peers.Add(peer.Handle.Id, peer);

@@ -187,8 +187,10 @@ internal sealed class RaftLoop : Pump
         }
 
         worked |= ResumeSending();
-        Parts.Log.HandOver();
+
+        // The appends first: a follower's way to its sync is longer than this store's.
         Parts.Outbox.Flush();
+        Parts.Log.HandOver();
         Holds = Parts.Log.IsBusy && Parts.Now < Parts.Log.HoldUntil;
         if (Parts.Leaderships.TakeBeganToWait())
         {

@@ -8,7 +8,7 @@ namespace Kv.Store.Peers;
 internal sealed class ProposalQueue
 {
     /// <summary>Writes that gather to become entries.</summary>
-    public List<PendingWrite> Gathered { get; } = [];
+    public List<PendingWrite> Gathered { get; } = new(2);
 
     public long GatheredBytes { get; private set; }
 
@@ -16,7 +16,7 @@ internal sealed class ProposalQueue
     public Instant GatheringSince { get; private set; }
 
     /// <summary>Entries proposed here and not yet applied, by rising index.</summary>
-    public Queue<ProposalBatch> Proposed { get; } = new();
+    public Queue<ProposalBatch> Proposed { get; } = new(2);
 
     /// <summary>Decides whose ranges are being checked, until they are proposed; null = there never was one.</summary>
     public List<PendingWrite>? Checking { get; set; }
@@ -34,7 +34,7 @@ internal sealed class ProposalQueue
         }
 
         Gathered.Add(write);
-        GatheredBytes += write.Command.Length;
+        GatheredBytes += write.Command.Count;
         return isFirst;
     }
 
@@ -64,6 +64,12 @@ internal sealed class ProposalQueue
         if (Proposed.Count == 0)
         {
             return [];
+        }
+
+        ProposalBatch first = Proposed.Peek();
+        if (committed is [var only] && (first.Index, first.Term) == (only.Index, only.Term))
+        {
+            return [Proposed.Dequeue()];
         }
 
         var taken = new List<ProposalBatch>(Math.Min(committed.Count, Proposed.Count));

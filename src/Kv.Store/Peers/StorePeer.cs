@@ -77,6 +77,12 @@ internal sealed class StorePeer(
     /// <summary>Term this peer was last seen leading in, to notice that leadership came or went.</summary>
     public Term LedTerm { get; private set; }
 
+    /// <summary>A copy of what the handle says of the leader, which saves each visit a cache miss.</summary>
+    public (PeerId Peer, Term Term) KnownLeader { get; private set; }
+
+    /// <summary>The same for the handle's gate, while there is one.</summary>
+    public (Term Term, ulong Version, Instant LeaseEnd) KnownGate { get; private set; }
+
     /// <summary>When the region's peers are to be compared next, if this one leads then.</summary>
     public Instant CompareDue { get; private set; }
 
@@ -114,6 +120,18 @@ internal sealed class StorePeer(
 
     public void NoteActive(Instant now) => LastActive = now;
 
+    public void PublishLeader(LeaderHint hint)
+    {
+        KnownLeader = (hint.Peer, hint.Term);
+        Handle.Leader = hint;
+    }
+
+    public void PublishGate(Term term, ulong version, Instant leaseEnd)
+    {
+        KnownGate = (term, version, leaseEnd);
+        Handle.Gate = new ReadGate(term, version, leaseEnd);
+    }
+
     public void NoteLed(Term term) => LedTerm = term;
 
     public void CompareAt(Instant due) => CompareDue = due;
@@ -133,4 +151,7 @@ internal sealed class StorePeer(
     }
 
     public void Untouch() => _isTouched = false;
+
+    /// <summary>Fetches what a visit reads: the core, which is made just before this, and the first parts.</summary>
+    public void Prefetch() => CacheLines.Prefetch(this, bytesBefore: 1_984, bytesAfter: 448);
 }

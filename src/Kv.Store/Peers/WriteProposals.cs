@@ -18,10 +18,13 @@ internal sealed class WriteProposals(LoopParts loop)
     private const long EntryCostTarget = 4 * 1024 * 1024;
 
     private readonly List<StorePeer> _proposers = [];
-    private readonly List<byte[]> _commands = [];
+    private readonly List<ArraySegment<byte>> _commands = [];
     private readonly List<PendingWrite> _batch = [];
     private readonly WriteRound _round = new();
     private Instant _gatherDue = Instant.Never;
+
+    // The system region does not wait for a round.
+    private bool _gathersForSystem;
 
     /// <summary>When writes that gather have waited long enough.</summary>
     public Instant Due => _gatherDue;
@@ -30,8 +33,14 @@ internal sealed class WriteProposals(LoopParts loop)
 
     public bool Take(List<PendingWrite> writes)
     {
-        foreach (PendingWrite write in writes)
+        for (int i = 0; i < writes.Count; i++)
         {
+            if (i + 1 < writes.Count)
+            {
+                loop.Peers.Prefetch(writes[i + 1].Region.Id);
+            }
+
+            PendingWrite write = writes[i];
             StorePeer? peer = loop.Peers.Find(write.Region.Id);
             if (peer is null)
             {
@@ -50,9 +59,10 @@ internal sealed class WriteProposals(LoopParts loop)
             else if (peer.Writes.Gather(write, loop.Now))
             {
                 _proposers.Add(peer);
+                _gathersForSystem |= peer.Handle.Id == RegionId.System;
             }
 
-            _round.OnGathered(write.Command.Length);
+            _round.OnGathered(write.Command.Count);
             peer.NoteActive(loop.Now);
         }
 
@@ -88,10 +98,21 @@ internal sealed class WriteProposals(LoopParts loop)
     public void ProposeGathered()
     {
         _gatherDue = Instant.Never;
+        if (loop.Now < _round.Until && !_gathersForSystem)
+        {
+            _gatherDue = _round.Until;
+            return;
+        }
+
         int left = 0;
         int proposed = 0;
         for (int i = 0; i < _proposers.Count; i++)
         {
+            if (i + 1 < _proposers.Count)
+            {
+                _proposers[i + 1].Prefetch();
+            }
+
             StorePeer peer = _proposers[i];
             if (peer.Core.IsLeader && peer.Pause.IsOn(loop.Now))
             {
@@ -125,6 +146,7 @@ internal sealed class WriteProposals(LoopParts loop)
         }
 
         _proposers.RemoveRange(left, _proposers.Count - left);
+        _gathersForSystem = left > 0 && _proposers.Contains(loop.Peers.Find(RegionId.System)!);
         _round.OnProposed(proposed, loop.Now);
     }
 
@@ -158,7 +180,7 @@ internal sealed class WriteProposals(LoopParts loop)
             }
 
             if (_batch.Count > 0
-                && (bytes + write.Command.Length > loop.Options.EntryBytesTarget
+                && (bytes + write.Command.Count > loop.Options.EntryBytesTarget
                     || cost + write.Cost > EntryCostTarget
                     || _batch.Count == EntryCodec.CommandCountMax
                     || Buggify.At("store.entry.single")))
@@ -169,7 +191,7 @@ internal sealed class WriteProposals(LoopParts loop)
             }
 
             _batch.Add(write);
-            bytes += write.Command.Length;
+            bytes += write.Command.Count;
             cost += write.Cost;
         }
 
@@ -234,16 +256,16 @@ internal sealed class WriteProposals(LoopParts loop)
 
         // Region time: never below the entry before; apply takes the greater of the two in any case.
         ulong time = Math.Max(loop.RegionClock.Now(peer.Handle), peer.Writes.Time);
-        byte[] entry = EntryCodec.EncodeEntry(version, time, CollectionsMarshal.AsSpan(_commands));
+        ReadOnlyMemory<byte> entry = EntryCodec.EncodeEntryInPlace(version, time, CollectionsMarshal.AsSpan(_commands));
         _commands.Clear();
         Submit(peer, entry, time, [.. _batch]);
         _batch.Clear();
     }
 
     /// <summary>Where the entry stands; null = it was refused, and the writers were told.</summary>
-    private ProposeResult? Submit(StorePeer peer, byte[] entry, ulong time, PendingWrite[] writes)
+    private ProposeResult? Submit(StorePeer peer, ReadOnlyMemory<byte> entry, ulong time, PendingWrite[] writes)
     {
-        ProposeResult result = peer.Core.Propose(entry, Crc32C.Compute(entry), loop.Now);
+        ProposeResult result = peer.Core.Propose(entry, Crc32C.Compute(entry.Span), loop.Now);
         if (result.IsAccepted)
         {
             peer.Writes.NoteTime(time);

@@ -9,8 +9,8 @@ namespace Kv.Store.Requests;
 /// back with its one answer (Queue law).
 /// </summary>
 internal sealed class PendingWrite(
-    ulong requestId, IResponseSink sink, RegionHandle region, ulong version, byte[] command, Instant deadline,
-        ProposalCredits credits) : IAwaitedResponse
+    ulong requestId, IResponseSink sink, RegionHandle region, ulong version, ArraySegment<byte> command,
+    Instant deadline, ProposalCredits credits) : IAwaitedResponse
 {
     private readonly Tenant _tenant = sink.Memory?.Tenant ?? credits.Shares.Store;
     private int _answered;
@@ -36,7 +36,7 @@ internal sealed class PendingWrite(
     public ulong Version => version;
 
     /// <summary>The encoded command, as it goes into the entry.</summary>
-    public byte[] Command => command;
+    public ArraySegment<byte> Command => command;
 
     /// <summary>
     /// When the caller stops waiting. Before it is proposed an expired write is dropped; after, it is in doubt.

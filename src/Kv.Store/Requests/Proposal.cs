@@ -4,7 +4,8 @@ namespace Kv.Store.Requests;
 
 /// <summary>An encoded write on its way to the raft loop.</summary>
 internal readonly record struct Proposal(
-    RegionHandle Region, ulong Version, byte[] Command, ulong RequestId, Instant Deadline, IResponseSink Sink)
+    RegionHandle Region, ulong Version, ArraySegment<byte> Command, ulong RequestId, Instant Deadline,
+    IResponseSink Sink)
 {
     public Term RequiredTerm { get; init; }
 

@@ -69,7 +69,7 @@ internal sealed class Proposer(
         while (cost.MeasureNext(credits.CostMax) && cost.RewrittenBytes <= context.Options.RewriteBytesMax)
         {
             long work = proposal.WorkBytes + cost.ReadBytes + cost.RewrittenBytes;
-            if ((CheckPace(cost) ?? credits.Check(tenant, credits.CostOf(proposal.Command.Length, work))) is { } busy)
+            if ((CheckPace(cost) ?? credits.Check(tenant, credits.CostOf(proposal.Command.Count, work))) is { } busy)
             {
                 return busy;
             }
@@ -112,13 +112,13 @@ internal sealed class Proposer(
     {
         RegionHandle region = proposal.Region;
         RequestMemory? memory = proposal.Sink.Memory;
-        long cost = credits.CostOf(proposal.Command.Length, proposal.WorkBytes);
+        long cost = credits.CostOf(proposal.Command.Count, proposal.WorkBytes);
         if (credits.Take(region, TenantOf(proposal.Sink), cost, memory?.IsUrgent == true) is { } busy)
         {
             return busy;
         }
 
-        region.Load.NoteWrittenBytes(proposal.Command.Length);
+        region.Load.NoteWrittenBytes(proposal.Command.Count);
         var pending = new PendingWrite(
             proposal.RequestId, proposal.Sink, region, proposal.Version, proposal.Command, proposal.Deadline, credits)
         {

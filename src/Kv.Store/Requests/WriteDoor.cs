@@ -81,7 +81,8 @@ internal sealed class WriteDoor(
                 : Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
         }
 
-        byte[] command = EntryCodec.EncodeWrite(identity, keys, write.Mutations, ends, write.FirstIndex);
+        ArraySegment<byte> command =
+            EntryCodec.EncodeWriteWithRoom(identity, keys, write.Mutations, ends, write.FirstIndex);
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;

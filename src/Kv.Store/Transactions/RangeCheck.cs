@@ -69,7 +69,7 @@ internal sealed class RangeCheck
             return null;
         }
 
-        if (write.Command.Length > CommandBytesMax)
+        if (write.Command.Count > CommandBytesMax)
         {
             return Errors.NeedsIntents(isContended: false);
         }

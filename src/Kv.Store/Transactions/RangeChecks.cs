@@ -89,7 +89,7 @@ internal sealed class RangeChecks(
         foreach (PendingWrite earlier in peer.Writes.Proposed.SelectMany(static entry => entry.Writes))
         {
             count++;
-            bytes += earlier.Command.Length;
+            bytes += earlier.Command.Count;
             bool isTooMuch = count > ProposedMax || bytes > ProposedBytesMax;
             if ((isTooMuch ? Errors.NeedsIntents(isContended: false) : check.WhyNotAfter(earlier)) is { } refused)
             {
