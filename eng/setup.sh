@@ -79,6 +79,7 @@ missing_packages() {
       printf '%s\n' python3-{aiohttp,gevent,gunicorn}
     command -v ssh-keygen >/dev/null 2>&1 || echo openssh-client
     command -v socat >/dev/null 2>&1 || echo socat
+    command -v spin >/dev/null 2>&1 || printf '%s\n' spin gcc libc6-dev
     command -v systemd-analyze >/dev/null 2>&1 || echo systemd
     command -v wine >/dev/null 2>&1 || printf '%s\n' wine wine64
   fi
