@@ -57,6 +57,9 @@ public static class ProtocolVersion
     /// <summary>A view pauses writes only until its entry is proposed.</summary>
     public const uint ShortPause = 9;
 
+    /// <summary>Transactions may be staged: version 4 of steps.</summary>
+    public const uint ParallelCommits = 9;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = FlowControl;
 

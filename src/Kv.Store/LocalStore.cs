@@ -75,9 +75,11 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             SubmitHere = (request, sink) => _door!.SubmitHere(request, sink),
         });
         _reads.SetRaft(_raft.TryPostRead);
-        _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits);
+        var staging = new Transactions.Staging(
+            context.Clock, context.Protocol, _credits, context.Options.StagingAfterViewMs);
+        _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits, staging);
         var proposer = new Proposer(context, _raft, _reads, _credits, pace);
-        var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories);
+        var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories, staging);
         _door = new Door(context, _table, _raft, _reads, writes, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.Writes.EndDue);
         var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);

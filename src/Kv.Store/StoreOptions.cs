@@ -20,6 +20,12 @@ public sealed record StoreOptions
 
     public int HeartbeatTicks { get; init; } = 3;
 
+    /// <summary>
+    /// No parallel commit begins for so long after a step that opens a view. That is longer than the wait between two
+    /// attempts at a view, or two steps of a standby.
+    /// </summary>
+    public long StagingAfterViewMs { get; init; } = 10_000;
+
     /// <summary>D of the Lease law. A cluster constant: fixed when the cluster is founded.</summary>
     public long LeaseMs { get; init; } = 800;
 

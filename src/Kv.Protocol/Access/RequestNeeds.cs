@@ -36,7 +36,7 @@ public static class RequestNeeds
     /// <summary>Only its owner knows a transaction's id, and resolves it by keys that may be region bounds.</summary>
     private static Need Of(TransactionStep step) => step.Kind switch
     {
-        StepKind.Hold or StepKind.Ask => new Need(AccessRight.Read, step.Key),
+        StepKind.Hold or StepKind.Ask or StepKind.Probe or StepKind.Conclude => new Need(AccessRight.Read, step.Key),
         StepKind.Decide when step.Mutations.Count == 0 && !step.Key.IsEmpty => new Need(AccessRight.Read, step.Key),
         StepKind.Decide or StepKind.Settle or StepKind.Forget => new Need(AccessRight.Any),
         _ => new Need(Need.NoRule),

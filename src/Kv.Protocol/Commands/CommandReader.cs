@@ -30,7 +30,7 @@ public ref struct CommandReader
         Identity = new CommandIdentity(session, sequence, stamp, lowest);
         if (IsStep)
         {
-            Step = EntryCodec.ReadStep(ref _reader);
+            Step = EntryCodec.ReadStep(ref _reader, Version);
             Version = EntryCodec.BodyVersionOf(Version);
         }
 

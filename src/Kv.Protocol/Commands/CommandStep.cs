@@ -22,6 +22,9 @@ public ref struct CommandStep
 
     public bool Committed { get; set; }
 
+    /// <summary>A Hold that stages its transaction: <see cref="Spans"/> has <see cref="StagedHolds"/>.</summary>
+    public bool Stages { get; set; }
+
     /// <summary>A Decide whose <see cref="Transaction"/> is an id under which at most one commits.</summary>
     public readonly bool CommitsOnce => Kind == StepKind.Decide && Committed;
 }

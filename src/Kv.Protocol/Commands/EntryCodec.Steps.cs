@@ -1,6 +1,7 @@
 // Steps of transactions, as commands of their own kind (2), version 1. After the identity: kind of step (1 byte),
 // session (16 bytes), sequence and stamp (varints) of the transaction, flags (1 byte: 1 committed), patience in ms
 // (varint), anchor (length-prefixed), spans (length-prefixed), then mutations as in version 3 of writes.
+// Version 4 adds the kinds probe and conclude, and flag 2: the hold stages, and has StagedHolds in the place of spans.
 using System.Buffers;
 using Kv.Base;
 using Kv.Protocol.V1;
@@ -17,7 +18,11 @@ public static partial class EntryCodec
     /// <summary>Steps whose body is of <see cref="RangeVersion"/>, and a Decide without mutations.</summary>
     public const byte RangeStepVersion = 3;
 
+    /// <summary>The steps of parallel commits, with the same body.</summary>
+    public const byte StagedStepVersion = 4;
+
     private const byte Committed = 1;
+    private const byte Stages = 2;
 
     /// <summary>Enough for the identities, flags and lengths of a step.</summary>
     private const int StepHeadBytes = 160;
@@ -32,13 +37,13 @@ public static partial class EntryCodec
             + mutations.Sum(static mutation => mutation.CalculateSize() + SpanWriter.VarUInt64BytesMax);
         ArrayBufferWriter<byte> output = Scratch(bytes);
         var writer = new SpanWriter(output);
-        WriteStart(output, writer, CommandKind.Step, StepVersionOf(step.Kind, mutations), identity);
+        WriteStart(output, writer, CommandKind.Step, StepVersionOf(step, mutations), identity);
         writer.WriteByte((byte)step.Kind);
         step.Transaction.Session.Write(output.GetSpan(SessionId.Bytes));
         output.Advance(SessionId.Bytes);
         writer.WriteVarUInt64(step.Transaction.Sequence);
         writer.WriteVarUInt64(step.Transaction.Stamp);
-        writer.WriteByte(step.Committed ? Committed : (byte)0);
+        writer.WriteByte(step.Stages ? Stages : step.Committed ? Committed : (byte)0);
         writer.WriteVarUInt64(step.PatienceMs);
         writer.WriteBytes(step.Anchor);
         writer.WriteBytes(step.Spans);
@@ -52,14 +57,15 @@ public static partial class EntryCodec
     {
         StepVersion => ExpiringVersion,
         KeepingStepVersion => KeepingVersion,
-        RangeStepVersion => RangeVersion,
+        RangeStepVersion or StagedStepVersion => RangeVersion,
         _ => 0,
     };
 
-    internal static CommandStep ReadStep(scoped ref SpanReader reader)
+    internal static CommandStep ReadStep(scoped ref SpanReader reader, byte version)
     {
+        bool mayStage = version >= StagedStepVersion;
         byte kind = reader.ReadByte();
-        if (kind > (byte)StepKind.Forget)
+        if (kind > (byte)(mayStage ? StepKind.Conclude : StepKind.Forget))
         {
             throw new UnknownCommandException($"step kind {kind} of a transaction is not known to this version");
         }
@@ -68,7 +74,7 @@ public static partial class EntryCodec
         ulong sequence = reader.ReadVarUInt64();
         ulong stamp = reader.ReadVarUInt64();
         byte flags = reader.ReadByte();
-        if (flags > Committed)
+        if (flags > (mayStage ? Stages : Committed))
         {
             throw new UnknownCommandException($"flags {flags} of a transaction's step are not known to this version");
         }
@@ -78,15 +84,21 @@ public static partial class EntryCodec
             Kind = (StepKind)kind,
             Transaction = new TransactionIdentity(session, sequence, stamp),
             Committed = flags == Committed,
+            Stages = flags == Stages,
             PatienceMs = (uint)reader.ReadVarInt32(int.MaxValue),
             Anchor = reader.ReadBytes(),
             Spans = reader.ReadBytes(),
         };
     }
 
-    private static byte StepVersionOf(StepKind kind, IReadOnlyList<Mutation> mutations)
+    private static byte StepVersionOf(in CommandStep step, IReadOnlyList<Mutation> mutations)
     {
-        byte newest = kind == StepKind.Decide && mutations.Count == 0 ? RangeVersion : ExpiringVersion;
+        if (step.Stages || step.Kind is StepKind.Probe or StepKind.Conclude)
+        {
+            return StagedStepVersion;
+        }
+
+        byte newest = step.Kind == StepKind.Decide && mutations.Count == 0 ? RangeVersion : ExpiringVersion;
         for (int i = 0; i < mutations.Count; i++)
         {
             newest = Math.Max(newest, MutationKinds.Of(mutations[i].Kind).EntryVersion);

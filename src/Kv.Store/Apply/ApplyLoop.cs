@@ -501,6 +501,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             case CommandStatus.TooManyHolds:
                 write.Fail(Errors.Busy("transactions hold too many keys of the region", 10));
                 break;
+            case CommandStatus.Staged:
+                write.Fail(Errors.Staged(result.Hold));
+                break;
             case CommandStatus.StampAhead:
                 write.Fail(Errors.Busy("the transaction's stamp is far ahead of the region's time", 1_000));
                 break;

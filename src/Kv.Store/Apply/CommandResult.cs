@@ -27,6 +27,9 @@ internal enum CommandStatus : byte
     /// The stamp of a transaction lies far ahead of region time: whether it will take effect is open.
     /// </summary>
     StampAhead = 9,
+
+    /// <summary>A staged transaction may have committed, so that an Ask or a view cannot tell.</summary>
+    Staged = 10,
 }
 
 /// <summary>
@@ -36,7 +39,7 @@ internal enum CommandStatus : byte
 internal readonly record struct CommandResult(
     CommandStatus Status, ulong Revision, ulong Floor, ulong RegionTime, WriteResult? Told = null)
 {
-    /// <summary>What <see cref="CommandStatus.KeyHeld"/> is about.</summary>
+    /// <summary>What <see cref="CommandStatus.KeyHeld"/> or <see cref="CommandStatus.Staged"/> is about.</summary>
     public Hold? Hold { get; init; }
 
     /// <summary>The internal key of that.</summary>

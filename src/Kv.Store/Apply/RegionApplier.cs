@@ -327,11 +327,15 @@ internal sealed partial class RegionApplier
     {
         Outcomes.Record(identity, index, span, told, _options);
         guarded?.OmitShortenedValues();
+        Observe(identity, index, span, told);
+        return new CommandResult(CommandStatus.Applied, _state.Revision, 0, _state.RegionTime, told);
+    }
+
+    /// <summary>Tells <see cref="ApplyLoop.Observer"/> of a command that was decided now.</summary>
+    public void Observe(in CommandIdentity identity, LogIndex index, scoped CommandSpan span, WriteResult? told) =>
         _observer?.Invoke(new AppliedCommand(
             Handle.Id, index, identity, _state.Revision, told, span.First.ToArray(), span.Last.ToArray(),
             span.EndsBeforeLast));
-        return new CommandResult(CommandStatus.Applied, _state.Revision, 0, _state.RegionTime, told);
-    }
 
     /// <summary>
     /// The answer to a write that was executed before, or never will be; null = it is new.

@@ -39,6 +39,12 @@ internal static class RegionOrders
             Revision = Math.Max(state.Revision, least) + 1,
         };
         version = version.After(before, state.Revision, command.OpenView?.ViewId ?? 0);
+        if (command.OpenView is not null && holds.HasStaged)
+        {
+            // Stage law: it may be acknowledged already, and a view takes only transactions with a commit record.
+            return new CommandResult(CommandStatus.Staged, state.Revision, 0, state.RegionTime);
+        }
+
         return new CommandResult(CommandStatus.Applied, state.Revision, 0, state.RegionTime)
         {
             Opened = command.OpenView is null ? null : Opened(region, holds, state, version),

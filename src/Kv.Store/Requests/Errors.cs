@@ -120,6 +120,14 @@ internal static class Errors
         InvalidRequest = new InvalidRequest { Field = field },
     };
 
+    /// <summary>A parallel commit has no commit record yet. An Ask learns of the hold on its primary key.</summary>
+    public static RegionError Staged(Transactions.Hold? primary)
+    {
+        RegionError error = Busy("a transaction over several regions is being committed", 10);
+        error.ServerIsBusy.Staged.AddRange(Protocol.Commands.StagedHolds.Decode(primary?.Staged));
+        return error;
+    }
+
     public static RegionError NeedsIntents(bool isContended) => new()
     {
         Message = isContended ? "another request writes to the ranges" : "the leader cannot check the ranges now",

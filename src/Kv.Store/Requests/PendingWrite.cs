@@ -28,6 +28,9 @@ internal sealed class PendingWrite(
     /// <summary>Flow control does not delay it: it is a renewal, an order, or the store's own write.</summary>
     public bool IsUrgent { get; init; } = true;
 
+    /// <summary>For its response.</summary>
+    public bool AllowsStaging { get; init; }
+
     public Tenant Tenant => _tenant;
 
     public RegionHandle Region => region;
@@ -112,6 +115,7 @@ internal sealed class PendingWrite(
         Id = requestId,
         RegionTime = regionTime,
         Write = told ?? new WriteResult { Revision = revision },
+        AllowsStaging = AllowsStaging,
     });
 
     /// <summary>Answers that a view of the region is open.</summary>

@@ -17,6 +17,9 @@ internal readonly record struct Proposal(
 
     public long ReturnedBytes { get; init; }
 
+    /// <inheritdoc cref="PendingWrite.AllowsStaging"/>
+    public bool AllowsStaging { get; init; }
+
     /// <inheritdoc cref="PendingWrite.Ranges"/>
     public Transactions.RangeCheck? Ranges { get; init; }
 }

@@ -28,7 +28,8 @@ internal static class StepChecks
         bool writes = step.Kind is StepKind.Hold or StepKind.Decide;
         bool onlyDecides = step is { Kind: StepKind.Decide, Mutations: [], Key.IsEmpty: false }
             && protocol.Current >= ProtocolVersion.RangeIntents;
-        if (step.Kind is < StepKind.Hold or > StepKind.Forget)
+        bool mayStage = protocol.Current >= ProtocolVersion.ParallelCommits;
+        if (step.Kind < StepKind.Hold || step.Kind > (mayStage ? StepKind.Conclude : StepKind.Forget))
         {
             return Errors.Invalid("kind", $"a step of kind {(int)step.Kind} is not known to this store");
         }
@@ -38,7 +39,7 @@ internal static class StepChecks
             return Errors.Invalid("mutations", writes ? "the step holds no mutation" : "the step takes no mutation");
         }
 
-        if (writes && step.Identity is null)
+        if ((writes || step.Kind == StepKind.Probe) && step.Identity is null)
         {
             return Errors.Invalid("identity", "the step needs an identity");
         }
@@ -79,7 +80,42 @@ internal static class StepChecks
                 $"a patience of {step.PatienceMs} ms is too long, {PatienceMsMax} are allowed");
         }
 
-        return step.Mutations.Count > 0 ? Mutations(step, limits, protocol) : null;
+        return Staged(step, limits, mayStage) ?? (step.Mutations.Count > 0 ? Mutations(step, limits, protocol) : null);
+    }
+
+    /// <summary>Views wait for a staged transaction, so a store must be able to probe all of its holds.</summary>
+    private static RegionError? Staged(TransactionStep step, Limits limits, bool mayStage)
+    {
+        bool isStagingStep = step.Staged.Count > 0 || step.Kind is StepKind.Probe or StepKind.Conclude;
+        if (isStagingStep && step.Transaction?.Session == IdempotencyKeys.Session)
+        {
+            return Errors.Invalid("transaction", "a transaction of the session of idempotency keys cannot be staged");
+        }
+
+        if (step.Staged.Count == 0)
+        {
+            return null;
+        }
+
+        if (!mayStage || step.Kind != StepKind.Hold || step.Key != step.Mutations[0].Key
+            || step.Mutations.Any(RangeCheck.IsRange))
+        {
+            return Errors.Invalid(
+                "staged",
+                $"it needs protocol {ProtocolVersion.ParallelCommits}, and a HOLD without ranges whose first key is "
+                    + "the primary key");
+        }
+
+        bool IsValid(StagedHold hold) => hold.Sequence > 0 && IsSpan(StagedHolds.SpanOf(hold), limits)
+            && MutationChecks.KnownKey(hold.StartKey.Span, limits) is null
+            && hold.Stamp - Math.Min(hold.Stamp, step.Identity.Stamp) <= RegionApplier.StampAheadMax;
+
+        return step.Staged.Count <= StagedHolds.CountMax && step.Staged.All(IsValid)
+            ? null
+            : Errors.Invalid(
+                "staged",
+                $"it lists at most {StagedHolds.CountMax} holds, each with a sequence, a span of keys, and a stamp "
+                    + "that is at most an hour ahead of this step's");
     }
 
     private static bool IsSpan(KeySpan span, Limits limits) => !span.StartKey.IsEmpty

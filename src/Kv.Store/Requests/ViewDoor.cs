@@ -9,7 +9,7 @@ namespace Kv.Store.Requests;
 
 internal sealed class ViewDoor(
     StoreContext context, RegionTable table, RaftLoop raft, ViewLoop views, KnownStores stores,
-    ProposalCredits credits)
+    ProposalCredits credits, Transactions.Staging staging)
 {
     private const int ViewPauseMsMax = 10_000;
     private const uint ViewAgeSecondsMax = 7 * 24 * 3_600;
@@ -78,6 +78,7 @@ internal sealed class ViewDoor(
             return elsewhere;
         }
 
+        staging.OnOpeningView();
         return step.Kind switch
         {
             ViewStepKind.Pause => Pause(region, request, sink),
@@ -137,6 +138,12 @@ internal sealed class ViewDoor(
         if (views.Owners.WhyNoRoom(TenantOf(sink), Instant.Now(context.Clock)) is { } limited)
         {
             return limited;
+        }
+
+        if (region.Holds?.HasStaged == true && !Buggify.At("store.view.staged"))
+        {
+            // Before any region pauses for an attempt that would fail.
+            return Errors.Staged(primary: null);
         }
 
         ReadRequest read = NewRound(region, request, sink);

@@ -10,7 +10,7 @@ namespace Kv.Store.Requests;
 
 internal sealed class WriteDoor(
     StoreContext context, RegionTable table, RaftLoop raft, Proposer proposer, KnownStores stores,
-    ProposalCredits credits, RegionClock regionClock, RegionMemory[] memories)
+    ProposalCredits credits, RegionClock regionClock, RegionMemory[] memories, Staging staging)
 {
     /// <summary>An outcome keeps shorter keys, so that a split leaves it to one side only.</summary>
     private const int OutcomeKeyBytesMax = 64;
@@ -93,7 +93,7 @@ internal sealed class WriteDoor(
     public RegionError? Step(Request request, IResponseSink sink)
     {
         TransactionStep step = request.Step;
-        if (StepChecks.Check(step, context.Options.Limits, context.Protocol) is { } wrong)
+        if ((StepChecks.Check(step, context.Options.Limits, context.Protocol) ?? staging.WhyNot(step)) is { } wrong)
         {
             return wrong;
         }
@@ -126,16 +126,7 @@ internal sealed class WriteDoor(
 
         region.Load.NoteWrite(key);
         OutcomeOptions options = OptionsOf(transaction?.Session);
-        bool recordsFailure = step.Kind == StepKind.Ask && options != OutcomeOptions.None;
-        var command = new CommandStep
-        {
-            Kind = step.Kind,
-            Transaction = transaction ?? new TransactionIdentity(identity.Session, identity.Sequence, identity.Stamp),
-            Anchor = step.Key.IsEmpty ? [] : KeySpace.ToInternal(step.Key.Span),
-            Spans = recordsFailure ? FailureOf(step) : KeySpans.Encode(step.Spans),
-            PatienceMs = step.PatienceMs,
-            Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
-        };
+        CommandStep command = CommandOf(step, transaction ?? TransactionOf(identity), options);
 
         // The leader checks the ranges of a Decide, so its entry has none.
         var ranges = RangeCheck.Of(step);
@@ -150,7 +141,9 @@ internal sealed class WriteDoor(
 
         EntryCodec.AddOptions(encoded, options);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return proposer.Submit(proposal with { WorkBytes = intentBytes, Ranges = ranges }, logged, keys);
+        bool allowsStaging = step.Kind == StepKind.Hold && staging.IsOffered;
+        return proposer.Submit(
+            proposal with { WorkBytes = intentBytes, Ranges = ranges, AllowsStaging = allowsStaging }, logged, keys);
     }
 
     /// <summary>
@@ -329,6 +322,27 @@ internal sealed class WriteDoor(
         return false;
     }
 
+    private static TransactionIdentity TransactionOf(CommandIdentity decide) =>
+        new(decide.Session, decide.Sequence, decide.Stamp);
+
+    private static CommandStep CommandOf(TransactionStep step, TransactionIdentity transaction, OutcomeOptions options)
+    {
+        bool recordsFailure = step.Kind == StepKind.Ask && options != OutcomeOptions.None;
+        bool stages = step.Staged.Count > 0;
+        return new CommandStep
+        {
+            Kind = step.Kind,
+            Transaction = transaction,
+            Anchor = step.Key.IsEmpty ? [] : KeySpace.ToInternal(step.Key.Span),
+            Spans = recordsFailure ? FailureOf(step)
+                : stages ? StagedHolds.Encode(step.Staged)
+                : KeySpans.Encode(step.Spans),
+            PatienceMs = step.PatienceMs,
+            Committed = step.Kind == StepKind.Decide ? step.Once is not null : step.Committed,
+            Stages = stages,
+        };
+    }
+
     /// <summary>The outcome that an Ask records; null = the transaction is aborted.</summary>
     private static byte[]? FailureOf(TransactionStep ask)
     {
@@ -355,7 +369,7 @@ internal sealed class WriteDoor(
     {
         if (step.Kind == StepKind.Hold)
         {
-            return step.Mutations.Sum(
+            return step.Staged.Sum(static hold => hold.CalculateSize()) + step.Mutations.Sum(
                 one => (long)HoldTable.MarkBytes + one.Key.Length + one.EndKey.Length + step.Key.Length);
         }
 

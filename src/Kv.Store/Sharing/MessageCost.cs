@@ -51,6 +51,7 @@ public static class MessageCost
     {
         bool renews = request is { Routes: not null }
             or { Step.Kind: StepKind.Settle or StepKind.Forget or StepKind.Ask }
+            or { Step.Kind: StepKind.Probe or StepKind.Conclude }
             or { Write.Mutations: [{ Kind: MutationKind.Touch }] }
             or { View.Kind: ViewStepKind.Keep or ViewStepKind.Close };
         return renews && request.CalculateSize() <= RenewalBytesMax;

@@ -33,6 +33,9 @@ internal sealed record Hold(
     /// <summary>Of a range intent, the end of its range; otherwise null.</summary>
     public byte[]? End { get; init; }
 
+    /// <summary>On the primary key of a staged transaction, its <see cref="StagedHolds"/>; otherwise null.</summary>
+    public byte[]? Staged { get; init; }
+
     /// <summary>Whether it keeps others from reading.</summary>
     public bool Blocks => Kind != HoldKind.Shared;
 

@@ -10,6 +10,8 @@ internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks, params RangeInten
 {
     public int Count => keys.Length;
 
+    public bool HasStaged => Array.Exists(marks, static one => one.HasStaged);
+
     public IEnumerable<(byte[] Key, KeyMarks Marks)> All => keys.Zip(marks);
 
     public IReadOnlyList<RangeIntent> Ranges => ranges;

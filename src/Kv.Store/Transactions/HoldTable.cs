@@ -148,6 +148,7 @@ internal sealed class HoldTable
         for (int i = 0; i < marks.Holds.Count; i++)
         {
             bytes += MarkBytes + Math.Max(key.Length, marks.Holds[i].Anchor.Length);
+            bytes += marks.Holds[i].Staged?.Length ?? 0;
         }
 
         for (int i = 0; i < marks.Ranges.Count; i++)
@@ -189,4 +190,10 @@ internal sealed class HoldTable
             }
         }
     }
+
+    /// <summary>The transaction's hold on the key; null = it has none.</summary>
+    public Hold? HoldOf(TransactionIdentity transaction, byte[] key) =>
+        Find(key)?.Holds.FirstOrDefault(hold => hold.Transaction == transaction);
+
+    public bool HasStaged() => _marks.Values.Any(static marks => marks.HasStaged);
 }

@@ -2,7 +2,8 @@
 // transaction, anchor (length-prefixed), region time, patience (varints), kind (1 byte), value (length-prefixed); then
 // count of verdicts (varint), per verdict its transaction, region time (varint), spans (length-prefixed). A transaction
 // is session (16 bytes), sequence and stamp (varints). Only where range intents begin, there follow their count
-// (varint) and each as a hold, with the end of its range in the place of the value.
+// (varint) and each as a hold, with the end of its range in the place of the value. With 0x80 added to a hold's kind,
+// StagedHolds (length-prefixed) follow its value.
 using System.Buffers;
 using Kv.Base;
 using Kv.Protocol;
@@ -13,6 +14,8 @@ namespace Kv.Store.Transactions;
 /// <summary>Holds and verdicts at one key, and the range intents that begin there. Immutable, never empty.</summary>
 internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts, params Hold[] ranges)
 {
+    private const byte IsStaged = 0x80;
+
     public IReadOnlyList<Hold> Holds => holds;
 
     /// <summary>Apart from <see cref="Holds"/>, since time does not stand still for the values in a range.</summary>
@@ -22,6 +25,9 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts, params Hold[] r
 
     /// <summary>The hold that keeps others from reading the key; null = they may.</summary>
     public Hold? Blocking => Array.Find(holds, static hold => hold.Blocks);
+
+    /// <summary>Whether it is the primary key of a staged transaction.</summary>
+    public bool HasStaged => Array.Exists(holds, static hold => hold.Staged is not null);
 
     /// <summary>Whether a hold will put a value.</summary>
     public bool HasValues => Array.Exists(holds, static hold => hold.Kind == HoldKind.Put);
@@ -122,13 +128,17 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts, params Hold[] r
             ulong time = reader.ReadVarUInt64();
             uint patienceMs = (uint)reader.ReadVarInt32(int.MaxValue);
             byte kind = reader.ReadByte();
+            bool isStaged = kind >= IsStaged;
+            kind -= isStaged ? IsStaged : (byte)0;
             if (kind > (byte)HoldKind.SharedUntilEnd)
             {
                 throw new MalformedDataException($"a hold of kind {kind} is not known to this version");
             }
 
-            holds[i] = new Hold(
-                transaction, anchor, time, patienceMs, (HoldKind)kind, reader.ReadBytes().ToArray());
+            holds[i] = new Hold(transaction, anchor, time, patienceMs, (HoldKind)kind, reader.ReadBytes().ToArray())
+            {
+                Staged = isStaged ? reader.ReadBytes().ToArray() : null,
+            };
         }
 
         return holds;
@@ -143,8 +153,12 @@ internal sealed class KeyMarks(Hold[] holds, Verdict[] verdicts, params Hold[] r
             writer.WriteBytes(hold.Anchor);
             writer.WriteVarUInt64(hold.RegionTime);
             writer.WriteVarUInt64(hold.PatienceMs);
-            writer.WriteByte((byte)hold.Kind);
+            writer.WriteByte((byte)((byte)hold.Kind + (hold.Staged is null ? 0 : IsStaged)));
             writer.WriteBytes(hold.End ?? hold.Stored);
+            if (hold.Staged is not null)
+            {
+                writer.WriteBytes(hold.Staged);
+            }
         }
     }
 

@@ -56,10 +56,11 @@ internal sealed class KeyQueues : Pump
     public void Submit(Request request, IResponseSink sink)
     {
         RegionHandle? region = RegionOf(request);
-        if (region is { IsContended: false } && request.Step is { Kind: StepKind.Settle } step)
+        if (region is { IsContended: false } && KeyWaiter.EndsHolds(request))
         {
             // On this thread it shares a log write with the other requests of its message.
-            var settle = new UnqueuedSettle(TransactionIdentity.FromMessage(step.Transaction), region, sink, _released);
+            var transaction = TransactionIdentity.FromMessage(request.Step.Transaction);
+            var settle = new UnqueuedSettle(transaction, region, sink, _released);
             region.Settling = settle;
             _admit(request, settle);
         }
@@ -142,7 +143,7 @@ internal sealed class KeyQueues : Pump
     private KeyWaiter? NewWaiter(Request request, IResponseSink sink, RegionHandle region)
     {
         HoldSet? holds = region.Holds;
-        bool changesQueue = request is { Step.Kind: StepKind.Settle } or { Wait.Reservation: not 0 };
+        bool changesQueue = KeyWaiter.EndsHolds(request) || request is { Wait.Reservation: not 0 };
         bool isQueued = changesQueue || region.IsContended;
         if ((!isQueued && holds is not { Count: > 0 }) || region.Leader.Peer != region.Self)
         {

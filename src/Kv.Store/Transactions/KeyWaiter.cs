@@ -78,7 +78,7 @@ internal sealed class KeyWaiter(
     /// <summary>Whether it reaches the log only after a scan, so that later writes could overtake it.</summary>
     public bool ChecksRanges => RangeCheck.IsIn(request.Step);
 
-    public bool Settles => request.Step is { Kind: StepKind.Settle };
+    public bool Settles => EndsHolds(request);
 
     /// <summary>Whether it goes through the log.</summary>
     public bool IsWrite => Writes(request);
@@ -87,6 +87,8 @@ internal sealed class KeyWaiter(
     public TransactionIdentity? Transaction { get; } = TransactionIdentity.FromMessage(request.Step?.Transaction);
 
     public static bool Writes(Request request) => request is not { Write: null, Step: null };
+
+    public static bool EndsHolds(Request request) => request.Step is { Kind: StepKind.Settle or StepKind.Conclude };
 
     public void Admit(Action<Request, IResponseSink> admit, Instant now)
     {

@@ -10,7 +10,7 @@ using Kv.Protocol.V1;
 namespace Kv.Store.Transactions;
 
 /// <summary>Belongs to the region's applier, and costs others a look whether there is anything.</summary>
-internal sealed class RegionHolds(RegionApplier owner)
+internal sealed partial class RegionHolds(RegionApplier owner)
 {
     /// <summary>Most keys of a region that transactions have marked at a time; further ones wait.</summary>
     public const int MarkedKeysMax = 10_000;
@@ -105,6 +105,8 @@ internal sealed class RegionHolds(RegionApplier owner)
                 StepKind.Hold or StepKind.Decide => HoldOrDecide(ref command, descriptor, index, batch, guarded),
                 StepKind.Ask => Ask(step, command.Options, descriptor, index),
                 StepKind.Settle => Settle(command.Identity, step, index, batch),
+                StepKind.Probe => Probe(command.Identity, step, descriptor, index),
+                StepKind.Conclude => Conclude(step, descriptor, index, batch),
                 StepKind.Forget => Forget(step.Transaction, batch),
                 _ => throw Invariant.Unreachable(step.Kind),
             };
@@ -150,7 +152,7 @@ internal sealed class RegionHolds(RegionApplier owner)
         WriteResult told;
         if (holds)
         {
-            told = Hold(ref command, revision, batch, guarded);
+            told = IsTooLateToStage(step) ? Aborted() : Hold(ref command, revision, batch, guarded);
         }
         else if (step.CommitsOnce && owner.Known(once, span.Last, staysAhead: true) is not null)
         {
@@ -229,7 +231,9 @@ internal sealed class RegionHolds(RegionApplier owner)
         foreach ((byte[] key, HoldKind kind) in kinds)
         {
             guarded.TryFindEffect(key, out byte[]? stored);
-            Mark(key, KeyMarks.With(ReadMarks(key, batch), shared with { Kind = kind, Stored = stored ?? [] }), batch);
+            byte[]? staged = step.Stages && key.AsSpan().SequenceEqual(anchor) ? step.Spans.ToArray() : null;
+            Hold hold = shared with { Kind = kind, Stored = stored ?? [], Staged = staged };
+            Mark(key, KeyMarks.With(ReadMarks(key, batch), hold), batch);
         }
 
         for (int i = 0; i < ranges?.Count; i++)
@@ -270,7 +274,12 @@ internal sealed class RegionHolds(RegionApplier owner)
             return new CommandResult(CommandStatus.Applied, owner.State.Revision, 0, owner.State.RegionTime, committed);
         }
 
-        var identity = new CommandIdentity(transaction.Session, transaction.Sequence, transaction.Stamp, 0);
+        if (FindStaged(step) is { } staged)
+        {
+            return new CommandResult(CommandStatus.Staged, 0, 0, owner.State.RegionTime) { Hold = staged };
+        }
+
+        CommandIdentity identity = IdentityOf(transaction);
         if (owner.Known(identity, step.Anchor, staysAhead: true) is { } known)
         {
             return known;
@@ -290,16 +299,8 @@ internal sealed class RegionHolds(RegionApplier owner)
     private CommandResult Settle(
         CommandIdentity hold, scoped CommandStep step, LogIndex index, ApplyBatch batch)
     {
-        TransactionIdentity transaction = step.Transaction;
-        byte[][] keys = _marks?.KeysOf(transaction) ?? [];
         owner.RaiseRevision();
-        foreach (byte[] key in keys)
-        {
-            KeyMarks marks = ReadMarks(key, batch)!;
-            Hold? own = marks.Holds.FirstOrDefault(each => each.Transaction == transaction);
-            Mark(key, marks.WithoutHolds(transaction), batch, step.Committed ? own : null);
-        }
-
+        Resolve(step.Transaction, step.Committed, batch);
         if (hold.Sequence > 0)
         {
             var reader = new SpanReader(step.Spans);
@@ -311,6 +312,16 @@ internal sealed class RegionHolds(RegionApplier owner)
         }
 
         return new CommandResult(CommandStatus.Applied, owner.State.Revision, 0, owner.State.RegionTime);
+    }
+
+    private void Resolve(TransactionIdentity transaction, bool committed, ApplyBatch batch)
+    {
+        foreach (byte[] key in _marks?.KeysOf(transaction) ?? [])
+        {
+            KeyMarks marks = ReadMarks(key, batch)!;
+            Hold? own = marks.Holds.FirstOrDefault(each => each.Transaction == transaction);
+            Mark(key, marks.WithoutHolds(transaction), batch, committed ? own : null);
+        }
     }
 
     private CommandResult Forget(TransactionIdentity transaction, ApplyBatch batch)

@@ -213,18 +213,20 @@ class RequestTiming(_message.Message):
     def __init__(self, store_id: _Optional[int] = ..., stages: _Optional[_Iterable[_Union[StageTiming, _Mapping]]] = ..., followers: _Optional[_Iterable[_Union[FollowerTiming, _Mapping]]] = ...) -> None: ...
 
 class ServerIsBusy(_message.Message):
-    __slots__ = ["disk_full", "reason", "response_bytes", "retry_after_ms", "user_limit"]
+    __slots__ = ["disk_full", "reason", "response_bytes", "retry_after_ms", "staged", "user_limit"]
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     RESPONSE_BYTES_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    STAGED_FIELD_NUMBER: _ClassVar[int]
     USER_LIMIT_FIELD_NUMBER: _ClassVar[int]
     disk_full: DiskFull
     reason: str
     response_bytes: int
     retry_after_ms: int
+    staged: _containers.RepeatedCompositeFieldContainer[StagedHold]
     user_limit: bool
-    def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ..., response_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ..., response_bytes: _Optional[int] = ..., staged: _Optional[_Iterable[_Union[StagedHold, _Mapping]]] = ...) -> None: ...
 
 class StageTiming(_message.Message):
     __slots__ = ["name", "nanoseconds"]
@@ -233,6 +235,18 @@ class StageTiming(_message.Message):
     name: str
     nanoseconds: int
     def __init__(self, name: _Optional[str] = ..., nanoseconds: _Optional[int] = ...) -> None: ...
+
+class StagedHold(_message.Message):
+    __slots__ = ["end_key", "sequence", "stamp", "start_key"]
+    END_KEY_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCE_FIELD_NUMBER: _ClassVar[int]
+    STAMP_FIELD_NUMBER: _ClassVar[int]
+    START_KEY_FIELD_NUMBER: _ClassVar[int]
+    end_key: bytes
+    sequence: int
+    stamp: int
+    start_key: bytes
+    def __init__(self, sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ...) -> None: ...
 
 class StampTooOld(_message.Message):
     __slots__ = ["floor", "region_time"]

@@ -34,9 +34,11 @@ RESERVATION_ACTION_RELEASE: ReservationAction
 RESERVATION_ACTION_RESERVE: ReservationAction
 RESERVATION_ACTION_USE: ReservationAction
 STEP_KIND_ASK: StepKind
+STEP_KIND_CONCLUDE: StepKind
 STEP_KIND_DECIDE: StepKind
 STEP_KIND_FORGET: StepKind
 STEP_KIND_HOLD: StepKind
+STEP_KIND_PROBE: StepKind
 STEP_KIND_SETTLE: StepKind
 VIEW_STEP_KIND_CLOSE: ViewStepKind
 VIEW_STEP_KIND_CONFIRM: ViewStepKind
@@ -362,7 +364,8 @@ class ReservedRange(_message.Message):
     def __init__(self, index: _Optional[int] = ..., end_key: _Optional[bytes] = ...) -> None: ...
 
 class Response(_message.Message):
-    __slots__ = ["changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]
+    __slots__ = ["allows_staging", "changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]
+    ALLOWS_STAGING_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
@@ -376,6 +379,7 @@ class Response(_message.Message):
     VIEW_PAGE_FIELD_NUMBER: _ClassVar[int]
     WAITED_MS_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
+    allows_staging: bool
     changes: ChangesResponse
     error: _common_pb2.RegionError
     get: GetResult
@@ -389,7 +393,7 @@ class Response(_message.Message):
     view_page: ViewPage
     waited_ms: int
     write: WriteResult
-    def __init__(self, id: _Optional[int] = ..., region_time: _Optional[int] = ..., error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., get: _Optional[_Union[GetResult, _Mapping]] = ..., write: _Optional[_Union[WriteResult, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., routes: _Optional[_Union[RoutesResponse, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetResponse, _Mapping]] = ..., view: _Optional[_Union[ViewStepResult, _Mapping]] = ..., view_page: _Optional[_Union[ViewPage, _Mapping]] = ..., changes: _Optional[_Union[ChangesResponse, _Mapping]] = ..., waited_ms: _Optional[int] = ..., timing: _Optional[_Union[_common_pb2.RequestTiming, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., region_time: _Optional[int] = ..., error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., get: _Optional[_Union[GetResult, _Mapping]] = ..., write: _Optional[_Union[WriteResult, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., routes: _Optional[_Union[RoutesResponse, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetResponse, _Mapping]] = ..., view: _Optional[_Union[ViewStepResult, _Mapping]] = ..., view_page: _Optional[_Union[ViewPage, _Mapping]] = ..., changes: _Optional[_Union[ChangesResponse, _Mapping]] = ..., waited_ms: _Optional[int] = ..., timing: _Optional[_Union[_common_pb2.RequestTiming, _Mapping]] = ..., allows_staging: bool = ...) -> None: ...
 
 class RevisionStep(_message.Message):
     __slots__ = ["revision", "start_key"]
@@ -500,7 +504,7 @@ class TransactResponse(_message.Message):
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., outcome: _Optional[_Union[WriteOutcome, str]] = ..., failed_keys: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class TransactionStep(_message.Message):
-    __slots__ = ["committed", "failed_indexes", "failure", "identity", "key", "kind", "mutations", "once", "patience_ms", "spans", "transaction"]
+    __slots__ = ["committed", "failed_indexes", "failure", "identity", "key", "kind", "mutations", "once", "patience_ms", "spans", "staged", "transaction"]
     COMMITTED_FIELD_NUMBER: _ClassVar[int]
     FAILED_INDEXES_FIELD_NUMBER: _ClassVar[int]
     FAILURE_FIELD_NUMBER: _ClassVar[int]
@@ -511,6 +515,7 @@ class TransactionStep(_message.Message):
     ONCE_FIELD_NUMBER: _ClassVar[int]
     PATIENCE_MS_FIELD_NUMBER: _ClassVar[int]
     SPANS_FIELD_NUMBER: _ClassVar[int]
+    STAGED_FIELD_NUMBER: _ClassVar[int]
     TRANSACTION_FIELD_NUMBER: _ClassVar[int]
     committed: bool
     failed_indexes: _containers.RepeatedScalarFieldContainer[int]
@@ -522,8 +527,9 @@ class TransactionStep(_message.Message):
     once: _common_pb2.TransactionId
     patience_ms: int
     spans: _containers.RepeatedCompositeFieldContainer[KeySpan]
+    staged: _containers.RepeatedCompositeFieldContainer[_common_pb2.StagedHold]
     transaction: _common_pb2.TransactionId
-    def __init__(self, kind: _Optional[_Union[StepKind, str]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., key: _Optional[bytes] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ..., patience_ms: _Optional[int] = ..., committed: bool = ..., once: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., failure: _Optional[_Union[WriteOutcome, str]] = ..., failed_indexes: _Optional[_Iterable[int]] = ...) -> None: ...
+    def __init__(self, kind: _Optional[_Union[StepKind, str]] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., transaction: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., key: _Optional[bytes] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., spans: _Optional[_Iterable[_Union[KeySpan, _Mapping]]] = ..., patience_ms: _Optional[int] = ..., committed: bool = ..., once: _Optional[_Union[_common_pb2.TransactionId, _Mapping]] = ..., failure: _Optional[_Union[WriteOutcome, str]] = ..., failed_indexes: _Optional[_Iterable[int]] = ..., staged: _Optional[_Iterable[_Union[_common_pb2.StagedHold, _Mapping]]] = ...) -> None: ...
 
 class UnreachableLeader(_message.Message):
     __slots__ = ["for_ms", "store_id"]

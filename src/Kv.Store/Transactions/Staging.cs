@@ -1,0 +1,29 @@
+// Owns when this store accepts parallel commits. No law rests on it: a view checks for staged transactions itself.
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Transactions;
+
+/// <summary>Safe from any thread.</summary>
+internal sealed class Staging(TimeProvider clock, ProtocolInForce protocol, ProposalCredits credits, long afterViewMs)
+{
+    /// <summary>A parallel commit saves a round, but has one step more. So a busy store does not offer it.</summary>
+    private const int WaitingBytesMax = 8 * 1024;
+
+    private long _resumesAt;
+
+    /// <summary>See <see cref="Response.AllowsStaging"/>.</summary>
+    public bool IsOffered =>
+        protocol.Current >= ProtocolVersion.ParallelCommits && credits.Bytes <= WaitingBytesMax && !AwaitsView;
+
+    private bool AwaitsView => Instant.Now(clock).Nanoseconds < Volatile.Read(ref _resumesAt);
+
+    /// <summary>A view opens only while none of its regions has a staged transaction, so no more may come.</summary>
+    public void OnOpeningView() => Volatile.Write(ref _resumesAt, Instant.Now(clock).PlusMs(afterViewMs).Nanoseconds);
+
+    public RegionError? WhyNot(TransactionStep step) =>
+        step.Staged.Count > 0 && AwaitsView && !Buggify.At("store.staging.besideView")
+            ? Errors.Busy("a view is being opened, so no parallel commit begins", 0)
+            : null;
+}
