@@ -143,6 +143,7 @@ public sealed partial class ClientPump
         {
             Response response = message.Responses[i];
             Session.OnRegionTime(response.RegionTime);
+            Parallel.OnResponse(response, Now);
             if (_window.Find(response.Id, lane) is { } call)
             {
                 _window.Land(call, response);

@@ -111,6 +111,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal AbandonedTransactions Abandoned { get; }
 
+    internal ParallelCommits Parallel { get; } = new();
+
     internal Dictionary<(Protocol.Watching.KeyInterval, bool, int), WatchOperation> SharedWatches { get; } = [];
 
     internal List<StoreLane> Lanes => _stores.Lanes;

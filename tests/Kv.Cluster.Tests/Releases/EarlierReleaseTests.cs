@@ -119,6 +119,43 @@ public sealed class EarlierReleaseTests
         }
     }
 
+    [Theory]
+    [InlineData("0.2.0", true)]
+    [InlineData("0.3.0", true)]
+    [InlineData("0.4.0", true)]
+    [InlineData("0.4.0", false)]
+    public async Task OldKvctl_MeetsAnAbandonedParallelCommit_AndSeesAllOfItOrNothing(string version, bool isWhole)
+    {
+        string kvctl = Release.Program(version, "kvctl");
+        await using TestCluster cluster = await TestCluster.StartAsync(regions: 1);
+        await using KvClient client = await cluster.ConnectAsync();
+        ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1_000;
+        var id = new TransactionId { Session = ByteString.CopyFrom(new byte[16]), Sequence = 3, Stamp = now };
+        StagedHold[] holds = [Listed("a", sequence: 1), Listed("z", sequence: 2)];
+        await client.PutAsync("z", "old", Token);
+        foreach (StagedHold hold in holds.Skip(isWhole ? 0 : 1))
+        {
+            var step = new TransactionStep { Kind = StepKind.Hold, Key = holds[1].StartKey, PatienceMs = 100 };
+            step.Mutations.Add(new Mutation { Key = hold.StartKey, Value = ByteString.CopyFromUtf8("new") });
+            step.Identity = new WriteIdentity { Session = id.Session, Sequence = hold.Sequence, Stamp = now };
+            step.Staged.Add(hold == holds[1] ? holds : []);
+            await client.RunAsync(new RelayOperation(new Request { Step = step }, id), Token);
+        }
+
+        (await KvctlProcess.RunAsync(kvctl, cluster.Seeds, [], ["get", "z", "--timeout", "2m"])).Succeeded();
+
+        Assert.Equal(isWhole ? "new" : "old", await client.GetTextAsync("z", Token));
+        Assert.Equal(isWhole ? "new" : null, await client.GetTextAsync("a", Token));
+
+        StagedHold Listed(string key, ulong sequence) => new()
+        {
+            Sequence = sequence,
+            Stamp = now,
+            StartKey = ByteString.CopyFromUtf8(key),
+            EndKey = ByteString.CopyFromUtf8(key + "\0"),
+        };
+    }
+
     /// <summary>The comparison with 0.3.0 in the docs runs today's loads on that release's client.</summary>
     [Fact]
     public async Task LoadGenerator_BuildsWithTheClientOf030()

@@ -21,7 +21,7 @@ internal sealed class AbandonedTransactions(ClientPump pump)
     /// <summary>An operation begins, or ends.</summary>
     public void NoteSettling(ClientOperation operation, int change)
     {
-        if (operation is SettleOperation)
+        if (operation is SettleOperation or AskOperation { IsCommitted: true })
         {
             Interlocked.Add(ref _settling, change);
         }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -5,14 +6,20 @@ namespace Kv.Client.Core;
 
 /// <summary>
 /// Ends a transaction that others wait for: asks the region of its anchor what became of it, which makes that certain,
-/// and then settles what it holds (Verdict law).
+/// and then settles what it holds (Verdict law). A staged one is concluded by what its probes find (Stage law).
 /// </summary>
 internal sealed class AskOperation : RegionOperation
 {
     private readonly KeyHeld _held;
     private readonly IReadOnlyList<KeySpan> _spans;
     private readonly Action _ended;
+    private readonly List<RegionCall> _probes = [];
     private RegionCall? _call;
+    private IReadOnlyList<StagedHold> _staged = [];
+    private int _unprobed;
+
+    // Null = the call is an Ask.
+    private bool? _conclusion;
     private bool _isSettling;
 
     /// <param name="held">The hold that was met.</param>
@@ -32,28 +39,38 @@ internal sealed class AskOperation : RegionOperation
         };
     }
 
+    /// <summary>The owner has staged it, and has seen all its holds succeed.</summary>
+    public bool IsCommitted { get; init; }
+
     internal override string Kind => "ask";
 
     internal override bool IsWrite => false;
 
     internal override KvInvalidRequestException? Check(Limits limits) => null;
 
-    internal override void Begin(ClientPump pump)
+    internal override void Begin(ClientPump pump) => Send(pump, conclusion: IsCommitted ? true : null);
+
+    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(call.Key.Span);
+
+    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
+
+    internal override void Fill(RegionCall call, Request request)
     {
-        _call = new RegionCall(pump, this, _held.Anchor.Length);
-        pump.DispatchSoon(_call);
+        var step = new TransactionStep { Transaction = _held.Transaction, Key = call.Key };
+        if (call == _call)
+        {
+            step.Kind = _conclusion is null ? StepKind.Ask : StepKind.Conclude;
+            step.Committed = _conclusion == true;
+        }
+        else
+        {
+            StagedHold hold = _staged[call.First];
+            step.Kind = StepKind.Probe;
+            step.Identity = new() { Session = _held.Transaction.Session, Sequence = hold.Sequence, Stamp = hold.Stamp };
+        }
+
+        request.Step = step;
     }
-
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(_held.Anchor.Span);
-
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => _held.Anchor.Memory;
-
-    internal override void Fill(RegionCall call, Request request) => request.Step = new TransactionStep
-    {
-        Kind = StepKind.Ask,
-        Transaction = _held.Transaction,
-        Key = _held.Anchor,
-    };
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
     {
@@ -62,13 +79,28 @@ internal sealed class AskOperation : RegionOperation
             return false;
         }
 
-        End(pump, result.Outcome == WriteOutcome.Applied, result);
+        bool isApplied = result.Outcome == WriteOutcome.Applied;
+        if (call == _call)
+        {
+            End(pump, isApplied, result);
+        }
+        else if (!isApplied || --_unprobed == 0)
+        {
+            Send(pump, conclusion: isApplied);
+        }
+
         return true;
     }
 
     internal override bool OnError(ClientPump pump, RegionCall call, RegionError error)
     {
-        if (error.KindCase is not (RegionError.KindOneofCase.StampTooOld or RegionError.KindOneofCase.Undetermined))
+        if (call == _call && _conclusion is null && error.ServerIsBusy is { Staged.Count: > 0 } busy)
+        {
+            Probe(pump, busy.Staged);
+            return true;
+        }
+
+        if (call != _call || error is { StampTooOld: null, Undetermined: null })
         {
             return false;
         }
@@ -81,17 +113,51 @@ internal sealed class AskOperation : RegionOperation
     internal override Exception DescribeEnd(string what, Exception? cause) =>
         cause ?? new KvTimeoutException($"the status query for a transaction {what}");
 
-    internal override void DetachCalls() => _call?.Detach();
+    internal override void DetachCalls()
+    {
+        _call?.Detach();
+        _probes.ForEach(static probe => probe.Detach());
+    }
+
+    internal override bool Wants(Call call) => base.Wants(call) && (_call is null || call == _call);
+
+    private void Send(ClientPump pump, bool? conclusion)
+    {
+        _conclusion = conclusion;
+        _call = new RegionCall(pump, this, _held.Anchor.Length) { Key = _held.Anchor };
+        pump.DispatchSoon(_call);
+    }
+
+    private void Probe(ClientPump pump, IReadOnlyList<StagedHold> staged)
+    {
+        _call = null;
+        _staged = staged;
+        _unprobed = staged.Count;
+        for (int i = 0; i < staged.Count; i++)
+        {
+            ByteString key = staged[i].StartKey;
+            _probes.Add(new RegionCall(pump, this, key.Length) { Key = key, First = i });
+        }
+
+        _probes.ForEach(pump.DispatchSoon);
+    }
 
     private void End(ClientPump pump, bool committed, WriteResult? result)
     {
         KeySpan[] all = [.. _spans, .. result?.Spans ?? []];
-        _isSettling = true;
-        pump.Start(new SettleOperation(
-            pump, _held.Transaction, _held.Anchor, committed, [.. all.Select(static span => (span, (RegionCall?)null))])
+        _isSettling = all.Length > 0;
+        if (_isSettling)
         {
-            Completed = _ => _ended(),
-        });
+            pump.Start(new SettleOperation(
+                pump, _held.Transaction, _held.Anchor, committed,
+                [.. all.Select(static span => (span, (RegionCall?)null))])
+            {
+                Completed = _ => _ended(),
+                Span = Span,
+                IsDelayed = IsDelayed,
+            });
+        }
+
         pump.Finish(this, error: null);
     }
 }

@@ -14,7 +14,7 @@ namespace Kv.Client.Core;
 
 /// <summary>Conditions and writes of any keys that take effect together or not at all.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommitOperation : RegionOperation
+public sealed partial class CommitOperation : RegionOperation
 {
     /// <summary>Most keys of a transaction.</summary>
     public const int KeysMax = 1_000;
@@ -30,9 +30,6 @@ public sealed class CommitOperation : RegionOperation
 
     // The same for each region whose keys are held only after those of the one before.
     private const int PatienceRoundTripsPerRegion = 4;
-
-    // Stores before 0.5.0 reject a Decide with ranges.
-    private const int OlderStoreMs = 60_000;
 
     private readonly CommitMutations _mutations;
     private readonly List<RegionCall> _holds = [];
@@ -124,7 +121,10 @@ public sealed class CommitOperation : RegionOperation
         if (call == _start)
         {
             _start.Settle(BatchPartOutcome.Applied, revision: 0, error: null);
-            Prepare(pump, region);
+            if (!TryStage(pump))
+            {
+                Prepare(pump, region);
+            }
         }
         else if (Fits(call, region))
         {
@@ -218,6 +218,7 @@ public sealed class CommitOperation : RegionOperation
                 pump.Finish(this, error: null);
                 return true;
             case WriteOutcome.Applied:
+                pump.Parallel.IsOffered = response.AllowsStaging;
                 OnHeld(pump);
                 return true;
             case WriteOutcome.TransactionAborted:
@@ -323,6 +324,11 @@ public sealed class CommitOperation : RegionOperation
 
     internal override Exception DescribeEnd(string what, Exception? cause)
     {
+        if (_stage is { IsCompleted: false })
+        {
+            return _stage.DescribeDoubt(what, cause);
+        }
+
         RegionCall call = _ask ?? _decide ?? _start!;
         bool isInDoubt = _decide is { MaybeExecuted: true } or { InFlight: true };
         if (isInDoubt)
@@ -363,30 +369,6 @@ public sealed class CommitOperation : RegionOperation
 
     private bool Fits(RegionCall call, CachedRegion region) =>
         call == _decide && _mutations.IsOneRound ? _mutations.LiesIn(region) : _mutations.Fits(call, region);
-
-    /// <summary>Starts again with intents if the leader has not checked the ranges. False = another error.</summary>
-    private bool TryTakeIntents(ClientPump pump, RegionCall call, RegionError error)
-    {
-        bool isRejected = error.InvalidRequest is not null && KvAccessDeniedException.Of(error) is null;
-        if (call != _decide || !_mutations.IsOneRound || (error.NeedsIntents is null && !isRejected))
-        {
-            return false;
-        }
-
-        pump.NeedsIntentsUntil = isRejected ? pump.Now.PlusMs(OlderStoreMs) : pump.NeedsIntentsUntil;
-        _needsIntents = true;
-        _hasYielded = Turn.Yields && error.NeedsIntents is { IsContended: true };
-        if (call.MaybeExecuted)
-        {
-            GiveUpDecide(pump);
-        }
-        else
-        {
-            Retry(pump);
-        }
-
-        return true;
-    }
 
     /// <summary>A rescan could wait in a cycle, as could holds sent side by side or beside a reservation.</summary>
     private bool MayWait(RegionCall call) => !Turn.Yields && _rescan?.Owns(call) != true

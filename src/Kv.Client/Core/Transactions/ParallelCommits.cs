@@ -1,0 +1,36 @@
+using Kv.Base;
+using Kv.Protocol.V1;
+
+namespace Kv.Client.Core;
+
+/// <summary>
+/// Decides whether a commit is parallel. That saves its caller a round, but its keys stay held for a round longer, and
+/// the stores execute one step more. So it is for a client that has little in progress, and meets no held keys.
+/// </summary>
+internal sealed class ParallelCommits
+{
+    /// <summary>A parallel commit counts twice.</summary>
+    private const int OperationsMax = 16;
+
+    private const int PauseMs = 500;
+
+    private Instant _resumesAt;
+
+    /// <summary>What the last response to a Hold has said.</summary>
+    public bool IsOffered { get; set; }
+
+    /// <param name="now">The pump's.</param>
+    /// <param name="operationCount">In progress, without the cleanup of earlier commits.</param>
+    public bool IsWorthwhile(Instant now, int operationCount) =>
+        IsOffered && ((now >= _resumesAt && operationCount <= OperationsMax) || Buggify.At("client.commit.parallel"));
+
+    public void OnResponse(Response response, Instant now)
+    {
+        if (response.WaitedMs > 0 || response.Error?.KeyHeld is not null)
+        {
+            Pause(now);
+        }
+    }
+
+    public void Pause(Instant now) => _resumesAt = now.PlusMs(PauseMs);
+}
