@@ -183,9 +183,9 @@ while IFS='|' read -r symbol where what; do
   elif [ "$where" = sim ]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation)
-  elif [ "$where" = standby ]; then
+  elif [ "$where" = standby ] || [ "$where" = parallel ]; then
     build Kv.Simulation "$symbol"
-    found=$(find_by_simulation --standby)
+    found=$(find_by_simulation "--$where")
   else
     build "$(project_of "$where")" "$symbol"
     found=$(find_by_tests "$where")

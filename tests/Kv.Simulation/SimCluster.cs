@@ -493,6 +493,8 @@ public sealed partial class SimCluster
             counts["standby steps"] = _standbySteps;
         }
 
+        counts["parallel commits"] = _stores.Sum(static store => store.StagedCount);
+        counts["probes"] = _stores.Sum(static store => store.ProbeCount);
         if (Access is not null)
         {
             counts["denials"] = Access.Denials;

@@ -105,6 +105,9 @@ public sealed record SimOptions
     /// <summary>The services of a standby follow the cluster, and the standby is promoted.</summary>
     public bool HasStandby { get; init; }
 
+    /// <summary>Clients commit in parallel whenever stores offer it, also where that is not worthwhile.</summary>
+    public bool PrefersParallelCommits { get; init; }
+
     /// <summary>Range deletes would remove their lock, so the load must have none.</summary>
     public int FairLockCallers { get; init; }
 
@@ -177,6 +180,7 @@ public sealed record SimOptions
         };
 
         world = DrawScans(DrawWatchers(DrawLast(world, random)));
+        world = world.Load.TransactionShare > 0 && world.Seed % 2 == 0 ? world.WithParallelCommits() : world;
         world = world with { ChangesPolicy = world.Seed % 3 == 0 };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
         world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
@@ -196,6 +200,15 @@ public sealed record SimOptions
         UpdatedWithinMs = 0,
         RolledBackWithinMs = 0,
         Load = Load with { ScanningShare = 0.15 + (Seed % 11 * 0.05), RangeShare = 0 },
+    };
+
+    /// <summary>The same world with parallel commits, also soon after views. They need the newest protocol.</summary>
+    public SimOptions WithParallelCommits() => this with
+    {
+        PrefersParallelCommits = true,
+        UpdatedWithinMs = 0,
+        Load = Load with { TransactionShare = Math.Max(Load.TransactionShare, 0.2), RangeShare = 0 },
+        Store = Store with { StagingAfterViewMs = 50L << (int)(Seed % 5) },
     };
 
     /// <summary>

@@ -148,6 +148,11 @@ public sealed class SimStore
 
     public bool WasHarmed => _wasHarmed;
 
+    /// <summary>Requests that begin a parallel commit.</summary>
+    public int StagedCount { get; private set; }
+
+    public int ProbeCount { get; private set; }
+
     public SimPromises Promises { get; }
 
     /// <summary>Envelopes sent.</summary>
@@ -621,6 +626,8 @@ public sealed class SimStore
             return;
         }
 
+        StagedCount += request.Step is { Staged.Count: > 0 } ? 1 : 0;
+        ProbeCount += request.Step is { Kind: StepKind.Probe } ? 1 : 0;
         Action<Response>? check = Access?.OnRequest(this, token, request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));

@@ -8,6 +8,8 @@ namespace Kv.Simulation.Faults;
 /// </summary>
 public sealed class Buggifier(SimOptions options, DeterministicRandom random)
 {
+    private const string ParallelCommit = "client.commit.parallel";
+
     /// <summary>A peer keeps its window of two appends after the healing, for as long as it runs.</summary>
     private const string TinyWindows = "store.raft.tinyWindows";
 
@@ -20,7 +22,7 @@ public sealed class Buggifier(SimOptions options, DeterministicRandom random)
 
     public void Arm()
     {
-        if (options.BuggifyArmed > 0)
+        if (options.BuggifyArmed > 0 || options.PrefersParallelCommits)
         {
             Buggify.Arm(Fires);
         }
@@ -55,7 +57,8 @@ public sealed class Buggifier(SimOptions options, DeterministicRandom random)
             _places.Add(name, place);
         }
 
-        if (!place.Armed || !place.Random.Chance(options.BuggifyFires))
+        bool isPreferred = name == ParallelCommit && options.PrefersParallelCommits;
+        if (!isPreferred && (!place.Armed || !place.Random.Chance(options.BuggifyFires)))
         {
             return false;
         }

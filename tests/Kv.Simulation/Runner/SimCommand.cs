@@ -15,6 +15,7 @@ public static class SimCommand
           --regions R     user regions (default: drawn)
           --stores S      stores (default: drawn, 3 to 5)
           --scans         every world has transactions that scan (default: some have)
+          --parallel      every world has parallel commits (default: some have)
           --standby       every world has a standby (default: none has)
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
@@ -70,6 +71,7 @@ public static class SimCommand
                 "--stores" => settings with { Stores = (int)Number(name, Value()) },
                 "--minutes" => settings with { Minutes = (int)Number(name, Value()) },
                 "--report" => settings with { ReportFile = Value() },
+                "--parallel" => settings with { Parallel = true },
                 "--scans" => settings with { Scans = true },
                 "--standby" => settings with { Standby = true },
                 "--twice" => settings with { Twice = true },
@@ -115,6 +117,8 @@ public sealed record RunSettings
 
     public bool Scans { get; init; }
 
+    public bool Parallel { get; init; }
+
     public bool Standby { get; init; }
 
     public bool Twice { get; init; }
@@ -135,6 +139,7 @@ public sealed record RunSettings
     {
         var world = SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10));
         world = Standby ? world.WithStandby() : world;
+        world = Parallel ? world.WithParallelCommits() : world;
         return (Scans ? world.WithScans() : world) with
         {
             Canary = Canary,
