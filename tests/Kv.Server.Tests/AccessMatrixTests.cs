@@ -142,7 +142,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 from write in kind <= StepKind.Decide ? Writes(user) : [([], Has(user, AccessRight.Any))]
                 from anchor in (string[])["a", "d"]
                 select (With(("kind", kind), ("key", B(anchor)), ("mutations", write.All)),
-                    write.Allowed && (kind is not (StepKind.Hold or StepKind.Ask) || Reads(anchor))),
+                    write.Allowed && (kind is StepKind.Decide or StepKind.Settle or StepKind.Forget || Reads(anchor))),
             "ViewStep" => [(With(), Has(user, AccessRight.View))],
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
             "RecordStandby" => [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
