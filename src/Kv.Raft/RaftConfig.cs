@@ -87,5 +87,6 @@ public sealed record RaftConfig
     /// <summary>Entries a learner may lack and still be made a voter.</summary>
     public int PromoteLagMax { get; init; } = 1024;
 
-    public ReadyLists Lists { get; init; } = new();
+    /// <summary>Null = each Ready has new lists.</summary>
+    public ReadyLists? Lists { get; init; }
 }

@@ -170,7 +170,7 @@ internal sealed class RaftLog
     {
         Invariant.Require(Applicable > HandedToApply);
         LogIndex from = HandedToApply.Next();
-        if (known?[0].Index == from && known[^1].Index <= Applicable && BytesOf(known) <= bytesMax)
+        if (known?[0].Index == from && known[^1].Index == Applicable && BytesOf(known) <= bytesMax)
         {
             HandedToApply = known[^1].Index;
             return known;

@@ -11,8 +11,9 @@ internal sealed class UnstableLog(LogIndex offset)
 {
     private const int KeptCapacity = 64;
 
-    private readonly List<HandedWrite> _writes = new(2);
-    private List<Entry>? _entries = new(2);
+    // Their first arrays are made with the peer, so that they lie beside it in memory.
+    private readonly List<HandedWrite> _writes = new(1);
+    private List<Entry>? _entries = new(1);
     private int _handedCount;
     private bool _snapshotHanded;
 

@@ -24,7 +24,6 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private HardState _handedHardState = atStart;
 
     private HardState _durableHardState = atStart with { Term = core.Term };
-    private readonly ReadyLists _lists = core.Config.Lists;
     private ulong _lastPersistNumber;
     private List<Message>? _messages;
     private List<Message>? _afterPersist;
@@ -33,7 +32,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private List<HeldMessage>? _held;
 
     // Use: pages given to apply and not yet applied, oldest first, to bound what waits there.
-    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new(2);
+    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new(1);
 
     private long _applyBytes;
 
@@ -65,7 +64,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
             hardState = current == _handedHardState ? null : current;
             _handedHardState = current;
             number = ++_lastPersistNumber;
-            (entries, snapshot) = core.Log.Unstable.HandOut(number, current, _lists.Entries.Rent());
+            (entries, snapshot) = core.Log.Unstable.HandOut(number, current, core.Config.Lists?.Entries.Rent());
         }
 
         IReadOnlyList<Message> afterPersist = TakeAfterPersist(number);
@@ -119,7 +118,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
         !DelaysApply && core.Log.Applicable > core.Log.HandedToApply
         && (_applyBytes < core.Config.CommittedBytesPerReadyMax || _applyPages.Count == 0);
 
-    public void Send(in Message message) => (_messages ??= _lists.Messages.Rent()).Add(message);
+    public void Send(in Message message) => (_messages ??= RentMessages()).Add(message);
 
     public void SendClaim(in Message message)
     {
@@ -151,7 +150,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     /// </summary>
     private void AddAfterPersist(in Message message)
     {
-        _afterPersist ??= _lists.Messages.Rent();
+        _afterPersist ??= RentMessages();
         if (_afterPersist.Count > 0 && Supersedes(message, _afterPersist[^1]))
         {
             _afterPersist[^1] = message;
@@ -161,6 +160,8 @@ internal sealed class Output(PeerCore core, HardState atStart)
             _afterPersist.Add(message);
         }
     }
+
+    private List<Message> RentMessages() => core.Config.Lists?.Messages.Rent() ?? [];
 
     private static bool Supersedes(in Message newer, in Message older) =>
         newer.Kind == older.Kind && newer.To == older.To && newer.Term == older.Term && !newer.Reject && !older.Reject
@@ -184,7 +185,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
         if (!core.Log.Unstable.HasPendingWrites)
         {
             // What they waited for became durable in the meantime.
-            (_messages ??= _lists.Messages.Rent()).AddRange(waiting);
+            (_messages ??= RentMessages()).AddRange(waiting);
             return [];
         }
 

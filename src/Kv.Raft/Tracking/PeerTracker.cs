@@ -7,9 +7,9 @@ namespace Kv.Raft;
 
 internal sealed class PeerTracker
 {
-    private PeerId[] _peers = [];
+    // Null = there are only the voters.
+    private PeerId[]? _peers;
     private PeerId[] _learners = [];
-    private PeerId[] _learnersNext = [];
     private Progress[] _progress = [];
     private List<(PeerId Peer, bool Granted)>? _votes;
 
@@ -24,14 +24,14 @@ internal sealed class PeerTracker
     public JointConfig Voters { get; private set; }
 
     /// <summary>Every peer of the configuration in order: voters of both majorities and learners.</summary>
-    public ReadOnlySpan<PeerId> Peers => _peers;
+    public ReadOnlySpan<PeerId> Peers => _peers is null ? Voters.Incoming.Voters : _peers;
 
     public ReadOnlySpan<PeerId> Learners => _learners;
 
     /// <summary>In peer order; empty unless leading.</summary>
     public ReadOnlySpan<Progress> Progress => _progress;
 
-    public bool IsKnown(PeerId peer) => PeerIdSet.Contains(_peers, peer);
+    public bool IsKnown(PeerId peer) => PeerIdSet.Contains(Peers, peer);
 
     public Progress? Find(PeerId peer)
     {
@@ -54,8 +54,10 @@ internal sealed class PeerTracker
         Conf = conf;
         Voters = new JointConfig(new MajorityConfig(conf.Voters), new MajorityConfig(conf.VotersOutgoing));
         _learners = PeerIdSet.Sorted(conf.Learners);
-        _learnersNext = PeerIdSet.Sorted(conf.LearnersNext);
-        _peers = PeerIdSet.Union(Voters.Incoming.Voters, Voters.Outgoing.Voters, _learners, _learnersNext);
+        PeerId[] learnersNext = PeerIdSet.Sorted(conf.LearnersNext);
+        _peers = _learners.Length == 0 && Voters.Outgoing.IsEmpty
+            ? null
+            : PeerIdSet.Union(Voters.Incoming.Voters, Voters.Outgoing.Voters, _learners, learnersNext);
         foreach (PeerId learner in _learners)
         {
             Invariant.Require(!Voters.Contains(learner), $"peer {learner} is voter and learner at once");
@@ -74,12 +76,12 @@ internal sealed class PeerTracker
     /// name="next"/>.</summary>
     public void AlignProgress(LogIndex next, RaftConfig config)
     {
-        var aligned = new Progress[_peers.Length];
+        var aligned = new Progress[Peers.Length];
         for (int i = 0; i < aligned.Length; i++)
         {
             // A new peer counts as active, or check-quorum could depose the leader before the peer's first answer.
-            aligned[i] = Find(_peers[i])
-                ?? new Progress(_peers[i], next, config.InflightCountMax, config.InflightBytesMax)
+            aligned[i] = Find(Peers[i])
+                ?? new Progress(Peers[i], next, config.InflightCountMax, config.InflightBytesMax)
                 {
                     RecentActive = true,
                 };
@@ -95,7 +97,7 @@ internal sealed class PeerTracker
     /// <summary>Records an answer; the first of a peer counts, repeats do not.</summary>
     public void RecordVote(PeerId peer, bool granted)
     {
-        _votes ??= new List<(PeerId Peer, bool Granted)>(_peers.Length);
+        _votes ??= new List<(PeerId Peer, bool Granted)>(Peers.Length);
         foreach ((PeerId each, _) in _votes)
         {
             if (each == peer)
