@@ -11,9 +11,10 @@ internal sealed class UnstableLog(LogIndex offset)
 {
     private const int KeptCapacity = 64;
 
-    // Their first arrays are made with the peer, so that they lie beside it in memory.
-    private readonly List<HandedWrite> _writes = new(1);
-    private List<Entry>? _entries = new(1);
+    private ShortQueue<HandedWrite> _writes;
+
+    // Its first array is made with the peer, so that it lies beside it in memory.
+    private List<Entry>? _entries = new(3);
     private int _handedCount;
     private bool _snapshotHanded;
 
@@ -90,7 +91,7 @@ internal sealed class UnstableLog(LogIndex offset)
         _snapshotHanded = Snapshot is not null;
         Invariant.Require(_writes.Count == 0 || _writes[^1].Number < number);
         LogIndex last = entries.Count > 0 ? entries[^1].Index : LogIndex.Zero;
-        _writes.Add(new HandedWrite(number, last, snapshot is not null, hardState));
+        _writes.Enqueue(new HandedWrite(number, last, snapshot is not null, hardState));
         return (entries, snapshot);
     }
 
@@ -104,8 +105,7 @@ internal sealed class UnstableLog(LogIndex offset)
         HandedWrite? newest = null;
         while (_writes.Count > 0 && _writes[0].Number <= number)
         {
-            HandedWrite write = _writes[0];
-            _writes.RemoveAt(0);
+            HandedWrite write = _writes.Dequeue();
             newest = write;
             if (write.HasSnapshot)
             {

@@ -32,7 +32,7 @@ internal sealed class Output(PeerCore core, HardState atStart)
     private List<HeldMessage>? _held;
 
     // Use: pages given to apply and not yet applied, oldest first, to bound what waits there.
-    private readonly Queue<(LogIndex Last, long Bytes)> _applyPages = new(1);
+    private ShortQueue<(LogIndex Last, long Bytes)> _applyPages;
 
     private long _applyBytes;
 
@@ -243,13 +243,13 @@ internal sealed class Output(PeerCore core, HardState atStart)
 
     public void ForgetApplyPages()
     {
-        _applyPages.Clear();
+        _applyPages = default;
         _applyBytes = 0;
     }
 
     public void ReleaseApplyBytes()
     {
-        while (_applyPages.Count > 0 && _applyPages.Peek().Last <= core.Log.Applied)
+        while (_applyPages.Count > 0 && _applyPages[0].Last <= core.Log.Applied)
         {
             _applyBytes -= _applyPages.Dequeue().Bytes;
         }
