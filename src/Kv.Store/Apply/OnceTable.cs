@@ -48,8 +48,10 @@ internal sealed partial class OnceTable
     private ulong _openRow;
     private OutcomeRowWriter? _row;
 
-    // The bytes of the tail before the present one. Apply may go back by one entry, but not by two.
-    private byte[]? _spareTail;
+    // With many regions, a tail and an outcome live until the region's next write, and so survive a collection. So the
+    // next ones reuse them. The spare tail is the one before the present: apply may go back by one entry, not by two.
+    private OutcomeTail? _spareTail;
+    private Outcome? _spareOutcome;
 
     public OnceTable(RegionDescriptor within, long bytesMax)
     {
@@ -163,10 +165,9 @@ internal sealed partial class OnceTable
             ReadOnlySpan<byte> row = EndRow();
             if (row.Length <= OutcomeTail.RowBytesMax)
             {
-                byte[] bytes = _spareTail?.Length == row.Length ? _spareTail : new byte[row.Length];
-                row.CopyTo(bytes);
-                _spareTail = tail?.Row;
-                tail = new OutcomeTail(new LogIndex(_openRow), bytes);
+                OutcomeTail next = OutcomeTail.Of(new LogIndex(_openRow), row, _spareTail);
+                _spareTail = tail;
+                tail = next;
             }
             else
             {
@@ -271,31 +272,32 @@ internal sealed partial class OnceTable
         Session session, ulong sequence, ulong stamp, ReadOnlySpan<byte> firstKey, ReadOnlySpan<byte> lastKey,
             ulong revision, bool endsBeforeLast, byte[]? result)
     {
-        byte[] first = firstKey.ToArray();
-        byte[] last = firstKey.SequenceEqual(lastKey) ? first : lastKey.ToArray();
+        Outcome outcome = NewOutcome(firstKey, lastKey, endsBeforeLast, result);
         ref Outcome? slot = ref CollectionsMarshal.GetValueRefOrAddDefault(session.Outcomes, sequence, out _);
-        slot = endsBeforeLast || result is not null
-            ? new GuardedOutcome(endsBeforeLast, result)
-            {
-                Row = _openRow,
-                Stamp = stamp,
-                Revision = revision,
-                First = first,
-                Last = last,
-                NextPart = slot,
-            }
-            : new Outcome
-            {
-                Row = _openRow,
-                Stamp = stamp,
-                Revision = revision,
-                First = first,
-                Last = last,
-                NextPart = slot,
-            };
+        (outcome.Row, outcome.Stamp, outcome.Revision, outcome.NextPart) = (_openRow, stamp, revision, slot);
+        slot = outcome;
         RowAt(_openRow).Live++;
         OutcomeCount++;
         Bytes += slot.Bytes;
+    }
+
+    private Outcome NewOutcome(
+        ReadOnlySpan<byte> firstKey, ReadOnlySpan<byte> lastKey, bool endsBeforeLast, byte[]? result)
+    {
+        bool isPlain = !endsBeforeLast && result is null;
+        bool isOneKey = firstKey.SequenceEqual(lastKey);
+        if (isPlain && isOneKey && _spareOutcome is { } spare && spare.First.Length == firstKey.Length)
+        {
+            _spareOutcome = null;
+            firstKey.CopyTo(spare.First);
+            return spare;
+        }
+
+        byte[] first = firstKey.ToArray();
+        byte[] last = isOneKey ? first : lastKey.ToArray();
+        return isPlain
+            ? new Outcome { First = first, Last = last }
+            : new GuardedOutcome(endsBeforeLast, result) { First = first, Last = last };
     }
 
     private ref Row RowAt(ulong index) => ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, index, out _);
@@ -355,6 +357,11 @@ internal sealed partial class OnceTable
         OutcomeCount--;
         Bytes -= part.Bytes;
         Bury(part.Row, row);
+        if (part is not GuardedOutcome && part.NextPart is null && ReferenceEquals(part.First, part.Last)
+            && part.First.Length <= OutcomeTail.RowBytesMax)
+        {
+            _spareOutcome = part;
+        }
     }
 
     private void Bury(ulong index, Row row)
@@ -472,18 +479,18 @@ internal sealed partial class OnceTable
 
     private class Outcome
     {
-        public required ulong Row { get; init; }
+        public ulong Row { get; set; }
 
-        public required ulong Stamp { get; init; }
+        public ulong Stamp { get; set; }
 
-        public required ulong Revision { get; init; }
+        public ulong Revision { get; set; }
 
         public required byte[] First { get; init; }
 
         public required byte[] Last { get; init; }
 
         /// <summary>Another part of the same sequence: a batch whose retry was cut by a split.</summary>
-        public required Outcome? NextPart { get; set; }
+        public Outcome? NextPart { get; set; }
 
         public virtual long Bytes => OutcomeBytes + First.Length + (ReferenceEquals(First, Last) ? 0 : Last.Length);
 

@@ -7,8 +7,14 @@ internal sealed class ApplyResults(LoopParts loop)
 {
     public bool Take(List<ApplyDone> reports)
     {
-        foreach (ApplyDone report in reports)
+        for (int i = 0; i < reports.Count; i++)
         {
+            if (i + 1 < reports.Count && reports[i + 1].Applier is { } next)
+            {
+                loop.Peers.Prefetch(next.Handle.Id);
+            }
+
+            ApplyDone report = reports[i];
             if (report.Applier is null)
             {
                 loop.Progress.OnAnswer(report.PingNumber);

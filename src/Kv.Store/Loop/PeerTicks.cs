@@ -32,8 +32,14 @@ internal sealed class PeerTicks(LoopParts loop)
             _due.Add(loop.Peers.Awake[i]);
         }
 
-        foreach (StorePeer peer in _due)
+        for (int i = 0; i < _due.Count; i++)
         {
+            if (i + 1 < _due.Count)
+            {
+                _due[i + 1].Prefetch();
+            }
+
+            StorePeer peer = _due[i];
             if (peer.AwakePlace >= 0)
             {
                 Visit(peer, turns);

@@ -29,6 +29,11 @@ internal sealed class Readies(LoopParts loop)
         // committed entries).
         for (int i = 0; i < loop.Peers.Touched.Count; i++)
         {
+            if (i + 1 < loop.Peers.Touched.Count)
+            {
+                loop.Peers.Touched[i + 1].Prefetch();
+            }
+
             StorePeer peer = loop.Peers.Touched[i];
             peer.Untouch();
             if (peer.IsBuried)

@@ -14,6 +14,21 @@ internal sealed record OutcomeTail(LogIndex Index, byte[] Row)
     /// <summary>Longer rows hold many writes and live on: they would only be written twice.</summary>
     public const int RowBytesMax = 256;
 
+    public LogIndex Index { get; private set; } = Index;
+
+    /// <summary>Overwrites <paramref name="spare"/> if that has the row's length. Nobody may refer to it.</summary>
+    public static OutcomeTail Of(LogIndex index, ReadOnlySpan<byte> row, OutcomeTail? spare)
+    {
+        if (spare?.Row.Length != row.Length)
+        {
+            return new OutcomeTail(index, row.ToArray());
+        }
+
+        spare.Index = index;
+        row.CopyTo(spare.Row);
+        return spare;
+    }
+
     public bool Equals(OutcomeTail? other) =>
         other is not null && Index == other.Index && Row.AsSpan().SequenceEqual(other.Row);
 

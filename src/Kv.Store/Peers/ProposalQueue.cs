@@ -8,7 +8,7 @@ namespace Kv.Store.Peers;
 internal sealed class ProposalQueue
 {
     /// <summary>Writes that gather to become entries.</summary>
-    public List<PendingWrite> Gathered { get; } = new(2);
+    public List<PendingWrite> Gathered { get; } = new(4);
 
     public long GatheredBytes { get; private set; }
 
@@ -16,7 +16,7 @@ internal sealed class ProposalQueue
     public Instant GatheringSince { get; private set; }
 
     /// <summary>Entries proposed here and not yet applied, by rising index.</summary>
-    public Queue<ProposalBatch> Proposed { get; } = new(2);
+    public Queue<ProposalBatch> Proposed { get; } = new(4);
 
     /// <summary>Decides whose ranges are being checked, until they are proposed; null = there never was one.</summary>
     public List<PendingWrite>? Checking { get; set; }

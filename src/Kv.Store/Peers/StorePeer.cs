@@ -152,6 +152,10 @@ internal sealed class StorePeer(
 
     public void Untouch() => _isTouched = false;
 
-    /// <summary>Fetches what a visit reads: the core, which is made just before this, and the first parts.</summary>
-    public void Prefetch() => CacheLines.Prefetch(this, bytesBefore: 1_984, bytesAfter: 448);
+    /// <summary>Fetches what a visit reads: the core, which is made just before this, its first parts, the handle.</summary>
+    public void Prefetch()
+    {
+        CacheLines.Prefetch(this, bytesBefore: 1_984, bytesAfter: 512);
+        CacheLines.Prefetch(Handle, bytesBefore: 0, bytesAfter: 256);
+    }
 }
