@@ -16,6 +16,9 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     private const int SettleLookMs = 5;
     private const int ReleaseMsMax = 250;
 
+    /// <summary>Later runs take range intents at once: see <see cref="CommitTurn.NeedsIntents"/>.</summary>
+    private const int OneRoundRunsMax = 2;
+
     private readonly Instant _begun = Instant.Now(client.Options.Clock);
     private readonly long _budgetMs = (long)client.Options.OperationTimeout.TotalMilliseconds;
 
@@ -67,7 +70,8 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 }
 
                 TransactionDraft draft = state.End();
-                if (await CommitAsync(draft, run).ConfigureAwait(false))
+                bool yields = run == 1 && draft.DependsOnReads;
+                if (await CommitAsync(draft, yields, needsIntents: run > OneRoundRunsMax).ConfigureAwait(false))
                 {
                     return result;
                 }
@@ -104,7 +108,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         draft.DropWrites();
         try
         {
-            return await CommitAsync(draft, run: int.MaxValue).ConfigureAwait(false);
+            return await CommitAsync(draft, yields: false, needsIntents: true).ConfigureAwait(false);
         }
         catch (KvInvalidRequestException)
         {
@@ -113,13 +117,10 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         }
     }
 
-    private async ValueTask<bool> CommitAsync(TransactionDraft draft, int run)
+    private async ValueTask<bool> CommitAsync(TransactionDraft draft, bool yields, bool needsIntents)
     {
         ReservedKey[]? reserved = _reservation?.Keys;
-        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, Yields: run == 1 && draft.DependsOnReads)
-        {
-            NeedsIntents = run > 2,
-        };
+        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, yields) { NeedsIntents = needsIntents };
         ClientOperation? commit = draft.Commit(turn, out bool committed);
         for (ClientOperation? next = commit; next is not null; next = draft.Continue(next, turn, out committed))
         {
