@@ -102,6 +102,33 @@ public sealed class ParallelCommitTests
         Assert.IsType<KvUndeterminedException>(commit.Error);
     }
 
+    [Fact]
+    public void Caller_ThatStopsWaiting_DuringAnAbort_IsToldThatItMayHaveCommitted()
+    {
+        (CommitOperation commit, Request other, Request primary) = Stage();
+        _rig.ReplyError(1, other, new RegionError { DeadlineExceeded = new(), MaybeApplied = true });
+        Reply(2, primary);
+
+        commit.Cancel();
+        _rig.Run();
+
+        Assert.IsType<KvUndeterminedException>(commit.Error);
+    }
+
+    [Fact]
+    public void Caller_ThatStopsWaiting_WhileAHoldIsRejected_IsToldThatNothingWasWritten()
+    {
+        (CommitOperation commit, Request other, Request primary) = Stage();
+        Reply(1, other);
+        _rig.ReplyError(2, primary, new RegionError { NotReady = new() });
+
+        commit.Cancel();
+        _rig.Run();
+
+        Assert.False(Assert.IsType<KvException>(commit.Error).MaybeApplied);
+        Assert.False(Expect(1, StepKind.Settle).Step.Committed);
+    }
+
     [Theory]
     [InlineData(WriteOutcome.Applied)]
     [InlineData(WriteOutcome.TransactionAborted)]

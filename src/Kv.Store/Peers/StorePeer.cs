@@ -152,7 +152,7 @@ internal sealed class StorePeer(
 
     public void Untouch() => _isTouched = false;
 
-    /// <summary>Fetches what a visit reads: the core, which is made just before this, its first parts, the handle.</summary>
+    /// <summary>Fetches what a visit reads: the core, which lies before this, its first parts and handle.</summary>
     public void Prefetch()
     {
         CacheLines.Prefetch(this, bytesBefore: 1_984, bytesAfter: 512);

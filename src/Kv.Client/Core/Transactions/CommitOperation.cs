@@ -326,7 +326,7 @@ public sealed partial class CommitOperation : RegionOperation
     {
         if (_stage is { IsCompleted: false })
         {
-            return _stage.DescribeDoubt(what, cause);
+            return _stage.Abandon(what, cause);
         }
 
         RegionCall call = _ask ?? _decide ?? _start!;

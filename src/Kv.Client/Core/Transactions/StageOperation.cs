@@ -16,13 +16,13 @@ internal sealed class StageOperation(
     CommitMutations mutations, IReadOnlyList<(CachedRegion Region, int Count)> parts, int patienceMs) : RegionOperation
 {
     private readonly List<RegionCall> _holds = [];
+    private readonly List<RegionCall> _unconfirmed = [];
     private readonly List<StagedHold> _staged = [];
     private TransactionId _transaction = new();
 
     // Has the transaction's identity. It is sent only to abort an attempt that is in doubt.
     private RegionCall? _abort;
     private bool _isAborting;
-    private int _heldCount;
 
     public bool Committed { get; private set; }
 
@@ -34,6 +34,8 @@ internal sealed class StageOperation(
     internal override bool IsWrite => true;
 
     private ByteString PrimaryKey => _holds[^1].Key;
+
+    private string Description => $"transaction of {mutations.GivenCount} reads and writes";
 
     /// <summary>Null = a region is not known, or their number does not suit a parallel commit.</summary>
     public static List<(CachedRegion Region, int Count)>? FindParts(CommitMutations mutations, RegionCache cache)
@@ -76,6 +78,7 @@ internal sealed class StageOperation(
         _abort = new RegionCall(pump, this, PrimaryKey.Length) { Key = PrimaryKey, Region = parts[^1].Region };
         WriteIdentity id = _abort.Identify();
         _transaction = new TransactionId { Session = id.Session, Sequence = id.Sequence, Stamp = id.Stamp };
+        _unconfirmed.AddRange(_holds);
         _holds.ForEach(pump.DispatchSoon);
     }
 
@@ -131,7 +134,8 @@ internal sealed class StageOperation(
         else
         {
             pump.Parallel.IsOffered &= response.AllowsStaging;
-            if (++_heldCount == _holds.Count)
+            _unconfirmed.Remove(call);
+            if (_unconfirmed.Count == 0)
             {
                 Commit(pump);
             }
@@ -179,14 +183,26 @@ internal sealed class StageOperation(
         return DescribeDoubt(what, cause);
     }
 
-    /// <summary>The error for a caller that stops waiting.</summary>
-    public KvUndeterminedException DescribeDoubt(string what, Exception? cause)
+    /// <summary>The caller stops waiting. Its error says that nothing was written, if that is sure.</summary>
+    public KvException Abandon(string what, Exception? cause)
     {
-        string? last = _abort!.LastError ?? _holds.Find(static hold => hold.LastError is not null)?.LastError;
-        return new KvUndeterminedException(
-            $"transaction of {mutations.GivenCount} reads and writes {what}, and it may have been executed: "
-                + (last ?? "not all regions have responded"),
-            cause);
+        // While it aborts, the successes of Holds are not noted.
+        if (_isAborting
+            || _unconfirmed.Find(static hold => hold is { MaybeExecuted: false, InFlight: false }) is not { } unsent)
+        {
+            return DescribeDoubt(what, cause);
+        }
+
+        // No Hold is sent from now on. The attempt ends in the next turn, since the pump is walking its operations.
+        _isAborting = true;
+        unsent.Pump.Post(() =>
+        {
+            if (!IsCompleted)
+            {
+                GiveUp(unsent.Pump, isInDoubt: false);
+            }
+        });
+        return DescribeWriteEnd(Description, unsent, what, cause);
     }
 
     internal override void DetachCalls()
@@ -196,6 +212,13 @@ internal sealed class StageOperation(
     }
 
     internal override bool Wants(Call call) => base.Wants(call) && (call == _abort || !_isAborting);
+
+    private KvUndeterminedException DescribeDoubt(string what, Exception? cause)
+    {
+        string? last = _abort!.LastError ?? _holds.Find(static hold => hold.LastError is not null)?.LastError;
+        return new KvUndeterminedException(
+            $"{Description} {what}, and it may have been executed: {last ?? "not all regions have responded"}", cause);
+    }
 
     private KeyHeld Held() => new() { Key = _holds[0].Key, Transaction = _transaction, Anchor = PrimaryKey };
 
