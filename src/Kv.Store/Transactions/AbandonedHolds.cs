@@ -53,18 +53,20 @@ internal sealed class AbandonedHolds(TimeProvider clock, RegionTable regions, Ac
         {
             foreach (Hold hold in marks.Holds.Concat(marks.Ranges))
             {
-                Look(region.Id, hold.Transaction, key, hold.Anchor, now, seen);
+                // Views and the clients of earlier releases cannot end a staged transaction, and wait for it.
+                long lateMs = hold.Staged is null ? LateMs : Math.Clamp(hold.PatienceMs, LookMs, LateMs);
+                Look(region.Id, hold.Transaction, key, hold.Anchor, now, lateMs, seen);
             }
 
             foreach (Verdict verdict in marks.Verdicts)
             {
-                Look(region.Id, verdict.Transaction, key, key, now, seen);
+                Look(region.Id, verdict.Transaction, key, key, now, LateMs, seen);
             }
         }
     }
 
     private void Look(
-        RegionId region, TransactionIdentity transaction, byte[] key, byte[] anchor, Instant now,
+        RegionId region, TransactionIdentity transaction, byte[] key, byte[] anchor, Instant now, long lateMs,
         Dictionary<(RegionId, TransactionIdentity), Instant> seen)
     {
         if (seen.ContainsKey((region, transaction)))
@@ -73,7 +75,7 @@ internal sealed class AbandonedHolds(TimeProvider clock, RegionTable regions, Ac
         }
 
         Instant since = _seen.GetValueOrDefault((region, transaction), now);
-        if (now.MsSince(since) >= LateMs)
+        if (now.MsSince(since) >= lateMs)
         {
             since = now;
             end(new KeyHeld

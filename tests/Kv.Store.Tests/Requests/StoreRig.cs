@@ -58,6 +58,7 @@ internal sealed class StoreRig : IDisposable
             Files = _files,
             SnapshotFolder = "snapshots",
             Transport = new NoTransport(),
+            TransactionLeft = Abandoned.Add,
             Protocol = ProtocolInForce.Load(_engine),
             Clock = _clock,
             Seed = 1,
@@ -71,6 +72,9 @@ internal sealed class StoreRig : IDisposable
     }
 
     public LocalStore Store { get; }
+
+    /// <summary>The transactions that the store has asked its own client to end.</summary>
+    public List<KeyHeld> Abandoned { get; } = [];
 
     public IEngineReader Engine => _engine;
 

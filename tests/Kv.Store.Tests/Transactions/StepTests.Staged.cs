@@ -70,6 +70,19 @@ public sealed partial class StepTests
     }
 
     [Fact]
+    public void StagedTransaction_IsEndedByTheStore_SoonAfterItsPatience()
+    {
+        (_, TransactionStep primary) = NewParallelCommit();
+        Do(primary);
+
+        _rig.Pass(primary.PatienceMs - 100);
+        Assert.Empty(_rig.Abandoned);
+        _rig.Pass(700);
+
+        Assert.Equal(primary.Transaction, Assert.Single(_rig.Abandoned).Transaction);
+    }
+
+    [Fact]
     public void Staging_AfterAnAsk_ComesTooLate()
     {
         (_, TransactionStep primary) = NewParallelCommit();
