@@ -125,7 +125,7 @@ public sealed class ParallelCommitTests
         commit.Cancel();
         _rig.Run();
 
-        Assert.False(Assert.IsType<KvException>(commit.Error).MaybeApplied);
+        Assert.IsType<OperationCanceledException>(commit.Error);
         Assert.False(Expect(1, StepKind.Settle).Step.Committed);
     }
 
@@ -151,15 +151,18 @@ public sealed class ParallelCommitTests
     }
 
     [Fact]
-    public void Client_ThatHasWaitedForAKey_CommitsInTwoPhases()
+    public void Client_ThatHasWaitedForAKey_CommitsInTwoPhases_AndCanCancelTheFirst()
     {
         _rig.Get("b");
         _rig.Reply(1, new Response { Id = _rig.Expect(storeId: 1).Id, Get = new(), WaitedMs = 3 });
 
-        Submit();
+        CommitOperation commit = Submit();
 
         Expect(1, StepKind.Hold);
         _rig.ExpectNothing();
+        commit.Cancel();
+        _rig.Run();
+        Assert.IsType<OperationCanceledException>(commit.Error);
     }
 
     private static ByteString Key(string key) => ByteString.CopyFromUtf8(key);

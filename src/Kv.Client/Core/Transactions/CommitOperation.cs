@@ -324,22 +324,8 @@ public sealed partial class CommitOperation : RegionOperation
 
     internal override Exception DescribeEnd(string what, Exception? cause)
     {
-        if (_stage is { IsCompleted: false })
-        {
-            return _stage.Abandon(what, cause);
-        }
-
-        RegionCall call = _ask ?? _decide ?? _start!;
-        bool isInDoubt = _decide is { MaybeExecuted: true } or { InFlight: true };
-        if (isInDoubt)
-        {
-            call.MarkMaybeExecuted();
-        }
-
-        call.LastError ??= _lastError;
-        Exception error = DescribeWriteEnd(Describe(), call, what, cause);
-        EndInDoubt(call.Pump);
-        return Definite(error);
+        Exception error = _stage is { IsCompleted: false } ? _stage.Abandon(what, cause) : Abandon(what, cause);
+        return cause is OperationCanceledException && error is not KvException { MaybeApplied: true } ? cause : error;
     }
 
     internal override void DetachCalls()
@@ -365,6 +351,22 @@ public sealed partial class CommitOperation : RegionOperation
         }
 
         call?.Detach();
+    }
+
+    /// <summary>The caller stops waiting for a two-phase commit. Returns its error.</summary>
+    private Exception Abandon(string what, Exception? cause)
+    {
+        RegionCall call = _ask ?? _decide ?? _start!;
+        bool isInDoubt = _decide is { MaybeExecuted: true } or { InFlight: true };
+        if (isInDoubt)
+        {
+            call.MarkMaybeExecuted();
+        }
+
+        call.LastError ??= _lastError;
+        Exception error = DescribeWriteEnd(Describe(), call, what, cause);
+        EndInDoubt(call.Pump);
+        return Definite(error);
     }
 
     private bool Fits(RegionCall call, CachedRegion region) =>
