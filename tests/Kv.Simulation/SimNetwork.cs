@@ -23,6 +23,7 @@ public sealed class SimNetwork
     private readonly int _endpoints;
     private readonly int[] _cut;
     private readonly Instant[] _cloggedUntil;
+    private readonly long[] _lastChunkArrives;
     private readonly string[] _names;
     private readonly SortedDictionary<ulong, SimStore> _stores = [];
     private readonly Dictionary<string, SimStore> _byAddress = new(StringComparer.Ordinal);
@@ -36,6 +37,7 @@ public sealed class SimNetwork
         _endpoints = options.Stores + options.Load.Clients;
         _cut = new int[_endpoints * _endpoints];
         _cloggedUntil = new Instant[_endpoints * _endpoints];
+        _lastChunkArrives = new long[_endpoints * _endpoints];
         _names = new string[_endpoints * _endpoints];
         for (int from = 0; from < _endpoints; from++)
         {
@@ -159,7 +161,8 @@ public sealed class SimNetwork
         byte[] bytes = Damage(isOld ? ProtocolCheck.AsOfTheFirstRelease(envelope) : envelope).ToByteArray();
         var incarnation = new Incarnation(from.Info.Incarnation);
         string name = _names[(source * _endpoints) + target];
-        Deliver(to, from.Id, incarnation, bytes, name, Delay(source, target));
+        long delay = envelope.SnapshotChunks.Count > 0 ? ChunkDelay(source, target) : Delay(source, target);
+        Deliver(to, from.Id, incarnation, bytes, name, delay);
         if (_faults.Strikes(FaultKind.MessageDuplicate, _options.Rates.Duplicate))
         {
             Deliver(to, from.Id, incarnation, bytes, name, Delay(source, target));
@@ -249,6 +252,22 @@ public sealed class SimNetwork
 
         Instant clogged = _cloggedUntil[(from * _endpoints) + to];
         return clogged > _events.Now ? delay + clogged.Nanoseconds - _events.Now.Nanoseconds : delay;
+    }
+
+    /// <summary>
+    /// After the healing, chunks keep their order, as they do on their TCP connection. Until then jitter may swap them,
+    /// which costs the snapshot a second.
+    /// </summary>
+    private long ChunkDelay(int from, int to)
+    {
+        long arrives = _events.Now.Nanoseconds + Delay(from, to);
+        if (!IsDisturbed)
+        {
+            ref long last = ref _lastChunkArrives[(from * _endpoints) + to];
+            arrives = last = Math.Max(arrives, last + 1);
+        }
+
+        return arrives - _events.Now.Nanoseconds;
     }
 
     private sealed class Transport(SimNetwork network, SimStore store) : ITransport
