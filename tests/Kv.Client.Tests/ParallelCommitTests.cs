@@ -165,6 +165,18 @@ public sealed class ParallelCommitTests
         Assert.IsType<OperationCanceledException>(commit.Error);
     }
 
+    [Fact]
+    public void TwoPhaseCommit_WhoseHoldReachesNoStore_NamesTheCauseOfItsTimeout()
+    {
+        _rig.Pump.Parallel.IsOffered = false;
+        _rig.RefusesAllButLookups = true;
+
+        CommitOperation commit = Submit();
+        _rig.AdvanceMs((long)_rig.Pump.Options.OperationTimeout.TotalMilliseconds);
+
+        Assert.Contains("refused", Assert.IsType<KvTimeoutException>(commit.Error).Message, StringComparison.Ordinal);
+    }
+
     private static ByteString Key(string key) => ByteString.CopyFromUtf8(key);
 
     private CommitOperation Submit() =>

@@ -363,7 +363,7 @@ public sealed partial class CommitOperation : RegionOperation
             call.MarkMaybeExecuted();
         }
 
-        call.LastError ??= _lastError;
+        call.LastError ??= _lastError ?? _holds.Find(static hold => hold.LastError is not null)?.LastError;
         Exception error = DescribeWriteEnd(Describe(), call, what, cause);
         EndInDoubt(call.Pump);
         return Definite(error);
