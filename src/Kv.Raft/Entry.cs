@@ -18,7 +18,20 @@ public enum EntryKind : byte
 /// One log entry. The bytes are immutable and owned by the GC (Bytes law); the CRC-32C of the bytes is fixed where they
 /// are made and travels with them through wire and log.
 /// </summary>
-public readonly record struct Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Data, uint DataCrc);
+public readonly record struct Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Data, uint DataCrc)
+{
+    /// <summary>The total length of the entries' data.</summary>
+    public static long BytesOf(IReadOnlyList<Entry> entries)
+    {
+        long bytes = 0;
+        for (int i = 0; i < entries.Count; i++)
+        {
+            bytes += entries[i].Data.Length;
+        }
+
+        return bytes;
+    }
+}
 
 /// <summary>What a peer must make durable before it tells anyone. <c>Commit</c> is a hint that may lag.</summary>
 public readonly record struct HardState(Term Term, PeerId Vote, LogIndex Commit);

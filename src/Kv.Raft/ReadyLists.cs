@@ -1,3 +1,4 @@
+// Owns the empty lists that wait for the next Ready. Only the thread of one raft loop uses them.
 using Kv.Base;
 
 namespace Kv.Raft;

@@ -1,3 +1,4 @@
+// Owns the items of one first-in, first-out queue.
 using Kv.Base;
 
 namespace Kv.Raft;

@@ -1,3 +1,4 @@
+// Owns the prefetch hints of the loops. No result depends on them.
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
 

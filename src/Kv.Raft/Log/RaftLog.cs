@@ -170,7 +170,7 @@ internal sealed class RaftLog
     {
         Invariant.Require(Applicable > HandedToApply);
         LogIndex from = HandedToApply.Next();
-        if (known?[0].Index == from && known[^1].Index == Applicable && BytesOf(known) <= bytesMax)
+        if (known?[0].Index == from && known[^1].Index == Applicable && Entry.BytesOf(known) <= bytesMax)
         {
             HandedToApply = known[^1].Index;
             return known;
@@ -182,17 +182,6 @@ internal sealed class RaftLog
             found && page.Count > 0 && page[0].Index == from, $"entry {from} is committed and not in the log");
         HandedToApply = page[^1].Index;
         return page;
-    }
-
-    public static long BytesOf(List<Entry> entries)
-    {
-        long bytes = 0;
-        foreach (Entry entry in entries)
-        {
-            bytes += entry.Data.Length;
-        }
-
-        return bytes;
     }
 
     private static int CapacityFor(LogIndex from, LogIndex last) => (int)Math.Min(last - from + 1, CapacityMax);

@@ -236,7 +236,7 @@ internal sealed class Leading(PeerCore core)
                 return TrySendSnapshot(peer);
             }
 
-            bytes = RaftLog.BytesOf(entries);
+            bytes = Entry.BytesOf(entries);
             window?.OnSent(bytes);
         }
 

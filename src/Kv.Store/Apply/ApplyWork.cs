@@ -21,7 +21,7 @@ internal abstract record ApplyWork
 internal sealed record CommittedEntries(
     RegionApplier Applier, IReadOnlyList<Entry> Entries, IReadOnlyList<ProposalBatch> Proposals) : ApplyWork
 {
-    public long Bytes { get; } = BytesOf(Entries);
+    public long Bytes { get; } = Entry.BytesOf(Entries);
 
     /// <summary>All that the region has applied before the first entry is durable (Cut law).</summary>
     public bool FollowsFlush { get; init; }
@@ -49,17 +49,6 @@ internal sealed record CommittedEntries(
         (LogIndex first, LogIndex last) = (entries[0].Index, entries[^1].Index);
         return new CommittedEntries(
             Applier, entries, [.. Proposals.Where(one => one.Index >= first && one.Index <= last)]);
-    }
-
-    private static long BytesOf(IReadOnlyList<Entry> entries)
-    {
-        long bytes = 0;
-        for (int i = 0; i < entries.Count; i++)
-        {
-            bytes += entries[i].Data.Length;
-        }
-
-        return bytes;
     }
 }
 

@@ -357,8 +357,9 @@ internal sealed partial class OnceTable
         OutcomeCount--;
         Bytes -= part.Bytes;
         Bury(part.Row, row);
-        if (part is not GuardedOutcome && part.NextPart is null && ReferenceEquals(part.First, part.Last)
-            && part.First.Length <= OutcomeTail.RowBytesMax)
+        bool isPlain = part is not GuardedOutcome && part.NextPart is null;
+        bool isOneShortKey = ReferenceEquals(part.First, part.Last) && part.First.Length <= OutcomeTail.RowBytesMax;
+        if (isPlain && isOneShortKey)
         {
             _spareOutcome = part;
         }

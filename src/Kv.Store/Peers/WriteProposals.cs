@@ -23,7 +23,7 @@ internal sealed class WriteProposals(LoopParts loop)
     private readonly WriteRound _round = new();
     private Instant _gatherDue = Instant.Never;
 
-    // The system region does not wait for a round.
+    // Writes to the system region have been gathered. They are proposed at once, without waiting for other writes.
     private bool _gathersForSystem;
 
     /// <summary>When writes that gather have waited long enough.</summary>

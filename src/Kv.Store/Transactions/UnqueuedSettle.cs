@@ -1,9 +1,10 @@
+// Owns the response to a step that bypassed the key queue. Requests that queued meanwhile are always woken.
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Transactions;
 
-/// <summary>A Settle that is admitted at once, because no request of its region waits for a key.</summary>
+/// <summary>A Settle or Conclude that is admitted at once: no request of its region waits for a key.</summary>
 /// <param name="transaction">Whose intents it resolves.</param>
 /// <param name="region">Names it in <see cref="RegionHandle.Settling"/> until the response.</param>
 /// <param name="sink">Gets the response.</param>

@@ -19,9 +19,10 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
     // The time for an attempt of one call doubles so often at most.
     private const int AttemptDoublingsMax = 4;
 
-    // Delayed calls wait for another call to their store. They leave alone when the client has sent nothing for the
-    // first time, or after the second.
+    // A delayed call is sent with the next call to its store, or by itself once the client has been idle this long.
     private const int DelayIdleMs = 5;
+
+    // A delayed call is sent after this time, even if the client is busy with other stores.
     private const int DelayMsMax = 20;
 
     private readonly Dictionary<ulong, Call> _inFlight = [];

@@ -8,7 +8,7 @@ public sealed partial class CommitOperation
     // Stores before 0.5.0 reject a Decide with ranges.
     private const int OlderStoreMs = 60_000;
 
-    /// <summary>A parallel commit outlives its caller's deadline by this, so that the caller's ends first.</summary>
+    // A parallel commit times out this long after the caller's deadline, so the caller's timeout is the one reported.
     private const int StageMarginMs = 1_000;
 
     private StageOperation? _stage;
@@ -17,9 +17,14 @@ public sealed partial class CommitOperation
     private bool TryStage(ClientPump pump)
     {
         bool isPlain = _mutations.Ranges is null && Once is null && Turn.Reservation == 0;
-        if (!isPlain || _stage is not null || _retryCount > 0
-            || !pump.Parallel.IsWorthwhile(pump.Now, pump.OutstandingCount - pump.Abandoned.SettlingCount)
-            || StageOperation.FindParts(_mutations, pump.Cache) is not { } parts || _mutations.IsReadOnly)
+        bool isFirstAttempt = _stage is null && _retryCount == 0;
+        int operationCount = pump.OutstandingCount - pump.Abandoned.SettlingCount;
+        if (!isPlain || !isFirstAttempt || !pump.Parallel.IsWorthwhile(pump.Now, operationCount))
+        {
+            return false;
+        }
+
+        if (StageOperation.FindParts(_mutations, pump.Cache) is not { } parts || _mutations.IsReadOnly)
         {
             return false;
         }
