@@ -109,7 +109,15 @@ public sealed class RangeCommitTests
     {
         _rig.Submit(new CommitOperation([Range("b", "t")]));
 
-        Assert.Equal((Text("b"), Text("b")), (_rig.Expect(storeId: 1).Step.Key, _rig.Expect(storeId: 2).Step.Key));
+        (Request left, Request right) = (_rig.Expect(storeId: 1), _rig.Expect(storeId: 2));
+        _rig.ReplyWrite(1, left);
+        _rig.ReplyWrite(2, right);
+        ReplyRows(1, _rig.Expect(storeId: 1));
+        ReplyRows(2, _rig.Expect(storeId: 2));
+        Request decide = _rig.Expect(storeId: 1);
+
+        Assert.Equal((Text("b"), Text("b")), (left.Step.Key, right.Step.Key));
+        Assert.Equal((StepKind.Decide, Text("b")), (decide.Step.Kind, decide.Step.Key));
     }
 
     [Theory]
