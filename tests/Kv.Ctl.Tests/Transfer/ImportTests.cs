@@ -169,9 +169,14 @@ public sealed class ImportTests : IDisposable
     {
         ulong seed = TestVariables.Seed();
         var random = new DeterministicRandom(seed);
-        const int Count = 4_000;
+        const int Count = 12_000;
+
+        // A checkpoint may follow every 256 lines. Each of four writers holds a batch and a queue of 128 lines, so the
+        // others get about 1,000 lines ahead of the slowest. After this many puts a run has reached a new checkpoint,
+        // however its writers were scheduled.
+        const int PutsPerRunMin = 1_600;
         IEnumerable<string> lines = Enumerable.Range(1, Count)
-            .Select(i => i % 100 == 0 ? "bad\n" : Line($"k{i:0000}", $"v{i}"));
+            .Select(i => i % 100 == 0 ? "bad\n" : Line($"k{i:00000}", $"v{i}"));
         string path = WriteRows(string.Concat(lines));
         string checkpoint = Path.Combine(_folder, "checkpoint");
         int puts = 0;
@@ -191,25 +196,30 @@ public sealed class ImportTests : IDisposable
         };
         CtlResult result;
         int runs = 0;
+        long resumedLine = 0;
         do
         {
             puts = 0;
-            stopAt = 200 + random.Next(800);
+            stopAt = PutsPerRunMin + random.Next(800);
             runs++;
-            Assert.True(runs < 100, $"seed {seed}: does not get on");
-            result = await _ctl.RunAsync("import", path, "--resume", checkpoint, "--concurrency", "16");
-            if (ImportCheckpoint.Load(checkpoint) is { } kept)
-            {
-                for (long line = 1; line <= kept.Line; line++)
-                {
-                    Assert.True(
-                        line % 100 == 0 || _ctl.Data[$"k{line:0000}"] is not null,
-                        $"seed {seed}: line {line} is not put, the checkpoint says {kept.Line}");
-                }
+            int acknowledgedBefore = _ctl.Data.Acknowledged.Count;
+            result = await _ctl.RunAsync("import", path, "--resume", checkpoint, "--concurrency", "4");
 
-                Assert.Equal(kept.Line / 100, kept.BadCount);
-                Assert.Equal(kept.Line - (kept.Line / 100), kept.ImportedCount);
+            ImportCheckpoint? kept = ImportCheckpoint.Load(checkpoint);
+            Assert.True(kept?.Line > resumedLine, $"seed {seed}: run {runs} did not get past line {resumedLine}");
+            for (long line = 1; line <= kept.Line; line++)
+            {
+                Assert.True(
+                    line % 100 == 0 || _ctl.Data[$"k{line:00000}"] is not null,
+                    $"seed {seed}: line {line} is not put, the checkpoint says {kept.Line}");
             }
+
+            Assert.Equal(kept.Line / 100, kept.BadCount);
+            Assert.Equal(kept.Line - (kept.Line / 100), kept.ImportedCount);
+            byte[] resumedKey = Encoding.UTF8.GetBytes($"k{resumedLine:00000}");
+            IEnumerable<byte[]> putInThisRun = _ctl.Data.Acknowledged.Skip(acknowledgedBefore);
+            Assert.DoesNotContain(putInThisRun, key => KeyOrder.Instance.Compare(key, resumedKey) <= 0);
+            resumedLine = kept.Line;
         }
         while (result.Error.Contains("gone", StringComparison.Ordinal));
 
@@ -217,8 +227,6 @@ public sealed class ImportTests : IDisposable
         Assert.Equal(1, result.ExitCode);
         Assert.Contains($"{Count / 100} lines", result.Error, StringComparison.Ordinal);
         Assert.True(runs > 3, $"{runs} runs");
-        int acknowledged = _ctl.Data.Acknowledged.Count;
-        Assert.True(acknowledged < Count + (runs * 1_000), $"{acknowledged} puts in {runs} runs");
     }
 
     [Fact]
