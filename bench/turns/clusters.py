@@ -136,11 +136,13 @@ class Cluster:
     def ask(self, command: str) -> list[int]:
         """Sends a line to the load generator (DrivenLoad.cs)."""
         assert self.load and self.load.stdin and self.load.stdout
-        print(command, file=self.load.stdin, flush=True)
+        # If the load generator has ended, its exit code below says more than the broken pipe.
+        with contextlib.suppress(BrokenPipeError):
+            print(command, file=self.load.stdin, flush=True)
         line = self.load.stdout.readline()
         self._require_running()
         if not line:
-            raise BenchError(f"the load on {self.name} has failed")
+            raise BenchError(f"the load on {self.name} has failed with exit code {self.load.wait()}")
         return list(json.loads(line))
 
     def start_service(self, *words: str) -> subprocess.Popen[bytes]:
