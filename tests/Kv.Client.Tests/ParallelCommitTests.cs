@@ -177,6 +177,40 @@ public sealed class ParallelCommitTests
         Assert.Contains("refused", Assert.IsType<KvTimeoutException>(commit.Error).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Timeout_NamesTheRegionThatIsStuck_AndNotOneThatHasRecovered(bool isParallel)
+    {
+        // With a range, both regions hold their keys before the Decide.
+        var range = new Mutation { Kind = MutationKind.CheckRange, Key = Key("a"), EndKey = Key("x") };
+        CommitOperation commit = isParallel ? Submit() : _rig.Submit(new CommitOperation([range]));
+        _rig.ReplyError(1, Expect(1, StepKind.Hold), new RegionError { NotReady = new(), Message = "recovered" });
+
+        ReplyUntilCompleted(commit, static request => request.Step.Mutations.Any(one => one.Key == Key("a"))
+            ? null
+            : new RegionError { NotReady = new(), Message = "stuck", MaybeApplied = true });
+
+        KvException error = Assert.IsAssignableFrom<KvException>(commit.Error);
+        Assert.Equal(isParallel, error.MaybeApplied);
+        Assert.Matches("region 20 .*: stuck$", error.Message);
+        Assert.DoesNotContain("sent 0 times", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Timeout_AfterManyAttempts_CountsThem()
+    {
+        var range = new Mutation { Kind = MutationKind.CheckRange, Key = Key("a"), EndKey = Key("x") };
+        CommitOperation commit = _rig.Submit(new CommitOperation([range]));
+
+        ReplyUntilCompleted(commit, static request => request.Step.Kind == StepKind.Hold
+            ? new RegionError { Undetermined = new(), Message = "forgotten" }
+            : null);
+
+        string message = Assert.IsType<KvTimeoutException>(commit.Error).Message;
+        Assert.Matches(@"ms: tried \d\d+ times; last error: .*: forgotten$", message);
+    }
+
     private static ByteString Key(string key) => ByteString.CopyFromUtf8(key);
 
     private CommitOperation Submit() =>
@@ -193,6 +227,23 @@ public sealed class ParallelCommitTests
         Request abort = Expect(2, StepKind.Conclude);
         Assert.False(abort.Step.Committed);
         return (commit, abort);
+    }
+
+    /// <summary>A request without an error succeeds.</summary>
+    private void ReplyUntilCompleted(CommitOperation commit, Func<Request, RegionError?> errorOf)
+    {
+        while (!commit.IsCompleted)
+        {
+            if (_rig.WaitingCount > 0)
+            {
+                (string address, Request request) = _rig.ExpectAnySoon();
+                Response response = errorOf(request) is { } error ? new() { Error = error } : new() { Write = new() };
+                response.Id = request.Id;
+                _rig.Reply(address, response);
+            }
+
+            _rig.AdvanceMs(1);
+        }
     }
 
     private Request Expect(ulong storeId, StepKind kind)

@@ -6,6 +6,19 @@ namespace Kv.Client.Tests;
 /// <summary>Stores that are gone, silent or slow; windows; placement that moves or is away.</summary>
 public sealed class StoreFailureTests
 {
+    /// <summary>A lookup's attempt times out sooner than its store counts as down.</summary>
+    [Fact]
+    public void Lookup_WithoutAResponse_NamesThatAsItsLastError()
+    {
+        var options = new KvClientOptions { Seeds = [Messages.Address(1)], OperationTimeout = TimeSpan.FromSeconds(1) };
+        var rig = new Rig(options) { AnswersRoutes = false };
+        RoutesOperation lookup = rig.Submit(new RoutesOperation { StoresOnly = true });
+
+        rig.AdvanceMs(1_000);
+
+        Assert.Contains(": no response in time", lookup.Error!.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Disconnect_OfTheLeader_AsksAnotherPeerAtOnce()
     {

@@ -1,7 +1,6 @@
 // Owns one multi-get: its keys in their order, cut into calls of one region each. Invariant: every key is in exactly
 // one call that is not settled, or has its result, or belongs to a call that failed.
 using System.ComponentModel;
-using System.Text;
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
@@ -194,9 +193,7 @@ public sealed class MultiGetOperation : RegionOperation
         {
             if (!call.IsSettled)
             {
-                var text = new StringBuilder(Describe()).Append(' ').Append(what).Append(": ");
-                call.DescribeTo(text);
-                NoteFailed(call, new KvTimeoutException(text.ToString()));
+                NoteFailed(call, new KvTimeoutException($"{Describe()} {what}: {call.Describe()}"));
             }
         }
 

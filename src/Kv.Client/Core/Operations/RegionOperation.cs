@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Text;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -80,30 +79,27 @@ public abstract class RegionOperation : ClientOperation
             return cause;
         }
 
-        var text = new StringBuilder(what).Append(": ");
-        call.DescribeTo(text);
-        return new KvTimeoutException(text.ToString());
+        return new KvTimeoutException($"{what}: {call.Describe()}");
     }
 
     /// <summary>The same for a call of a write, which may have been executed.</summary>
     private protected static KvException DescribeWriteEnd(
-        string description, RegionCall call, string what, Exception? cause)
+        string description, RegionCall call, string what, Exception? cause) =>
+        DescribeWriteEnd($"{description} {what}", call.MaybeExecuted || call.InFlight, call.Describe(), cause);
+
+    /// <summary>The same for a write of several calls, with a clause on what was tried.</summary>
+    private protected static KvException DescribeWriteEnd(string ending, bool isInDoubt, string tried, Exception? cause)
     {
-        var text = new StringBuilder(description).Append(' ').Append(what);
-        if (call.MaybeExecuted || call.InFlight)
+        if (isInDoubt)
         {
-            text.Append(", and it may have been executed: ");
-            call.DescribeTo(text);
-            return new KvUndeterminedException(text.ToString(), cause);
+            return new KvUndeterminedException($"{ending}, and it may have been executed: {tried}", cause);
         }
 
-        text.Append(": ");
-        call.DescribeTo(text);
         return cause switch
         {
-            null => new KvTimeoutException(text.ToString()),
+            null => new KvTimeoutException($"{ending}: {tried}"),
             KvException known => known,
-            _ => new KvException(text.ToString(), cause),
+            _ => new KvException($"{ending}: {tried}", cause),
         };
     }
 

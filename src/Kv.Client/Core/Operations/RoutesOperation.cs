@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Text;
 using Google.Protobuf;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -81,9 +80,7 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
             return cause;
         }
 
-        var text = new StringBuilder("lookup of routes ").Append(what).Append(": ");
-        _call!.DescribeTo(text);
-        return new KvTimeoutException(text.ToString());
+        return new KvTimeoutException($"lookup of routes {what}: {_call!.Describe()}");
     }
 
     internal override void DetachCalls() => _call?.Detach();

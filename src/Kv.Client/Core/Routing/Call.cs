@@ -91,8 +91,9 @@ internal abstract class Call(int costBytes)
         (Spent ??= new Backoff()).NextMs(kind, random, floorMs);
 
     /// <summary>One clause on what was tried, for error texts.</summary>
-    public void DescribeTo(StringBuilder text)
+    public string Describe()
     {
+        var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture, $"sent {AttemptCount} times, {AttemptTimeoutCount} unanswered; back-off: ");
         if (Spent is null)
@@ -104,6 +105,6 @@ internal abstract class Call(int costBytes)
             Spent.AppendTo(text);
         }
 
-        text.Append("; last error: ").Append(LastError ?? "none");
+        return text.Append("; last error: ").Append(LastError ?? "none").ToString();
     }
 }

@@ -108,7 +108,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
 
     public override void OnInDoubt(StoreLane lane)
     {
-        LastError = $"routes at {lane.Address}: {lane.LastFailure}";
+        LastError = $"routes at {lane.Address}: {lane.WhyUnanswered}";
         AskElsewhere(lane);
     }
 

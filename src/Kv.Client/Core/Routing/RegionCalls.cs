@@ -66,7 +66,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     {
         Invariant.Require(call.Region is not null && call.Lane is not null);
         StoreLane lane = call.Lane;
-        call.LastError = $"{call.Region} at {lane.Address}: {lane.LastFailure}";
+        call.LastError = $"{call.Region} at {lane.Address}: {lane.WhyUnanswered}";
         call.Silent = lane;
         call.Rotation++;
         if (lane.StoreId == call.Region.LeaderStoreId && !lane.IsDown)

@@ -59,6 +59,9 @@ internal sealed class StoreLane(string address)
 
     public string LastFailure { get; private set; } = "not tried";
 
+    /// <summary>Why an attempt got no response. One attempt can time out without the store being down.</summary>
+    public string WhyUnanswered => IsDown ? LastFailure : "no response in time";
+
     /// <summary>
     /// Whether a store thought dead may be tried again now; at most one call does until it is heard from or fails
     /// again.

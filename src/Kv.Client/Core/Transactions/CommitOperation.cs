@@ -219,6 +219,9 @@ public sealed partial class CommitOperation : RegionOperation
                 return true;
             case WriteOutcome.Applied:
                 pump.Parallel.IsOffered = response.AllowsStaging;
+
+                // This Hold cannot be the cause of a later timeout.
+                call.LastError = null;
                 OnHeld(pump);
                 return true;
             case WriteOutcome.TransactionAborted:
@@ -357,16 +360,36 @@ public sealed partial class CommitOperation : RegionOperation
     private Exception Abandon(string what, Exception? cause)
     {
         RegionCall call = _ask ?? _decide ?? _start!;
-        bool isInDoubt = _decide is { MaybeExecuted: true } or { InFlight: true };
-        if (isInDoubt)
+        if (_decide is { MaybeExecuted: true } or { InFlight: true })
         {
             call.MarkMaybeExecuted();
         }
 
-        call.LastError ??= _lastError ?? _holds.Find(static hold => hold.LastError is not null)?.LastError;
-        Exception error = DescribeWriteEnd(Describe(), call, what, cause);
+        bool isInDoubt = call.MaybeExecuted || call.InFlight;
+        Exception error = DescribeWriteEnd($"{Describe()} {what}", isInDoubt, DescribeStall(call), cause);
         EndInDoubt(call.Pump);
         return Definite(error);
+    }
+
+    /// <summary>Describes the request that the commit waits for: a Hold, a page of the rescan, or the last.</summary>
+    private string DescribeStall(RegionCall last)
+    {
+        List<RegionCall> earlier = [.. _holds, .. _rescan?.Calls.Where(static page => !page.IsSettled) ?? []];
+        RegionCall stalled = earlier.Find(static call => call.LastError is not null)
+            ?? earlier.Find(static call => call.InFlight)
+            ?? last;
+        if (stalled == _ask)
+        {
+            stalled.LastError ??= _lastError;
+        }
+
+        if (_retryCount > 0 && (stalled.LastError is null || stalled.IsSettled))
+        {
+            // Each attempt has new requests, so their counters say nothing about the earlier ones.
+            return $"tried {_retryCount + 1} times; last error: {_lastError ?? "none"}";
+        }
+
+        return stalled.Describe();
     }
 
     private bool Fits(RegionCall call, CachedRegion region) =>

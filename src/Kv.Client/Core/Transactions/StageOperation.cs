@@ -215,7 +215,7 @@ internal sealed class StageOperation(
 
     private KvUndeterminedException DescribeDoubt(string what, Exception? cause)
     {
-        string? last = _abort!.LastError ?? _holds.Find(static hold => hold.LastError is not null)?.LastError;
+        string? last = _abort!.LastError ?? _unconfirmed.Find(static hold => hold.LastError is not null)?.LastError;
         return new KvUndeterminedException(
             $"{Description} {what}, and it may have been executed: {last ?? "not all regions have responded"}", cause);
     }

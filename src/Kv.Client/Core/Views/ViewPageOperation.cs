@@ -112,7 +112,7 @@ public sealed class ViewPageOperation : ClientOperation
             return;
         }
 
-        _lastError = $"{lane.Address}: {response?.Error?.Message ?? lane.LastFailure}";
+        _lastError = $"{lane.Address}: {response?.Error?.Message ?? lane.WhyUnanswered}";
         if (response?.Error?.KindCase == RegionError.KindOneofCase.InvalidRequest)
         {
             pump.Finish(this, KvAccessDeniedException.Of(response.Error)
