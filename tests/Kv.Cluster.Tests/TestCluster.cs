@@ -85,7 +85,17 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public void Start(int store) => Stores[store].Start();
 
-    public void Pause(int store) => Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalStop));
+    /// <summary>On Linux, returns once every thread has stopped: until then, a store can acknowledge a write.</summary>
+    public void Pause(int store)
+    {
+        int processId = Stores[store].ProcessId;
+        Assert.True(UnixSignal.Send(processId, SignalStop));
+        while (HasRunningThread(processId))
+        {
+            Token.ThrowIfCancellationRequested();
+            Thread.Sleep(1);
+        }
+    }
 
     public void Resume(int store) => Assert.True(UnixSignal.Send(Stores[store].ProcessId, SignalContinue));
 
@@ -96,5 +106,21 @@ internal sealed class TestCluster : IAsyncDisposable
         await _cluster.KillAndKeepLogsAsync();
         _cluster.Dispose();
         Directory.Delete(_cluster.Folder, recursive: true);
+    }
+
+    private static bool HasRunningThread(int processId)
+    {
+        string threads = $"/proc/{processId}/task";
+        try
+        {
+            return Directory.EnumerateDirectories(threads)
+                .Select(thread => File.ReadAllText(Path.Combine(thread, "stat")))
+                .Any(stat => stat[stat.LastIndexOf(')') + 2] is not ('T' or 'Z'));
+        }
+        catch (IOException)
+        {
+            // A thread has ended meanwhile, or the whole process, or the system has no such directory.
+            return Directory.Exists(threads);
+        }
     }
 }

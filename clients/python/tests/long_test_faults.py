@@ -1,6 +1,5 @@
 """Watches, lock waits and renewals through denials and outages."""
 
-import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -127,12 +126,12 @@ class OutageTests(FaultTestCase):
 
         with self.surviving(self.connect(stores[0]), "quorum"):
             for store in stores[1:]:
-                store.process.send_signal(signal.SIGSTOP)
+                store.freeze()
             self.assertRaises(kvstore.KvError, self.connect(stores[0], timeout=2).put, "minority", "1")
             for store in stores[1:]:
-                store.process.send_signal(signal.SIGCONT)
+                store.resume()
 
         kv = self.enterContext(kvstore.Client([store.client for store in stores], timeout=PATIENCE))
         with self.surviving(kv, "frozen"):
             [used] = [store for store in stores if store.client == kv._connection.current.address]
-            used.process.send_signal(signal.SIGSTOP)
+            used.freeze()

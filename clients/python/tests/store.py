@@ -1,6 +1,7 @@
 """A store process for a test to disturb."""
 
 import os
+import signal
 import subprocess
 import tempfile
 from contextlib import closing
@@ -36,6 +37,14 @@ class Store:
     def kill(self):
         self.process.kill()
         self.process.wait()
+
+    def freeze(self):
+        """Returns once every thread has stopped: until then, the store can still acknowledge a write."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
 
     def wait_for(self, path):
         wait_until(lambda: self._serves(path))
