@@ -99,8 +99,21 @@ public sealed class RegionDescriptor
         return IsMajority(static role => role is PeerRole.Voter or PeerRole.IncomingVoter)
             && IsMajority(static role => role is PeerRole.Voter or PeerRole.DemotingVoter or PeerRole.LeavingVoter);
 
-        bool IsMajority(Func<PeerRole, bool> votes) =>
-            Peers.Count(peer => votes(peer.Role) && counts(peer)) * 2 > Peers.Count(peer => votes(peer.Role));
+        bool IsMajority(Func<PeerRole, bool> votes)
+        {
+            int voterCount = 0;
+            int counted = 0;
+            foreach (PeerDescriptor peer in _peers)
+            {
+                if (votes(peer.Role))
+                {
+                    voterCount++;
+                    counted += counts(peer) ? 1 : 0;
+                }
+            }
+
+            return counted * 2 > voterCount;
+        }
     }
 
     /// <summary>The message in the caller's own keys, for clients.</summary>

@@ -294,6 +294,10 @@ public sealed class RaftPeer
     /// </summary>
     public bool IsAnswering(PeerId peer) => _core.Changes.IsAnswering(peer);
 
+    /// <summary>How far a leader has replicated its log to the peer; null = it tracks no such peer.</summary>
+    public (ProgressState State, LogIndex Match)? ProgressOf(PeerId peer) =>
+        _core.Tracker.Find(peer) is { } progress ? (progress.State, progress.Match) : null;
+
     /// <summary>The peer's store has started anew: it may have found the peer damaged.</summary>
     public void ForgetAnswers(PeerId peer) => _core.Changes.ForgetAnswers(peer);
 

@@ -282,13 +282,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// <summary>The protocol version in force, as this store knows it.</summary>
     public ProtocolInForce Protocol => _context.Protocol;
 
-    /// <summary>Numbers of this moment, answered from inside the raft loop.</summary>
-    public void Describe(Action<StoreStatus> done) => _raft.PostControl(_ => done(StatusNow()));
-
-    /// <summary>Counts lagging and missing replicas, inside the raft loop.</summary>
-    public void DescribeReplication(Action<ReplicationNumbers> done) => _raft.PostControl(
-        _ => done(ReplicationNumbers.Count(
-            Parts.Peers, Parts.Contacts, Parts.Leaderships.WonCount, Parts.Orders.VotersMin)));
+    /// <summary>Reports the store's numbers from inside the raft loop. Many regions take several turns.</summary>
+    public void Describe(Action<StoreStatus> done) =>
+        _raft.PostControl(_ => Parts.Census.Count(tally => done(StatusNow(tally))));
 
     /// <summary>Keys of a region that were asked for most lately; null = it has no peer here.</summary>
     public HotKeysResponse? HotKeys(RegionId id)
@@ -369,14 +365,14 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         return hashes;
     }
 
-    private StoreStatus StatusNow()
+    private StoreStatus StatusNow(PeerTally tally)
     {
-        (int leaders, int leaderless) = Parts.Inspection.CountLeaders();
         return new StoreStatus
         {
             RegionCount = Parts.Peers.Count,
-            LeaderCount = leaders,
-            LeaderlessCount = leaderless,
+            LeaderCount = tally.LeaderCount,
+            LeaderlessCount = tally.LeaderlessCount,
+            Replication = tally.Replication(Parts.Leaderships.WonCount),
             AwakeCount = Parts.Peers.Awake.Count,
             LogBytes = _context.Log.SizeBytes,
             LogBytesMax = _context.Options.LogBytesMax,
@@ -388,8 +384,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             ExistsReadCount = _door.Reads.ExistsReads,
             MultiGetCount = _door.Reads.MultiGets,
             GuardedMutations = _apply.MutationsByKind(),
-            MarkedKeyCount = _table.All.Sum(static region =>
-                region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0),
+            MarkedKeyCount = tally.MarkedKeyCount,
             KeyWaiterCount = _door.Queues.WaitingCount,
             IntentBytes = _memories.Sum(static memory => memory.IntentBytes),
             OutcomeBytes = _memories.Sum(static memory => memory.OutcomeBytes),

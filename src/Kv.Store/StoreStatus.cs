@@ -10,7 +10,7 @@ namespace Kv.Store;
 /// <param name="WalkedBytes">Read for comparisons.</param>
 public sealed record DamageNumbers(int Damaged, long Healed, long Compared, long Differing, long WalkedBytes);
 
-/// <summary>A store's numbers at one moment, for status pages and metrics.</summary>
+/// <summary>A store's numbers, for status pages and metrics. Sums over its regions may span several turns.</summary>
 public sealed record StoreStatus
 {
     public required int RegionCount { get; init; }
@@ -18,6 +18,8 @@ public sealed record StoreStatus
     public required int LeaderCount { get; init; }
 
     public required int LeaderlessCount { get; init; }
+
+    public required ReplicationNumbers Replication { get; init; }
 
     public required int AwakeCount { get; init; }
 

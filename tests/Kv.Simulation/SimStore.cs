@@ -595,13 +595,7 @@ public sealed class SimStore
     public long CountDiskReads() => Ask(status => (int)status.DiskReadCount);
 
     /// <summary>Peers that stopped or were quarantined, with the reason.</summary>
-    public IReadOnlyList<(ulong Region, string Reason)> Stopped()
-    {
-        IReadOnlyList<(ulong, string)> stopped = [];
-        _store?.Describe(status => stopped = status.Stopped);
-        _store?.Pumps[0].RunOnce();
-        return stopped;
-    }
+    public IReadOnlyList<(ulong Region, string Reason)> Stopped() => Status()?.Stopped ?? [];
 
     /// <summary>Whether the store leads the region.</summary>
     public bool Leads(ulong region)
@@ -643,12 +637,19 @@ public sealed class SimStore
         }
     }
 
-    private int Ask(Func<Kv.Store.StoreStatus, int> number)
+    private int Ask(Func<Kv.Store.StoreStatus, int> number) => Status() is { } status ? number(status) : 0;
+
+    /// <summary>Null = the store is down.</summary>
+    private Kv.Store.StoreStatus? Status()
     {
-        int count = 0;
-        _store?.Describe(status => count = number(status));
-        _store?.Pumps[0].RunOnce();
-        return count;
+        Kv.Store.StoreStatus? status = null;
+        _store?.Describe(described => status = described);
+        while (_store is not null && status is null)
+        {
+            _store.Pumps[0].RunOnce();
+        }
+
+        return status;
     }
 
     private void AddPump(Pump pump, string name, int delayNs, bool usesDisk) =>

@@ -97,13 +97,20 @@ internal sealed class ServerMetrics
     public async Task RefreshAsync()
     {
         _engine.Refresh(_serving()?.Engine as Engine.RocksDb.RocksDbEngine);
+        if (_serving() is not { } serving)
+        {
+            return;
+        }
 
-        // The raft loop answers in order, so this is done when the status is.
-        _serving()?.Store.DescribeReplication(_replication.Set);
-        if (_serving() is { } store && await store.StatusAsync(Patience) is { } status)
+        // Numbers that are too late for this scrape serve the next one.
+        var refreshed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        serving.Store.Describe(status =>
         {
             _status = status;
-        }
+            _replication.Set(status.Replication);
+            refreshed.SetResult();
+        });
+        await Task.WhenAny(refreshed.Task, Task.Delay(Patience));
     }
 
     public void AddMemory(long budgetBytes, Kv.Store.Sharing.FairPool requests)

@@ -57,6 +57,7 @@ internal sealed class LoopParts
         Reports = new Reports(this);
         Orders = new Orders(this);
         Inspection = new Inspection(this);
+        Census = new PeerCensus(Table, Peers, () => new PeerTally(Contacts, Orders.VotersMin), post);
         Readiness = new ReadinessCheck(Context, Stores, Contacts, Peers, Reads);
         Forwarding = new Forwarding(Context, Stores, Contacts, inputs.SubmitHere);
     }
@@ -185,6 +186,8 @@ internal sealed class LoopParts
     public Orders Orders { get; }
 
     public Inspection Inspection { get; }
+
+    public PeerCensus Census { get; }
 
     public ReadinessCheck Readiness { get; }
 

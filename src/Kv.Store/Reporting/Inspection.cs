@@ -10,20 +10,6 @@ namespace Kv.Store.Reporting;
 /// </summary>
 internal sealed class Inspection(LoopParts loop)
 {
-    /// <summary>Peers here that lead, and those that know no leader of their region.</summary>
-    public (int Leaders, int Leaderless) CountLeaders()
-    {
-        int leaders = 0;
-        int leaderless = 0;
-        foreach (StorePeer peer in loop.Peers.All)
-        {
-            leaders += peer.Core.IsLeader ? 1 : 0;
-            leaderless += peer.Handle.Leader.Peer.IsNone ? 1 : 0;
-        }
-
-        return (leaders, leaderless);
-    }
-
     /// <summary>Everything this store knows of one of its regions; null when it has no peer here.</summary>
     public RegionShowResponse? Describe(RegionId region)
     {
