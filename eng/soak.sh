@@ -19,6 +19,10 @@ contention  | KV_TEST_CONTENTION   | 10      | *.ContentionTests.*              
 damage      | KV_TEST_DAMAGE       | 10000   | *.RandomDamageTests.*                   | corrupted places in one store
 disks       |                      |         | *.FreeSpaceChanges_*                    | volumes that fill up
 embedded    | KV_TEST_KILLS        | 50      | *.ManyKills_LoseNothing*                | kills of embedded stores and their applications
+endurance   | KV_TEST_PERCENT      | 100     | Kv.Bench                                | percent of 100,000 trims, a million jobs and other loads, old against young
+endurance-leases | KV_TEST_PERCENT | 100     | Kv.Bench                                | percent of a million sessions, beside which leases end
+endurance-reclaim | KV_TEST_PERCENT | 100    | Kv.Bench                                | percent of 200 small tenants, most of them deleted
+endurance-together | KV_TEST_MINUTES | 60    | Kv.Bench                                | minutes of all endurance loads together
 faults      | KV_TEST_FAULTS       | all     | *.DiskFaultTests.* *.EngineFaultTests.* | disk faults
 files       | KV_TEST_FILES        | all     | *.FileTableTests.*                      | accidents of files
 founding    | KV_TEST_FOUNDINGS    | 50      | *.InitTests.*                           | bootstraps under kills
@@ -65,11 +69,20 @@ export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
 export KV_TEST_LIMIT_SECONDS=${KV_TEST_LIMIT_SECONDS:-43200}
 what="${variable:+${2:-$default} }$what"
 
-if [ "$name" = large ]; then
+if [ "$tests" = Kv.Bench ]; then
+  case "$name" in
+    large) arguments=(--large "$KV_TEST_LARGE_KEYS") ;;
+    endurance)
+      arguments=(--endurance loads --percent "$KV_TEST_PERCENT" --limit 600 --young 10)
+      [ -z "${KV_TEST_BASELINE:-}" ] || arguments+=(--baseline "$KV_TEST_BASELINE")
+      ;;
+    endurance-together) arguments=(--endurance together --minutes "$KV_TEST_MINUTES") ;;
+    *) arguments=(--endurance "${name#endurance-}" --percent "$KV_TEST_PERCENT") ;;
+  esac
   eng/setup.sh
   build_release bench/Kv.Bench
   use_native_server
-  KVSERVER_PATH=$KV_TEST_KVSERVER exec bench/Kv.Bench/bin/Release/net10.0/Kv.Bench --large "$KV_TEST_LARGE_KEYS"
+  KVSERVER_PATH=$KV_TEST_KVSERVER exec bench/Kv.Bench/bin/Release/net10.0/Kv.Bench "${arguments[@]}"
 fi
 
 projects=(Kv.Cluster.Tests)

@@ -10,7 +10,7 @@ internal sealed record BenchOptions
         "usage: Kv.Bench [--regions 8] [--keys 100000] [--value 256] [--seconds 5] [--concurrency 1,64,256] "
         + "[--stores 3] [--trace PERCENT] [--access FLOOD] [--via grpc|http] "
         + "[--kinds put,get,scan,pair,apart,grow,a,b,c,d,e,f,event,crowd,fanout,watched,lock] "
-        + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB] [--large KEYS] "
+        + "[--pauses N | --snapshot GIB | --backup GIB [--rate MIB] | --restart GIB] [--large KEYS] [--endurance RUNS] "
         + "[--data FOLDER] [--json FILE] [--etcd host:port,... --pids N,...] [--drive SEEDS [--http host:port,...]]";
 
     public int Regions { get; private init; } = 8;

@@ -11,6 +11,13 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Playground;
 
+#if !OTHER_LIBRARIES
+if (args.Contains("--endurance"))
+{
+    return await Kv.Bench.Endurance.EnduranceRun.RunAsync(args);
+}
+#endif
+
 BenchOptions options;
 try
 {
