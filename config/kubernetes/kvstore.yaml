@@ -57,7 +57,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: kvstore }
       containers:
         - name: kvserver
-          image: kvstore:0.5.0
+          image: kvstore:0.6.0
           command:
             - sh
             - -ec

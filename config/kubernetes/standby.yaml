@@ -21,7 +21,7 @@ spec:
       securityContext: { runAsNonRoot: true, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: send
-          image: kvstore:0.5.0
+          image: kvstore:0.6.0
           command: [kvctl, standby, send]
           args:
             - --primary=kvstore.$(NAMESPACE).svc:7400
@@ -61,7 +61,7 @@ spec:
       securityContext: { runAsNonRoot: true, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: apply
-          image: kvstore:0.5.0
+          image: kvstore:0.6.0
           command: [kvctl, standby, apply]
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

@@ -207,6 +207,7 @@ public sealed class ScheduledBackupTests
     [InlineData("0.2.0", "78325b0")]
     [InlineData("0.3.0", "025ddb8")]
     [InlineData("0.4.0", "b9fd249f")]
+    [InlineData("0.5.0", "b6722022")]
     public async Task PointsOfARelease_AreBasesAndAreContinued_AndTheReleaseRestoresANewFullBackup(
         string version, string commit)
     {
@@ -231,7 +232,7 @@ public sealed class ScheduledBackupTests
             kvctl put k1 newer
             point b
             kvctl backup list b -o plain | grep "differential.*${old#b/}"
-            [ {{version}} != 0.4.0 ] || restic snapshots --json | grep '"parent"'
+            [[ {{version}} == 0.[23].0 ]] || restic snapshots --json | grep '"parent"'
             kvctl backup download d
             kvctl restore d --at latest --seeds {{target.Cluster.Seeds[0]}}
             kvctl backup full

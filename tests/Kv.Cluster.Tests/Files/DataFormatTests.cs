@@ -108,6 +108,42 @@ public sealed partial class DataFormatTests : IDisposable
         Assert.Equal(100, saved.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
+    /// <summary>With transactions over three regions. All three stores were killed.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfRelease050_OpensWithEveryKeyAndSequence() =>
+        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.5.0.tar.gz", 105, "--sequences");
+
+    /// <summary>A full and a differential backup of <c>kvctl backup rotate --points</c>.</summary>
+    [Long]
+    [Fact]
+    public async Task PointsOfRelease050_RestoreWithEveryKeyAndSequence()
+    {
+        await ExtractAsync("data-0.5.0.tar.gz");
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest")).Succeeded();
+
+        await CheckRestoredRowsAsync(cluster.Seeds);
+    }
+
+    /// <summary>A killed standby in which eight delayed steps wait, with a range delete and a value of 1 MiB.</summary>
+    [Long]
+    [Fact]
+    public async Task StandbyOfRelease050_IsPromotedWithEveryWaitingStep()
+    {
+        await ExtractAsync("data-0.5.0.tar.gz");
+        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
+        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["standby"], addresses));
+        string[] seeds = [addresses.Client];
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(seeds, "cluster", "status") is { ExitCode: not 0 } failed ? failed.Error : null);
+
+        (await Kvctl.RunAsync(seeds, "standby", "promote", "--yes")).Succeeded();
+
+        await CheckRestoredRowsAsync(seeds, "standby-expected.jsonl");
+    }
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Theory]
     [InlineData("data-0.2.0.tar.gz")]
@@ -147,9 +183,9 @@ public sealed partial class DataFormatTests : IDisposable
         await CheckRestoredRowsAsync(cluster.Seeds);
     }
 
-    private async Task CheckRestoredRowsAsync(IReadOnlyList<string> seeds)
+    private async Task CheckRestoredRowsAsync(IReadOnlyList<string> seeds, string expectedFile = "expected.jsonl")
     {
-        string[] expected = await File.ReadAllLinesAsync(_folder["expected.jsonl"], Token);
+        string[] expected = await File.ReadAllLinesAsync(_folder[expectedFile], Token);
         string[] restored = (await Kvctl.RunAsync(seeds, "export", "-", "--sequences")).Succeeded().Output
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(expected.Select(WithoutTimeOfDay), restored.Select(WithoutTimeOfDay));

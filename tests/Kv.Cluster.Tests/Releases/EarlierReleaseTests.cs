@@ -80,7 +80,8 @@ public sealed class EarlierReleaseTests
             cluster.Start();
             await cluster.FoundAsync([(byte[])[(byte)'m']], TimeSpan.FromSeconds(60), Token);
             await cluster.WaitReadyAsync(TimeSpan.FromSeconds(60), Token);
-            await UseAsync(cluster.Seeds, hasViews: version != "0.1.0", hasScans: version == "0.4.0");
+            bool hasScans = version is not ("0.1.0" or "0.2.0" or "0.3.0");
+            await UseAsync(cluster.Seeds, hasViews: version != "0.1.0", hasScans);
         }
         finally
         {
@@ -124,6 +125,8 @@ public sealed class EarlierReleaseTests
     [InlineData("0.3.0", true)]
     [InlineData("0.4.0", true)]
     [InlineData("0.4.0", false)]
+    [InlineData("0.5.0", true)]
+    [InlineData("0.5.0", false)]
     public async Task OldKvctl_MeetsAnAbandonedParallelCommit_AndSeesAllOfItOrNothing(string version, bool isWhole)
     {
         string kvctl = Release.Program(version, "kvctl");

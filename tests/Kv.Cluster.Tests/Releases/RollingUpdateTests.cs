@@ -28,6 +28,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.2.0", 500)]
     [InlineData("0.3.0", 500)]
     [InlineData("0.4.0", 500)]
+    [InlineData("0.5.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
         Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
@@ -39,6 +40,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [Theory]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
     [Long]
     public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch(string version) =>
         RunAsync(version, (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
