@@ -35,6 +35,9 @@ internal sealed class JudgedKeys
 
     public IReadOnlyCollection<string> Problems => _problems;
 
+    /// <summary>Recognizes the keys of another load in the same cluster, which a scan passes over.</summary>
+    public Func<ReadOnlyMemory<byte>, bool> IsOfOtherLoad { get; set; } = static _ => false;
+
     public int Count => _keys.Length;
 
     public long Acknowledged => Interlocked.Read(ref _acknowledged);
@@ -96,6 +99,11 @@ internal sealed class JudgedKeys
         bool[] seen = new bool[_keys.Length];
         await foreach (KeyValueEntry row in client.ScanAsync(new ScanOptions(), cancellation))
         {
+            if (IsOfOtherLoad(row.Key))
+            {
+                continue;
+            }
+
             if (!_numbers.TryGetValue(Convert.ToHexString(row.Key.Span), out int number))
             {
                 _problems.Enqueue($"{Convert.ToHexString(row.Key.Span)}: was never written");

@@ -7,7 +7,7 @@ namespace Kv.Cluster.Tests.Folders;
 
 /// <summary>
 /// Power cuts on a real file system: what ext4 had on the disk at one moment is all that is left. The stores start on
-/// it, and nothing that was acknowledged is lost.
+/// it, nothing that was acknowledged is lost, and no key that a trim has deleted returns.
 /// </summary>
 [Long]
 public sealed class PowerCutTests(ITestOutputHelper output)
@@ -60,6 +60,8 @@ public sealed class PowerCutTests(ITestOutputHelper output)
             await using KvClient client = await cluster.ConnectAsync(TimeSpan.FromSeconds(30));
             JudgedKeys keys = isLarge ? new(count: 200, valueBytes: 40_000) : new(count: 2_000, valueBytes: 500);
             await keys.FillAsync(client);
+            JudgedLog[] logs = await FillLogsAsync(client);
+            keys.IsOfOtherLoad = key => logs.Any(log => log.Owns(key));
             using var stop = new CancellationTokenSource();
             Task load = keys.RunAsync(client, writers: 16, TimeSpan.FromMilliseconds(2), stop.Token);
             for (int i = 0; i < cuts; i++)
@@ -69,22 +71,27 @@ public sealed class PowerCutTests(ITestOutputHelper output)
                     await UntilBlobsAreWrittenWithoutWalAsync(cluster.Stores[0], keys);
                 }
 
+                using var rest = new CancellationTokenSource();
+                Task trims = Task.WhenAll(logs.Select(log => log.RunAsync(rest.Token)));
                 await Task.Delay(random.Next(LoadMsMax), Token);
                 int only = random.Next(2 * stores);
                 int[] victims = only < stores ? [only] : [.. Enumerable.Range(0, stores)];
+
+                // Only writes in flight continue: the next trim would hide a key that has returned.
+                await rest.CancelAsync();
                 await disks.CutAsync(cluster, victims);
                 await Wait.UntilAsync(() => Task.FromResult(WhyNotServing(cluster)));
                 await keys.VerifyAsync(client, Token);
-                Assert.True(
-                    keys.Problems.Count == 0,
-                    $"{name}, cut {i + 1} of stores {string.Join(", ", victims)}: "
-                    + string.Join("; ", keys.Problems.Take(5)));
+                string when = $"{name}, cut {i + 1} of stores {string.Join(", ", victims)}";
+                Assert.True(keys.Problems.Count == 0, $"{when}: {string.Join("; ", keys.Problems.Take(5))}");
+                await trims;
+                await Task.WhenAll(logs.Select(log => log.VerifyAsync(when, new DeterministicRandom((ulong)i))));
             }
 
             await stop.CancelAsync();
             await load;
             await keys.VerifyAsync(client, Token);
-            output.WriteLine($"{name}: {cuts} cuts, {keys}");
+            output.WriteLine($"{name}: {cuts} cuts, {logs.Sum(static log => log.Trims)} trims, {keys}");
             Assert.True(keys.Problems.Count == 0, string.Join("; ", keys.Problems.Take(5)));
             await FolderContent.AssertEqualAsync(cluster.Stores, copies: stores);
         }
@@ -97,6 +104,16 @@ public sealed class PowerCutTests(ITestOutputHelper output)
 
             await disks.UnmountAsync();
         }
+    }
+
+    /// <summary>Each region gets a log with small trims and one with large trims.</summary>
+    private static async Task<JudgedLog[]> FillLogsAsync(KvClient client)
+    {
+        int[] rowsPerTrim = [1, 300, 3, 400, 5, 500, 8, 700];
+        JudgedLog[] logs =
+            [.. rowsPerTrim.Select((rows, i) => new JudgedLog(client, (byte)(i * 256 / rowsPerTrim.Length), rows))];
+        await Task.WhenAll(logs.Select(static log => log.FillAsync()));
+        return logs;
     }
 
     private static Task UntilBlobsAreWrittenWithoutWalAsync(LocalStoreProcess store, JudgedKeys keys)
