@@ -211,6 +211,9 @@ public interface IEngineIterator : IDisposable
 
     ReadOnlySpan<byte> Value { get; }
 
+    /// <summary>The deleted rows that its moves have stepped over, if the engine counts them.</summary>
+    long SkippedCount => 0;
+
     void SeekToFirst();
 
     void SeekToLast();

@@ -7,10 +7,10 @@ namespace Kv.Engine.RocksDb;
 
 internal static unsafe class BatchMove
 {
-    private const int HeaderBytes = 12;
-    private const byte Deletion = 0x04;
-    private const byte Value = 0x05;
-    private const byte RangeDeletion = 0x0E;
+    internal const int HeaderBytes = 12;
+    internal const byte Deletion = 0x04;
+    internal const byte Value = 0x05;
+    internal const byte RangeDeletion = 0x0E;
 
     /// <summary>A new native batch with the same writes, for the families of <paramref name="to"/>.</summary>
     internal static nint Copy(nint batch, DatabaseHandle from, DatabaseHandle to)

@@ -9,11 +9,6 @@ namespace Kv.Engine.RocksDb;
 
 internal sealed unsafe class DatabaseHandle : SafeHandle
 {
-    private const int PerfLevelOff = 1;
-
-    [ThreadStatic]
-    private static bool _isPerfOff;
-
     private readonly NativeDatabase _native;
     private readonly string[] _names;
     private readonly nint[] _families;
@@ -93,17 +88,11 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
 
     /// <summary>
     /// Keeps the newest generation open until disposed. Throws <see cref="ObjectDisposedException"/> when the database
-    /// is closed. Whatever enters does so here, so it is also where RocksDB is told to count nothing per thread: its
-    /// counters, which nobody reads, cost a look into thread-local memory for every key compared.
+    /// is closed.
     /// </summary>
     internal Use Enter()
     {
-        if (!_isPerfOff)
-        {
-            _isPerfOff = true;
-            Native.SetPerfLevel(PerfLevelOff);
-        }
-
+        SkippedTombstones.StopCounting();
         return new(Hold());
     }
 

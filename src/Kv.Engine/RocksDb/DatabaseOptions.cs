@@ -24,6 +24,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // What a scan reads at once after its first blocks of a table. RocksDB begins with 8 KiB, which is one block.
     private const int FirstReadaheadBytes = 32 << 10;
 
+    // A flush cuts n nested range tombstones into n²/2 pieces. The bound also holds while a WAL is replayed.
+    private const uint MemtableRangeDeletesMax = 64;
+
     // Flow control slows writers long before the compaction debt gets here. RocksDB's defaults are within its range.
     private const ulong DebtSlowdownBytes = 512UL << 30;
     private const ulong DebtStopBytes = 1UL << 40;
@@ -211,13 +214,6 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         SetLevels(_families[0].Pointer, DataShape);
         Native.OptionsSetBlobCache(_families[0].Pointer, _cache.Pointer);
         Native.OptionsSetBlobCompression(_families[0].Pointer, (int)options.Compression);
-
-        // A table with a run of mostly tombstones is compacted at once: scans would have to step over them.
-        foreach (NativeObject family in _families[..2])
-        {
-            Native.OptionsCompactOnDeletions(
-                family.Pointer, 2 * SpaceReclaimer.TombstonesMin, SpaceReclaimer.TombstonesMin);
-        }
     }
 
     private NativeObject Family(
@@ -228,6 +224,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         nint pointer = family.Pointer;
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
         Native.OptionsSetMaxWriteBufferCount(pointer, 3);
+        Native.OptionsSetMemtableRangeDeletesMax(pointer, MemtableRangeDeletesMax);
 
         Native.OptionsSetDynamicLevelBytes(pointer, 1);
         SetLevels(pointer, LevelShape.For(options, dataBytes: 0));

@@ -7,14 +7,19 @@ internal sealed class EngineState
     public EngineState(RocksDbEngineOptions options)
     {
         Blobs = new BlobFiles(options);
-        DeletedKeys = new DeletedKeys(options.ReclaimBytesMin);
+        DeletedData = new DeletedKeys(ColumnFamily.Data, options.ReclaimBytesMin);
+        DeletedAux = new DeletedKeys(ColumnFamily.Aux, options.ReclaimBytesMin);
         Damage = new DamageLog(options.Folder, Blobs, options.Maintenance);
         LongKeys = new LongKeys(options.Folder);
     }
 
     public BlobFiles Blobs { get; }
 
-    public DeletedKeys DeletedKeys { get; }
+    public DeletedKeys DeletedData { get; }
+
+    public DeletedKeys DeletedAux { get; }
+
+    public EngineGaps Gaps { get; } = new();
 
     public DamageLog Damage { get; }
 
@@ -23,4 +28,8 @@ internal sealed class EngineState
     public EngineLoad Load { get; } = new();
 
     public FlushedPosition Flushed { get; } = new();
+
+    public SkipCosts Skips { get; } = new();
+
+    public DeletedKeys DeletedIn(ColumnFamily family) => family == ColumnFamily.Data ? DeletedData : DeletedAux;
 }

@@ -19,7 +19,7 @@ internal sealed class LevelTuner : IDisposable
     private const int BytesPerLook = 512;
 
     /// <summary>Free space, in sizes of the compaction: one that fills the disk would stop the store.</summary>
-    private const int FreeTimesMin = 4;
+    internal const int FreeTimesMin = 4;
 
     /// <summary>A store rests once it has taken under a hundredth of a memtable in so many steps in a row.</summary>
     private const int RestingSteps = 3;
@@ -81,7 +81,11 @@ internal sealed class LevelTuner : IDisposable
         Run("shape_levels", use => ShapeLevels(use, freeBytes));
         Run("partition_indexes", _indexes.Step);
         Run("collect_blobs", use => _database.State.Blobs.Step(use, freeBytes, _reclaimer));
-        Run("find_deleted_keys", use => _database.State.DeletedKeys.Step(use, _reclaimer));
+        Run("find_deleted_keys", use => _database.State.DeletedData.Step(use, _reclaimer));
+        Run("find_deleted_keys", use => _database.State.DeletedAux.Step(use, _reclaimer));
+        long besideBytes = Shape.MemtableBytes + Math.Min(_dataBytes, 2 * Shape.BaseLevelBytes);
+        Run("find_deleted_keys", use => _database.State.Skips.Step(use, besideBytes, freeBytes, _reclaimer));
+        _database.State.Gaps.Step();
     }
 
     private void Run(string name, Action<DatabaseHandle.Use> step) => _options.Maintenance.TryRun(name, () =>

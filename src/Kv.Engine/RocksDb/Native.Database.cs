@@ -11,6 +11,17 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_set_perf_level")]
     internal static partial void SetPerfLevel(int level);
 
+    /// <summary>Refers to the counters of the calling thread.</summary>
+    [LibraryImport(Library, EntryPoint = "rocksdb_perfcontext_create")]
+    internal static partial nint PerfContextCreate();
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_perfcontext_destroy")]
+    internal static partial void PerfContextDestroy(nint context);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_perfcontext_metric")]
+    [SuppressGCTransition]
+    internal static partial ulong PerfContextMetric(nint context, int metric);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_free")]
     internal static partial void Free(void* pointer);
 

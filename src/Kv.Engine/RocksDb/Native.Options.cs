@@ -114,14 +114,14 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_write_buffer_number")]
     internal static partial void OptionsSetMaxWriteBufferCount(nint options, int count);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_memtable_max_range_deletions")]
+    internal static partial void OptionsSetMemtableRangeDeletesMax(nint options, uint count);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_level_compaction_dynamic_level_bytes")]
     internal static partial void OptionsSetDynamicLevelBytes(nint options, byte value);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_bytes_for_level_base")]
     internal static partial void OptionsSetMaxBytesForLevelBase(nint options, ulong bytes);
-
-    [LibraryImport(Library, EntryPoint = "rocksdb_options_add_compact_on_deletion_collector_factory")]
-    internal static partial void OptionsCompactOnDeletions(nint options, nuint windowRows, nuint deletions);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_target_file_size_base")]
     internal static partial void OptionsSetTargetFileSizeBase(nint options, ulong bytes);

@@ -28,9 +28,6 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     /// <summary>Ranges that the batch deletes; null = none. Those of meta are too small to count.</summary>
     internal List<DeletedRange>? Deleted { get; private set; }
 
-    /// <summary>Single keys of data that the batch deletes.</summary>
-    internal int TombstoneCount { get; private set; }
-
     /// <summary>Of data.</summary>
     internal long LongKeyBytes { get; private set; }
 
@@ -82,10 +79,9 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
             Native.BatchDelete(Pointer, Database.Family(family), Native.OrEmpty(k), (nuint)key.Length);
         }
 
-        if (family == ColumnFamily.Data)
+        if (family != ColumnFamily.Meta)
         {
-            TombstoneCount++;
-            Database.State.DeletedKeys.Add(key);
+            Database.State.DeletedIn(family).Add(key);
         }
 
         CountKey(family, key.Length);
@@ -116,7 +112,6 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         _handle.MoveToNewest();
         _run.Clear();
         Deleted = null;
-        TombstoneCount = 0;
         LongKeyBytes = 0;
         LargeValueBytes = 0;
         Count = 0;

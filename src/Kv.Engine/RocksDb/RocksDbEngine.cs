@@ -63,8 +63,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         _options = database.Options;
         State = database.State;
         _drop = new TableDrop(CheckWrite);
-        _reclaimer = new SpaceReclaimer(
-            database, options.ReclaimBytesMin, options.TombstoneFlushDelay, options.Maintenance);
+        _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.Maintenance);
         _backlog = new BacklogMeter(options);
         Tuner = new LevelTuner(database, options, _reclaimer, _backlog, () => Volatile.Read(ref _failure) is not null);
     }
@@ -146,10 +145,10 @@ public sealed unsafe class RocksDbEngine : IEngine
     }
 
     public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        new RocksDbIterator(Database, family, snapshot: 0, start.Span, end);
+        GapIterator.Open(new WalkRange(Database, family, start, end.GetValueOrDefault(), WalkKind.Short));
 
     public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        new RocksDbIterator(Database, family, snapshot: 0, start.Span, end, WalkKind.Long);
+        GapIterator.Open(new WalkRange(Database, family, start, end.GetValueOrDefault(), WalkKind.Long));
 
     public IEngineSnapshot Snapshot() => new RocksDbSnapshot(Database);
 
@@ -179,8 +178,7 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private void Write(WriteTurn turn, RocksDbBatch batch, NativeObject how)
     {
-        byte* error = null;
-        Native.Write(turn.Pointer, how.Pointer, batch.For(turn.Database), &error);
+        byte* error = State.Gaps.Write(turn.Database, batch, how);
         CheckWrite(error, how == Options.WriteSynced ? "synced write" : "write");
         if (how == Options.WriteSynced)
         {
@@ -192,7 +190,6 @@ public sealed unsafe class RocksDbEngine : IEngine
             _reclaimer.Add(deleted);
         }
 
-        _reclaimer.AddTombstones(batch.TombstoneCount);
         State.Load.AddWrites(batch.Count, batch.ByteCount);
         State.Blobs.CountWrite(batch.ByteCount, batch.LargeValueBytes);
         State.LongKeys.Add(turn.Use, batch.LongKeyBytes);
@@ -335,7 +332,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     }
 
     public IEngineIterator WalkKeys(byte[] start, byte[] end) =>
-        new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.Keys);
+        GapIterator.Open(new WalkRange(Database, ColumnFamily.Data, start, end, WalkKind.Keys));
 
     /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
     public void AllowBlobFiles(Func<bool> when) => State.Blobs.AreAllowed = when;
@@ -369,7 +366,8 @@ public sealed unsafe class RocksDbEngine : IEngine
     public void IngestTable(ColumnFamily family, string path)
     {
         SyncWalFiles();
-        if (TableIngest.Run(path, _folder, options => IngestOnce(family, path, options), Flush) is { } error)
+        string? Attempt(nint options) => State.Gaps.ChangeTables(() => IngestOnce(family, path, options));
+        if (TableIngest.Run(path, _folder, Attempt, Flush) is { } error)
         {
             // RocksDB looks into its own tables to find a place for the new one.
             using DatabaseHandle.Use use = Database.Enter();
@@ -411,7 +409,8 @@ public sealed unsafe class RocksDbEngine : IEngine
         {
             ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
-            Volatile.Write(ref _database, _drop.Run(use.Database, table));
+            DatabaseHandle before = use.Database;
+            Volatile.Write(ref _database, State.Gaps.ChangeTables(() => _drop.Run(before, table)));
         });
     }
 
@@ -579,8 +578,6 @@ public sealed unsafe class RocksDbEngine : IEngine
         internal DatabaseHandle.Use Use => _use;
 
         internal DatabaseHandle Database => _use.Database;
-
-        internal nint Pointer => _use.Pointer;
 
         public void Dispose()
         {

@@ -77,7 +77,7 @@ public sealed record RocksDbEngineOptions
 
     /// <summary>
     /// A deleted range that takes at least this much of the table files is compacted, so that its disk space comes back
-    /// though nobody writes. Less is left to the compactions of later writes: each of these rewrites up to a table file
+    /// though nobody writes. Smaller ranges are added up first, since each compaction rewrites up to a table file
     /// beside either end of the range on every level.
     /// </summary>
     public long ReclaimBytesMin { get; init; } = 16L << 20;
@@ -90,9 +90,6 @@ public sealed record RocksDbEngineOptions
 
     /// <summary>Runs the steps of the engine's background threads, and hears of their errors.</summary>
     public Maintenance Maintenance { get; init; } = Maintenance.Unreported;
-
-    /// <summary>Many tombstones stay in the memory tables for this long at most.</summary>
-    public TimeSpan TombstoneFlushDelay { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Bloom filter bits per key of <c>data</c> and <c>aux</c>; 10 give about 1% false positives. 0 is no filter.

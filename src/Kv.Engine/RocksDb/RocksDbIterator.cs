@@ -25,6 +25,8 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
 {
     private readonly IteratorHandle _handle;
     private bool _valid;
+    private byte* _key;
+    private int _keyLength;
 
     internal RocksDbIterator(
         DatabaseHandle database,
@@ -48,10 +50,7 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         get
         {
             Invariant.Require(_valid);
-            nuint length;
-            byte* key = Native.IteratorKey(_handle.Pointer, &length);
-            GC.KeepAlive(_handle);
-            return new ReadOnlySpan<byte>(key, checked((int)length));
+            return new ReadOnlySpan<byte>(_key, _keyLength);
         }
     }
 
@@ -113,6 +112,15 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         Settle();
     }
 
+    /// <summary>Replaces both bounds, none of which is or was open. The next move has to be a seek.</summary>
+    public void SetBounds(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        Invariant.Require(!start.IsEmpty && !end.IsEmpty);
+        ObjectDisposedException.ThrowIf(_handle.IsClosed, this);
+        _valid = false;
+        _handle.SetBounds(start, end);
+    }
+
     public void Dispose()
     {
         _valid = false;
@@ -128,7 +136,13 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
     private void Settle()
     {
         _valid = Native.IteratorValid(_handle.Pointer) != 0;
-        if (!_valid)
+        if (_valid)
+        {
+            nuint length;
+            _key = Native.IteratorKey(_handle.Pointer, &length);
+            _keyLength = checked((int)length);
+        }
+        else
         {
             byte* error = null;
             Native.IteratorError(_handle.Pointer, &error);
@@ -147,8 +161,8 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
 
         private readonly DatabaseHandle _database;
         private readonly nint _readOptions;
-        private readonly byte* _bounds;
-        private readonly (ColumnFamily Family, WalkKind Kind, int StartBytes, int EndBytes) _walk;
+        private byte* _bounds;
+        private (ColumnFamily Family, WalkKind Kind, int StartBytes, int EndBytes) _walk;
 
         internal IteratorHandle(
             DatabaseHandle database,
@@ -175,28 +189,32 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
                 Native.ReadOptionsSetReadTier(_readOptions, MemoryTableTier);
             }
 
-            // The C API keeps pointers to the bounds, so they are copied to memory that lives as long as the iterator.
-            ReadOnlySpan<byte> endSpan = end.GetValueOrDefault().Span;
-            _bounds = (byte*)NativeMemory.Alloc((nuint)(start.Length + endSpan.Length + 1));
-            _walk = (family, kind, start.Length, endSpan.Length);
-            if (start.Length > 0)
-            {
-                start.CopyTo(new Span<byte>(_bounds, start.Length));
-                Native.ReadOptionsSetLowerBound(_readOptions, _bounds, (nuint)start.Length);
-            }
-
-            if (endSpan.Length > 0)
-            {
-                endSpan.CopyTo(new Span<byte>(_bounds + start.Length, endSpan.Length));
-                Native.ReadOptionsSetUpperBound(_readOptions, _bounds + start.Length, (nuint)endSpan.Length);
-            }
-
+            _walk = (family, kind, 0, 0);
+            SetBounds(start, end.GetValueOrDefault().Span);
             SetHandle(Native.CreateIterator(_database.Pointer, _readOptions, _database.Family(family)));
         }
 
         public override bool IsInvalid => handle == 0;
 
         internal nint Pointer => handle;
+
+        /// <summary>The C API keeps pointers to the bounds, so they are copied to native memory.</summary>
+        internal void SetBounds(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+        {
+            _bounds = (byte*)NativeMemory.Realloc(_bounds, (nuint)(start.Length + end.Length + 1));
+            (_walk.StartBytes, _walk.EndBytes) = (start.Length, end.Length);
+            if (start.Length > 0)
+            {
+                start.CopyTo(new Span<byte>(_bounds, start.Length));
+                Native.ReadOptionsSetLowerBound(_readOptions, _bounds, (nuint)start.Length);
+            }
+
+            if (end.Length > 0)
+            {
+                end.CopyTo(new Span<byte>(_bounds + start.Length, end.Length));
+                Native.ReadOptionsSetUpperBound(_readOptions, _bounds + start.Length, (nuint)end.Length);
+            }
+        }
 
         internal EngineException Explain(byte* error)
         {

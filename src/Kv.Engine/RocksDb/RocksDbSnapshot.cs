@@ -9,11 +9,12 @@ internal sealed class RocksDbSnapshot : IEngineSnapshot
 {
     private readonly DatabaseHandle _database;
     private readonly SnapshotHandle _snapshot;
+    private readonly ViewGaps _gaps;
 
     internal RocksDbSnapshot(DatabaseHandle database)
     {
         _database = database;
-        _snapshot = new SnapshotHandle(database);
+        _snapshot = database.State.Gaps.TakeView(database, static database => new SnapshotHandle(database), out _gaps);
     }
 
     public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key)
@@ -31,21 +32,20 @@ internal sealed class RocksDbSnapshot : IEngineSnapshot
         return found;
     }
 
-    public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end)
-    {
-        var iterator = new RocksDbIterator(_database, family, _snapshot.Pointer, start.Span, end);
-        GC.KeepAlive(_snapshot);
-        return iterator;
-    }
+    public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
+        Open(new WalkRange(_database, family, start, end.GetValueOrDefault(), WalkKind.Short));
 
-    public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end)
-    {
-        var iterator = new RocksDbIterator(_database, family, _snapshot.Pointer, start.Span, end, WalkKind.Long);
-        GC.KeepAlive(_snapshot);
-        return iterator;
-    }
+    public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
+        Open(new WalkRange(_database, family, start, end.GetValueOrDefault(), WalkKind.Long));
 
     public void Dispose() => _snapshot.Dispose();
+
+    private IEngineIterator Open(WalkRange range)
+    {
+        RocksDbIterator rows = range.Open(_snapshot.Pointer);
+        GC.KeepAlive(_snapshot);
+        return GapIterator.Wrap(range, rows, _gaps);
+    }
 
     private sealed class SnapshotHandle : SafeHandle
     {

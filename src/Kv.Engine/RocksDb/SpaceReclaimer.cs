@@ -11,14 +11,10 @@ internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, 
 
 /// <summary>
 /// Compacts deleted ranges on a thread of its own, one by one, where table files still
-/// hold enough of them: a compaction also rewrites what lies beside the range in the same files. It also flushes memory
-/// tables with many tombstones, which RocksDB compacts only once they are in a table file.
+/// hold enough of them: a compaction also rewrites what lies beside the range in the same files.
 /// </summary>
 internal sealed unsafe class SpaceReclaimer : IDisposable
 {
-    /// <summary>A scan steps over fewer tombstones than this in under a millisecond.</summary>
-    internal const int TombstonesMin = 4_096;
-
     private const int WaitingMax = 10_000;
 
     private readonly DatabaseHandle _database;
@@ -26,17 +22,11 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private readonly ulong _bytesMin;
     private readonly Queue<DeletedRange> _waiting = new();
     private readonly Thread _thread;
-    private readonly TimeSpan _flushDelay;
-    private long _tombstones;
-
-    // In ticks of the environment; MaxValue = no flush is due.
-    private long _flushAt = long.MaxValue;
     private bool _closed;
 
-    public SpaceReclaimer(DatabaseHandle database, long bytesMin, TimeSpan flushDelay, Maintenance maintenance)
+    public SpaceReclaimer(DatabaseHandle database, long bytesMin, Maintenance maintenance)
     {
         _maintenance = maintenance;
-        _flushDelay = flushDelay;
         _database = database;
         _bytesMin = (ulong)bytesMin;
         _thread = new Thread(Run) { Name = "kv-reclaim", IsBackground = true };
@@ -54,25 +44,6 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
 
             Monitor.Pulse(_waiting);
-        }
-    }
-
-    /// <summary>Counts deletes of single keys that were written.</summary>
-    public void AddTombstones(int count)
-    {
-        if (count == 0)
-        {
-            return;
-        }
-
-        lock (_waiting)
-        {
-            _tombstones += count;
-            if (_tombstones >= TombstonesMin && _flushAt == long.MaxValue)
-            {
-                _flushAt = Environment.TickCount64 + (long)_flushDelay.TotalMilliseconds;
-                Monitor.Pulse(_waiting);
-            }
         }
     }
 
@@ -116,25 +87,25 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
 
     private void Run()
     {
-        while (TryTake(out DeletedRange? next))
+        while (TryTake(out DeletedRange next))
         {
             _maintenance.TryRun("reclaim_space", () => Reclaim(next));
         }
     }
 
-    private void Reclaim(DeletedRange? next)
+    private void Reclaim(DeletedRange range)
     {
         try
         {
             using DatabaseHandle.Use use = _database.Enter();
-            if (next is not { } range)
-            {
-                use.Flush();
-            }
-            else if (range.IsMeasured
-                || TableBytes(use, range.Family, range.Start, range.End) + BlobBytes(range) >= _bytesMin)
+            ulong tableBytes = TableBytes(use, range.Family, range.Start, range.End);
+            if (range.IsMeasured || tableBytes + BlobBytes(range) >= _bytesMin)
             {
                 Compact(use, range);
+            }
+            else
+            {
+                _database.State.DeletedIn(range.Family).Add(new DeadRange(range.Start, range.End, (long)tableBytes));
             }
         }
         catch (EngineException) when (Volatile.Read(ref _closed))
@@ -146,20 +117,14 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private ulong BlobBytes(DeletedRange range) =>
         range.Family == ColumnFamily.Data ? _database.State.Blobs.StoredBytes(range.Start, range.End) : 0;
 
-    /// <summary>Waits for a range to compact, or for null, which asks for a flush. False = closed.</summary>
-    private bool TryTake(out DeletedRange? range)
+    /// <summary>Waits for a range. False = closed.</summary>
+    private bool TryTake(out DeletedRange range)
     {
         lock (_waiting)
         {
-            while (_waiting.Count == 0 && !_closed && _flushAt - Environment.TickCount64 is > 0 and long waitMs)
+            while (!_waiting.TryDequeue(out range) && !_closed)
             {
-                Monitor.Wait(_waiting, (int)Math.Min(waitMs, int.MaxValue));
-            }
-
-            range = _waiting.Count > 0 ? _waiting.Dequeue() : null;
-            if (range is null)
-            {
-                (_tombstones, _flushAt) = (0, long.MaxValue);
+                Monitor.Wait(_waiting);
             }
 
             return !_closed;

@@ -4,42 +4,102 @@ namespace Kv.Engine.Tests.Engines;
 
 public sealed class TombstoneTests : IDisposable
 {
-    private const int Keys = 20_000;
-
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-engine-").FullName;
+    private RocksDbEngine _engine;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
-    [Fact]
-    public async Task MostKeysAreDeletedOneByOne_TheirSpaceComesBackWithoutFurtherWrites()
+    public TombstoneTests()
     {
         OptionalTool.Require(RocksDbLibrary.TryLoad(out string? reason), reason);
-        using var engine = RocksDbEngine.Open(
-            new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true, TombstoneFlushDelay = TimeSpan.Zero });
+        _engine = Open();
+    }
+
+    public void Dispose()
+    {
+        _engine.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Theory]
+    [InlineData(20_000, 50, false)]
+    [InlineData(100_000, 5, false)]
+    [InlineData(100_000, 5, true)]
+    public void MostKeysAreDeletedOneByOne_TheirSpaceComesBackWithoutFurtherWrites(
+        int count, int keptEvery, bool restarts)
+    {
+        Fill(count);
+        ulong before = _engine.EstimateBytes(ColumnFamily.Data, Key(0), Key(count));
+
+        Delete(count, keptEvery);
+        if (restarts)
+        {
+            _engine.Dispose();
+            _engine = Open();
+        }
+
+        Wait.Until(() =>
+        {
+            _engine.Tuner.Step(freeBytes: 0);
+            return _engine.EstimateBytes(ColumnFamily.Data, Key(0), Key(count)) < 2 * before / (ulong)keptEvery;
+        });
+        Assert.NotNull(_engine.Get(ColumnFamily.Data, Key(50)));
+    }
+
+    /// <summary>They are too scattered for gaps, and too few to be compacted for their space.</summary>
+    [Fact]
+    public void ScatteredTombstones_AreCompactedOnceScansHavePaidForIt()
+    {
+        Fill(5_000);
+        Delete(5_000, keptEvery: 10);
+        Assert.Equal(4_500, SkippedByAScan());
+
+        Wait.Until(() =>
+        {
+            // Steady writes keep the tuner from compacting level 0 for the reads alone.
+            Delete(20, keptEvery: 10, ColumnFamily.Meta);
+            _engine.Tuner.Step(freeBytes: 1L << 40);
+            return SkippedByAScan() == 0;
+        });
+    }
+
+    private static byte[] Key(int i) => System.Text.Encoding.ASCII.GetBytes($"k{i:D6}");
+
+    private RocksDbEngine Open() => RocksDbEngine.Open(new() { Folder = _folder, CreateIfMissing = true });
+
+    private long SkippedByAScan()
+    {
+        using IEngineIterator rows = _engine.Open("k", "l");
+        rows.SeekToFirst();
+        while (rows.Valid)
+        {
+            rows.Next();
+        }
+
+        return rows.SkippedCount;
+    }
+
+    private void Fill(int count)
+    {
         var random = new Random(1);
         byte[] value = new byte[100];
-        using IEngineBatch batch = engine.NewBatch();
-        for (int i = 0; i < Keys; i++)
+        using IEngineBatch batch = _engine.NewBatch();
+        for (int i = 0; i < count; i++)
         {
             random.NextBytes(value);
             batch.Put(ColumnFamily.Data, Key(i), value);
         }
 
-        engine.Write(batch, sync: false);
-        engine.Flush();
-        ulong before = engine.EstimateBytes(ColumnFamily.Data, Key(0), Key(Keys));
-
-        batch.Clear();
-        foreach (int i in Enumerable.Range(0, Keys).Where(static i => i % 50 != 0))
-        {
-            batch.Delete(ColumnFamily.Data, Key(i));
-        }
-
-        engine.Write(batch, sync: false);
-
-        await Wait.UntilAsync(() => engine.EstimateBytes(ColumnFamily.Data, Key(0), Key(Keys)) < before / 10);
-        Assert.NotNull(engine.Get(ColumnFamily.Data, Key(50)));
+        _engine.Write(batch, sync: false);
+        _engine.Flush();
     }
 
-    private static byte[] Key(int i) => System.Text.Encoding.ASCII.GetBytes($"k{i:D6}");
+    private void Delete(int count, int keptEvery, ColumnFamily family = ColumnFamily.Data)
+    {
+        using IEngineBatch batch = _engine.NewBatch();
+        foreach (int i in Enumerable.Range(0, count).Where(i => i % keptEvery != 0))
+        {
+            batch.Delete(family, Key(i));
+        }
+
+        _engine.Write(batch, sync: false);
+    }
 }

@@ -1,0 +1,107 @@
+// Owns the search for deleted rows that no record names, since they were deleted before the engine was opened. It
+// halves the largest range again and again, and measures what the tables hold outside each half's live keys. In the
+// ranges that are left, it samples the share of tombstones.
+using Kv.Base;
+
+namespace Kv.Engine.RocksDb;
+
+internal sealed class DeadRangeSearch(DatabaseHandle database, ColumnFamily family)
+{
+    /// <summary>Each takes four seeks. Together they find ranges of about a thousandth of the family.</summary>
+    private const int HalvingsMax = 1_024;
+
+    private const long HalvedBytesMin = 32 << 10;
+    private const long BlockBytesMax = 12 << 10;
+    private const int SampleRows = 16;
+
+    private readonly List<DeadRange> _dead = [];
+    private readonly PriorityQueue<LiveRange, long> _largestFirst = new();
+    private long _valueBytesMax;
+
+    public List<DeadRange> Run()
+    {
+        Probe([0], KeyBounds.AfterLast);
+        for (int i = 0; i < HalvingsMax && _largestFirst.Count > 0 && _largestFirst.Peek().Bytes >= HalvedBytesMin; i++)
+        {
+            LiveRange range = _largestFirst.Dequeue();
+            byte[] middle = Between(range.First, range.Last);
+            Probe(range.First, middle);
+            Probe(middle, [.. range.Last, 0]);
+        }
+
+        foreach ((LiveRange range, _) in _largestFirst.UnorderedItems)
+        {
+            AddUnlessEmpty(range.First, range.Last, (long)(range.Bytes * range.DeadShare));
+        }
+
+        return _dead;
+    }
+
+    /// <summary>Returns a key after the first, and not after the last.</summary>
+    private static byte[] Between(byte[] first, byte[] last)
+    {
+        Invariant.Require(first.SequenceCompareTo(last) < 0);
+        int shared = first.CommonPrefixLength(last);
+        int low = shared < first.Length ? first[shared] : 0;
+        return [.. last.AsSpan(0, shared), (byte)((low + last[shared] + 1) / 2)];
+    }
+
+    /// <summary>Moves the iterator over some rows, and returns the share of tombstones among them.</summary>
+    private static double SampleDeadShare(IEngineIterator rows)
+    {
+        long before = rows.SkippedCount;
+        int liveCount = 0;
+        for (long bytes = 0; rows.Valid && liveCount < SampleRows && bytes < HalvedBytesMin; rows.Next())
+        {
+            liveCount++;
+            bytes += rows.Value.Length;
+        }
+
+        double skipped = rows.SkippedCount - before;
+        return skipped / (skipped + liveCount);
+    }
+
+    private void Probe(byte[] start, byte[] end)
+    {
+        using IEngineIterator rows = GapIterator.Open(new WalkRange(database, family, start, end, WalkKind.Keys));
+        rows.SeekToLast();
+        if (!rows.Valid)
+        {
+            AddWithoutLiveKey(start, end);
+            return;
+        }
+
+        byte[] last = rows.Key.ToArray();
+        _valueBytesMax = Math.Max(_valueBytesMax, rows.Value.Length);
+        rows.SeekToFirst();
+        byte[] first = rows.Key.ToArray();
+        AddWithoutLiveKey(start, first);
+        AddWithoutLiveKey([.. last, 0], end);
+        if (!first.SequenceEqual(last))
+        {
+            var range = new LiveRange(first, last, Bytes(first, last), SampleDeadShare(rows));
+            _largestFirst.Enqueue(range, -range.Bytes);
+        }
+    }
+
+    /// <summary>The size of such a range can include the block of the live row before it.</summary>
+    private void AddWithoutLiveKey(byte[] start, byte[] end) =>
+        AddUnlessEmpty(start, end, Bytes(start, end) - BlockBytesMax - _valueBytesMax);
+
+    private void AddUnlessEmpty(byte[] start, byte[] end, long bytes)
+    {
+        if (bytes > 0)
+        {
+            _dead.Add(new DeadRange(start, end, bytes));
+        }
+    }
+
+    private long Bytes(byte[] start, byte[] end)
+    {
+        using DatabaseHandle.Use use = database.Enter();
+        return (long)SpaceReclaimer.TableBytes(use, family, start, end);
+    }
+
+    /// <summary>From one live key to another.</summary>
+    private sealed record LiveRange(byte[] First, byte[] Last, long Bytes, double DeadShare);
+}
