@@ -60,8 +60,11 @@ public static class ProtocolVersion
     /// <summary>Transactions may be staged: version 4 of steps.</summary>
     public const uint ParallelCommits = 9;
 
+    /// <summary>Reports name the regions whose scans skip many rows.</summary>
+    public const uint SkippedRows = 10;
+
     /// <summary>The newest version that this program knows.</summary>
-    public const uint Newest = FlowControl;
+    public const uint Newest = SkippedRows;
 
     /// <summary>
     /// While any store has a label of this name, the active version does not rise. A label, because the hold has to be

@@ -27,6 +27,8 @@ public class ReasonTests
         }),
         [Reason.WritesSlowed] = static () => Tells(
             Even(3), 1, static report => report.WritePressure = new WritePressure { PerMille = 500 }),
+        [Reason.ScansSkipRows] = static () => Tells(
+            Even(3), 1, static report => report.Skipping.Add(new SkippingScans { RegionId = 10, RowsPerScan = 5_000 })),
         [Reason.StoreLost] = static () => GiveUp(Even(3), store: 1),
         [Reason.LabelMissing] = static () => Require(Even(4), "disk", "ssd", 1, 2, 3),
         [Reason.TooFewVoters] = static () => Of(4, world => world.Add(1, 2)),

@@ -143,6 +143,23 @@ public sealed class RepairProgressTests
     }
 
     [Fact]
+    public void SkippedRows_AreExplained_ForTheStoreAndThatRegionAlone()
+    {
+        ObedientWorld world = World(new PlacementOptions());
+        world[2].Change = report => report.Skipping.Add(new SkippingScans { RegionId = 10, RowsPerScan = 5_000 });
+        world.Run(1);
+
+        string[] Texts(ExplainRequest request) =>
+            [.. world.Explain(request).Explanations.Where(one => one.Reason == "scans-skip-rows").Select(r => r.Text)];
+
+        string[] expected = ["recent scans of region 10 on store 2 skipped 5000 deleted or expired rows each"];
+        Assert.Equal(expected, Texts(new() { StoreId = 2 }));
+        Assert.Equal(expected, Texts(new() { RegionId = 10 }));
+        Assert.Empty(Texts(new() { StoreId = 1 }));
+        Assert.Empty(Texts(new() { RegionId = 1 }));
+    }
+
+    [Fact]
     public void WritePressure_IsExplained_ForTheStoreAndItsRegions()
     {
         ObedientWorld world = World(new PlacementOptions());

@@ -83,6 +83,8 @@ internal sealed class Explanations(Leadership lead)
         reasons.AddRange(lead.Schedulers.ExplainRange(region));
         AddSkew(region, reasons);
         AddWritePressure(region.Descriptor.Peers.Select(static peer => peer.Store), reasons);
+        reasons.AddRange(region.Descriptor.Peers.SelectMany(peer => SkippingScansOn(peer.Store))
+            .Where(reason => reason.Why.Region == id));
         string role = region.Descriptor.IsSystem
             ? "the system region, never split or merged"
             : $"{region.Bytes} bytes";
@@ -234,6 +236,7 @@ internal sealed class Explanations(Leadership lead)
             AddShare(lead.Regions.HoldingOf(id), reasons);
         }
 
+        reasons.AddRange(SkippingScansOn(id));
         IReadOnlyList<StoreId> group = lead.Views.Groups().Of(id);
         string inGroup = group.Count == 0 ? "" : $", in the group of stores {string.Join(", ", group.Order())}";
         return ($"store {id} at {store.Info.ClientAddress}{inGroup}", reasons);
@@ -266,6 +269,21 @@ internal sealed class Explanations(Leadership lead)
                 reasons.Add(slowed);
             }
         }
+    }
+
+    private IEnumerable<CurrentReason> SkippingScansOn(StoreId id)
+    {
+        if (!lead.Stores.TryFind(id, out StoreEntry? store) || !lead.Liveness.IsUp(store) || store.Load is null)
+        {
+            return [];
+        }
+
+        return store.Load.Skipping.Select(scans => new CurrentReason(new Why(Reason.ScansSkipRows)
+        {
+            Store = id,
+            Region = new RegionId(scans.RegionId),
+            Count = (long)scans.RowsPerScan,
+        }));
     }
 
     private void AddSilence(StoreEntry store, StoreView view, List<CurrentReason> reasons)

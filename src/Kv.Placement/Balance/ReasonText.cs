@@ -78,6 +78,9 @@ public static class ReasonText
         Reason.StoreNotReady => $"it runs, but is not ready: {why.Name}",
         Reason.WritesSlowed =>
             $"flow control slows the writers of store {why.Store}, at a write pressure of {why.Count} %: {why.Name}",
+        Reason.ScansSkipRows =>
+            $"recent scans of region {why.Region} on store {why.Store} skipped {why.Count} "
+                + "deleted or expired rows each",
         Reason.SchedulerPaused => $"{why.Name} was paused by an administrator",
         Reason.SchedulerOff => $"the setting {why.Name} turns that off",
         Reason.PictureIncomplete => $"placement has just taken over, and {why.Count} stores have not reported yet",
@@ -107,6 +110,7 @@ public static class ReasonText
         Reason.NoPlaceApart => "add a store in another place, or kvctl placement rules check",
         Reason.WritesSlowed =>
             $"nothing, if it passes; otherwise give store {why.Store} a faster disk or more cores, or add stores",
+        Reason.ScansSkipRows => "nothing, if it passes; otherwise close old views, or scan narrower ranges",
         Reason.StoreNotReady or Reason.ReadinessUnknown => "kvctl cluster check",
         Reason.DrainBlocked or Reason.RepairBlocked or Reason.NoOtherLeader => "kvctl store list",
         Reason.MovesFull => "wait, or allow more at a time: "

@@ -75,6 +75,7 @@ public enum Reason
     StoreNotReady,
     ReadinessUnknown,
     WritesSlowed,
+    ScansSkipRows,
 
     // How a scheduler does.
     SchedulerPaused,

@@ -54,6 +54,11 @@ internal static class ProtocolCheck
             return $"rows of appends need protocol {ProtocolVersion.AppendRows}";
         }
 
+        if (envelope.Report is { Skipping.Count: > 0 } && program < ProtocolVersion.SkippedRows)
+        {
+            return $"skipped rows need protocol {ProtocolVersion.SkippedRows}";
+        }
+
         bool hasFlowControl = envelope.Heartbeat is { WritePressure: not null } or { StuckMs: > 0 }
             || envelope.Report is { WritePressure: not null } or { NotReady.Length: > 0 }
             || envelope.Report is { Hangs: true } or { Receiving.Count: > 0 };
