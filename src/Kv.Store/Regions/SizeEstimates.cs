@@ -17,6 +17,12 @@ internal sealed class SizeEstimates(IEngine engine, RegionTable regions, TimePro
     /// <summary>Compactions go on shrinking a region after its last write, so it is estimated for so long.</summary>
     private const long SettleMs = 300_000;
 
+    /// <summary>Later estimates are rare. They notice the end of a view, and compactions for a neighbour.</summary>
+    private const long SettledAgainMs = 60_000;
+
+    /// <summary>A smaller region is estimated only after writes.</summary>
+    private const ulong ShrinkingBytesMin = 64 << 10;
+
     /// <summary>Above this the keys of a region are estimated anew only when its bytes have changed much.</summary>
     private const ulong CountedBytesMin = 1 << 20;
 
@@ -47,8 +53,8 @@ internal sealed class SizeEstimates(IEngine engine, RegionTable regions, TimePro
             RegionHandle region = all[_estimateAt];
             LogIndex applied = region.Applied;
             SizeNote note = region.SizeNote;
-            bool isSettling = now >= note.Due && now < note.SettledAt && region.EstimatedBytes > CountedBytesMin;
-            if (applied == note.Estimated && !isSettling)
+            bool mayShrink = now >= note.Due && region.EstimatedBytes > ShrinkingBytesMin;
+            if (applied == note.Estimated && !mayShrink)
             {
                 continue;
             }
@@ -59,11 +65,12 @@ internal sealed class SizeEstimates(IEngine engine, RegionTable regions, TimePro
                 region.EstimatedBytes = (ulong)DataSize.Estimate(
                     engine, region.Descriptor.Start, region.Descriptor.End, (long)before);
                 ulong bytes = region.EstimatedBytes;
+                bool isIdle = applied == note.Estimated;
                 note = note with
                 {
                     Estimated = applied,
-                    Due = now.PlusMs(EstimateAgainMs),
-                    SettledAt = applied == note.Estimated ? note.SettledAt : now.PlusMs(SettleMs),
+                    Due = now.PlusMs(isIdle && now >= note.SettledAt ? SettledAgainMs : EstimateAgainMs),
+                    SettledAt = isIdle ? note.SettledAt : now.PlusMs(SettleMs),
                 };
 
                 bool isPostponed = applied != note.Seen && now < note.RecountAt;
@@ -82,7 +89,10 @@ internal sealed class SizeEstimates(IEngine engine, RegionTable regions, TimePro
                     note = note with { Counted = bytes, RecountAt = now.PlusMs(recountMs) };
                 }
 
-                sized(region, countsKeys);
+                if (!isIdle || bytes != before || (countsKeys && bytes > CountedBytesMin))
+                {
+                    sized(region, countsKeys);
+                }
             }
 
             region.SizeNote = note with { Seen = applied };
@@ -95,7 +105,7 @@ internal sealed class SizeEstimates(IEngine engine, RegionTable regions, TimePro
 /// <param name="Seen">Applied when it was looked at last.</param>
 /// <param name="Due">When its bytes are estimated again though it is still written to.</param>
 /// <param name="Counted">Its bytes when its keys were estimated.</param>
-/// <param name="SettledAt">Until then it is estimated again although nothing is written.</param>
+/// <param name="SettledAt">Until then it is estimated often although nothing is written.</param>
 /// <param name="RecountAt">Until then its keys are not estimated again while it is large and written to.</param>
 internal readonly record struct SizeNote(
     LogIndex Estimated, LogIndex Seen, Instant Due, ulong Counted, Instant SettledAt, Instant RecountAt);
