@@ -53,7 +53,10 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _memories = new RegionMemory[options.ApplyLoops];
         var pace = new SpillPace(context.Clock);
         var flushes = new FlushPump(context.Engine);
-        _apply = NewApplyLoops(pace, flushes);
+        var expiry = new ExpirySweeper(
+            context.Engine, context.Clock, _table, clock,
+            (region, since, keys, done) => _door!.Writes.Sweep(region, since, keys, error => done(error is null)));
+        _apply = NewApplyLoops(pace, flushes, expiry.Hints);
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
         var sizes = new SizeEstimates(context.Engine, _table, context.Clock);
@@ -82,9 +85,6 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories, staging);
         _door = new Door(context, _table, _raft, _reads, writes, _viewDoor, _watch, _stores, _credits, clock);
         _reads.SetEndDue(_door.Writes.EndDue);
-        var expiry = new ExpirySweeper(context.Engine, context.Clock, _table, clock);
-        expiry.SetSweep(
-            (region, since, rows, done) => _door.Writes.Sweep(region, since, rows, error => done(error is null)));
         _reads.SetLookAt(expiry.LookAt);
         var durable = new DurabilityPump(
             context.Engine, context.Log, context.Clock, options, () => _apply.Sum(static loop => loop.UnsyncedBytes),
@@ -101,7 +101,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         }
     }
 
-    private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes)
+    private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes, ExpiryHints hints)
     {
         StoreOptions options = _context.Options;
         var loops = new ApplyLoop[options.ApplyLoops];
@@ -109,8 +109,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         {
             _memories[i] = new RegionMemory(options.LoadedOutcomeBytesMax, _context.Shares.Memory, loops.Length);
             loops[i] = new ApplyLoop(
-                i, new ApplyBatch(_context.Engine, options.ApplyBytesMax, pace, i), _memories, _table, _content, _views,
-                _watch, done => _raft.PostApplyDone(done));
+                i, new ApplyBatch(_context.Engine, options.ApplyBytesMax, pace, i, hints), _memories, _table, _content,
+                _views, _watch, done => _raft.PostApplyDone(done));
         }
 
         return new ApplyLoops(loops, action => _raft.PostControl(action), _context.Engine, flushes.AfterFlush);
@@ -138,6 +138,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     public IRequestDoor Door => _door;
 
     public Access.LocalPolicy Policy => _context.Policy;
+
+    public SkippedRows SkippedRows => _reads.Skipped;
 
     public Shares Shares => _context.Shares;
 

@@ -236,7 +236,17 @@ internal sealed class ServerMetrics
         Counter("kv.reads.disk", static s => s.DiskReadCount, "Gets that had to read the disk.");
         Counter("kv.reads.exists", static s => s.ExistsReadCount, "Gets that only checked whether a key exists.");
         Counter("kv.reads.multi", static s => s.MultiGetCount, "Multi-get requests.");
+        _meter.CreateObservableCounter(
+            "kv.scans.skipped.rows", () => _serving()?.Store.SkippedRows.Count ?? 0, null,
+            "Deleted and expired rows that scans stepped over.");
+        _meter.CreateObservableGauge(
+            "kv.region.scan.skipped.rows", SkippingRegions, null,
+            "Rows skipped per scan, by region, if a scan of the last minute skipped 1,000 or more.");
     }
+
+    private IEnumerable<Measurement<long>> SkippingRegions() =>
+        (_serving()?.Store.SkippedRows.Regions() ?? []).Select(static one => new Measurement<long>(
+            one.RowsPerScan, new KeyValuePair<string, object?>("region", one.Region.Value)));
 
     private void Gauge(string name, Func<StoreStatus, long> value, string help, string? unit = null) =>
         _meter.CreateObservableGauge(name, () => Now(value), unit, help);

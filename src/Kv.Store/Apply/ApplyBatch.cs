@@ -7,6 +7,7 @@
 using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
+using Kv.Store.Expiring;
 
 namespace Kv.Store.Apply;
 
@@ -14,12 +15,15 @@ namespace Kv.Store.Apply;
 /// <param name="bytesMax">The most bytes of rows that stay in memory.</param>
 /// <param name="pace">Hears of spills.</param>
 /// <param name="loop">The index of its apply loop.</param>
-internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace = null, int loop = 0) : IDisposable
+/// <param name="sweeper">Gets the hints of a batch once it is written.</param>
+internal sealed class ApplyBatch(
+    IEngine engine, long bytesMax, SpillPace? pace = null, int loop = 0, ExpiryHints? sweeper = null) : IDisposable
 {
     private readonly IEngineBatch _batch = engine.NewBatch();
     private readonly Overlay _overlay = new();
     private readonly Spill _spill = new(engine, bytesMax / 4, pace, loop);
     private readonly List<RegionHandle> _regions = [];
+    private readonly List<ExpiryHint> _hints = [];
     private SharedView? _view;
 
     // What the engine had, which only this loop changes: forgotten when the batch is written.
@@ -138,6 +142,10 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
         }
     }
 
+    /// <summary>The writer's key may have to be removed at this region time. The array is kept.</summary>
+    public void HintExpiry(byte[] key, ulong due, bool isLease) =>
+        _hints.Add(new ExpiryHint(Writer!.Handle, key, due, isLease));
+
     /// <summary>What the key holds once the batch is written; null = absent.</summary>
     public byte[]? Read(ColumnFamily family, byte[] key) =>
         TryFind(family, key, out byte[]? value) ? value : ReadEngine(family, key);
@@ -201,6 +209,12 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
             _batch.Clear();
         }
 
+        foreach (ExpiryHint hint in _hints)
+        {
+            sweeper?.Post(hint);
+        }
+
+        _hints.Clear();
         _lastRead = null;
         _regions.Clear();
         _overlaidBytes = 0;
@@ -257,11 +271,13 @@ internal sealed class ApplyBatch(IEngine engine, long bytesMax, SpillPace? pace 
             return;
         }
 
+        RangeDeleter? deleter = null;
         foreach (ColumnFamily family in Overlay.Families)
         {
             foreach (Overlay.DeletedRange range in _overlay.Ranges(family))
             {
-                _batch.DeleteRange(family, range.Start, range.End);
+                deleter ??= new RangeDeleter(engine, _batch);
+                deleter.Delete(family, range.Start, range.End);
             }
 
             foreach (Overlay.Row row in _overlay.Rows(family))

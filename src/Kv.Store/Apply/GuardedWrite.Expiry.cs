@@ -5,6 +5,7 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
+using Kv.Store.Expiring;
 using Kv.Store.Transactions;
 
 namespace Kv.Store.Apply;
@@ -50,9 +51,11 @@ internal sealed partial class GuardedWrite
                 break;
             case EntryCodec.Sweep:
                 Sweep(key, mutation.ExpectedRevision);
+                HintIfLeft(key, isLease: false);
                 break;
             case EntryCodec.EndLease:
                 EndLease(key, mutation.ExpectedRevision, mutation.LeaseEnd);
+                HintIfLeft(key, isLease: true);
                 break;
             default:
                 throw Invariant.Unreachable(mutation.Kind);
@@ -80,10 +83,10 @@ internal sealed partial class GuardedWrite
     }
 
     /// <summary>Notes beside the key that its value ends after this time, and returns when that is.</summary>
-    private ulong EndAfter(byte[] key, ulong ttlMs)
+    private ulong EndAfter(byte[] key, ulong ttlMs, bool isLease = false)
     {
         ulong expiry = _regionTime + (ttlMs * 1_000);
-        Expiry = Expiry == 0 ? expiry : Math.Min(Expiry, expiry);
+        _batch!.HintExpiry(key, expiry, isLease);
         StageAux(key, StandOf(key), expiry);
         return expiry;
     }
@@ -154,8 +157,6 @@ internal sealed partial class GuardedWrite
 
         if (KeyMarks.IsHeld(beside))
         {
-            // The next look finds it again.
-            Expiry = 1;
             return;
         }
 
@@ -178,6 +179,16 @@ internal sealed partial class GuardedWrite
         if (expiry != AuxRecord.ReadExpiry(beside))
         {
             StageAux(key, AuxRecord.ReadSequence(beside), expiry);
+        }
+    }
+
+    /// <summary>The sweeper has forgotten the key, which may be held, or have been written again meanwhile.</summary>
+    private void HintIfLeft(byte[] key, bool isLease)
+    {
+        ulong due = DueKeys.DueOf(_staged.ReadAux(key));
+        if (due != ExpirySchedule.Never)
+        {
+            _batch!.HintExpiry(key, Math.Max(due, _regionTime + ExpirySweeper.RetryMicroseconds), isLease);
         }
     }
 

@@ -9,15 +9,11 @@ namespace Kv.Store.Apply;
 
 internal sealed partial class GuardedWrite
 {
-    /// <summary>Whether the last write gave or renewed a lease.</summary>
-    public bool HasLease { get; private set; }
-
     private void Lease(in CommandMutation mutation, byte[] key)
     {
         if (mutation.Kind == MutationKind.PutLease)
         {
-            HasLease = true;
-            EndAfter(key, mutation.TtlMs);
+            EndAfter(key, mutation.TtlMs, isLease: true);
             Put(key, mutation.Value, StoredValue.Lease | mutation.TtlMs);
             return;
         }
@@ -26,9 +22,8 @@ internal sealed partial class GuardedWrite
         _staged.Touch(key);
         ReadOnlySpan<byte> value = StoredValue.Read(ReadValue(key), out ulong revision, out ulong expiry);
         bool isLease = (expiry & StoredValue.Lease) != 0;
-        HasLease |= isLease;
         ulong ttlMs = isLease ? Math.Min(mutation.TtlMs, uint.MaxValue) : mutation.TtlMs;
-        ulong end = EndAfter(key, ttlMs);
+        ulong end = EndAfter(key, ttlMs, isLease);
         ulong kept = isLease ? StoredValue.Lease | ttlMs : end;
         if (kept != expiry)
         {
@@ -44,8 +39,6 @@ internal sealed partial class GuardedWrite
         byte[]? beside = _staged.ReadAux(key);
         if (KeyMarks.IsHeld(beside))
         {
-            // The next look finds it again.
-            Expiry = 1;
             return;
         }
 

@@ -34,9 +34,6 @@ internal sealed partial class GuardedWrite
     /// <summary>Decisions since start, by kind of mutation and outcome. Read by metrics, any thread.</summary>
     public OperationCounts Counts { get; } = new();
 
-    /// <summary>The earliest end that the last write gave to a value; 0 = it gave none.</summary>
-    public ulong Expiry { get; private set; }
-
     /// <summary>Before each command; <paramref name="awaited"/> null = no caller of this store waits for it.</summary>
     public void BeginCommand(IAwaitedResponse? awaited)
     {
@@ -82,8 +79,6 @@ internal sealed partial class GuardedWrite
         _valueBytes = 0;
         _revision = revision;
         _regionTime = regionTime;
-        Expiry = 0;
-        HasLease = false;
         uint index = command.FirstIndex;
         while (command.TryRead(out CommandMutation mutation))
         {

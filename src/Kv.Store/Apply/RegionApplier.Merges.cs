@@ -110,8 +110,6 @@ internal sealed partial class RegionApplier
             return Refused("it does not wait for that merge");
         }
 
-        // When values of the neighbour end is not known here: a look at them will tell.
-        NoteExpiry(1);
         RegionDescriptor region = Handle.Descriptor;
         RegionApplier source = SourceOf(attempt) ?? throw Invariant.Unreachable(attempt);
         RegionDescriptor last = source.Handle.Descriptor;

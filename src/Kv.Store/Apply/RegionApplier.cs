@@ -36,9 +36,6 @@ internal sealed partial class RegionApplier
     private ApplyBatch? _batch;
     private OutcomeOptions _options;
 
-    // The earliest end that values were given since the last Publish; 0 = none.
-    private ulong _expiry;
-
     public RegionApplier(
         RegionHandle handle, PeerRecord record, AppliedState state, long outcomeBytesMax, long outcomeAgeMs)
     {
@@ -105,12 +102,6 @@ internal sealed partial class RegionApplier
         Handle.StampTime = _state.StampTime;
         Handle.KeptUntil = Kept.Until;
         Handle.OutcomesDue = _state.Keyed.Exist ? _state.Keyed.OldestStamp + _outcomeAge + FloorStep : 0;
-        if (_expiry != 0)
-        {
-            Handle.LowerNextExpiry(_expiry);
-            _expiry = 0;
-        }
-
         Holds.Publish();
         Handle.SetApplied(_state.Index, _state.Term);
     }
@@ -292,8 +283,6 @@ internal sealed partial class RegionApplier
             try
             {
                 told = guarded.Execute(ref command, revision, _state.RegionTime, batch);
-                NoteExpiry(guarded.Expiry);
-                Handle.HasLeases |= guarded.HasLease;
             }
             catch (EngineDamagedException) when (DataDamage.IsOnlyCopy(descriptor))
             {
@@ -353,10 +342,6 @@ internal sealed partial class RegionApplier
 
         return Outcomes.Find(identity, firstKey, Handle.Descriptor);
     }
-
-    /// <summary>A value was given this end; 0 = none was.</summary>
-    public void NoteExpiry(ulong expiry) =>
-        _expiry = expiry == 0 ? _expiry : _expiry == 0 ? expiry : Math.Min(_expiry, expiry);
 
     private static void Mutate(ApplyBatch batch, MutationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
         ulong revision)

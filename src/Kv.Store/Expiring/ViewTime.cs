@@ -22,13 +22,14 @@ internal enum Ending : byte
 /// Judges values that end by the region time of the view they were read from (Expiry law). That is read when the first
 /// of them is met.
 /// </summary>
-internal sealed class ViewTime(IEngineReader view, RegionHandle region, RegionClock clock)
+internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock clock)
 {
     private ulong? _regionTime;
 
-    private ulong RegionTime => _regionTime ??= view.Get(ColumnFamily.Meta, MetaKeys.Applied(region.Id)) is { } state
-        ? AppliedState.Read(state).RegionTime
-        : 0;
+    private ulong RegionTime =>
+        _regionTime ??= view.Get(ColumnFamily.Meta, MetaKeys.Applied(read.Region.Id)) is { } state
+            ? AppliedState.Read(state).RegionTime
+            : 0;
 
     /// <param name="expiry">Region time at which it ends, or a lease; above 0.</param>
     /// <param name="leftMs">How long it has left, at least 1, while it is alive; of a lease all of it.</param>
@@ -46,13 +47,13 @@ internal sealed class ViewTime(IEngineReader view, RegionHandle region, RegionCl
             return Ending.Dead;
         }
 
-        ulong now = Math.Max(RegionTime, clock.Now(region));
-        if (expiry <= now)
+        ulong now = Math.Max(RegionTime, clock.Now(read.Region));
+        if (expiry <= now && !read.HasMovedTime)
         {
             return Ending.Due;
         }
 
-        leftMs = Math.Max(1, (expiry - now) / 1_000);
+        leftMs = Math.Max(1, (expiry - Math.Min(expiry, now)) / 1_000);
         return Ending.Alive;
     }
 

@@ -31,6 +31,7 @@ internal sealed class ReadLoop : Pump
     private readonly TimeProvider _clock;
     private readonly RegionClock _regionClock;
     private readonly Limits _limits;
+    private readonly SkippedRows _skipped;
     private readonly FairMailbox<ReadRequest> _mailbox;
     private readonly Action<ReadRequest> _serve;
     private readonly Action _serveSome;
@@ -39,19 +40,23 @@ internal sealed class ReadLoop : Pump
     private Action<RegionHandle, byte[]>? _lookAt;
 
     public ReadLoop(
-        int number, IEngine engine, TimeProvider clock, RegionClock regionClock, Limits limits, int waitingMax)
+        int number, IEngine engine, TimeProvider clock, RegionClock regionClock, StoreOptions options,
+        SkippedRows skipped)
     {
         Name = $"read{number}";
         _engine = engine;
         _clock = clock;
         _regionClock = regionClock;
-        _limits = limits;
-        _mailbox = new FairMailbox<ReadRequest>(waitingMax, Wake);
+        _limits = options.Limits;
+        _skipped = skipped;
+        _mailbox = new FairMailbox<ReadRequest>(options.ReadsWaitingMax, Wake);
         _serve = Serve;
         _serveSome = ServeSome;
     }
 
     public override string Name { get; }
+
+    public SlowRead Slow { get; } = new();
 
     /// <summary>
     /// Where a read goes whose lease is in doubt: to a ReadIndex round. Set once while the store is composed.
@@ -92,20 +97,23 @@ internal sealed class ReadLoop : Pump
 
     private void Serve(ReadRequest read)
     {
+        Instant now = Instant.Now(_clock);
+        Slow.Begin(read.Region, now);
         try
         {
-            Run(read);
+            Run(read, now);
         }
         catch (EngineDamagedException)
         {
             // The raft loop hears of it from the engine (Damage law).
             read.Fail(Errors.DataDamaged(read.Region));
         }
+
+        Slow.End(Instant.Now(_clock));
     }
 
-    private void Run(ReadRequest read)
+    private void Run(ReadRequest read, Instant now)
     {
-        Instant now = Instant.Now(_clock);
         if (read.Deadline <= now)
         {
             read.Fail(Errors.Expired(maybeApplied: false));
@@ -200,7 +208,7 @@ internal sealed class ReadLoop : Pump
             FailHeld(read, held.Key, held.Hold);
         }
         else if (!TryPage(
-            read, descriptor, rows, held, view is null ? null : new ViewTime(view, region, _regionClock)))
+            read, descriptor, rows, held, view is null ? null : new ViewTime(view, read, _regionClock)))
         {
             // The first value that ends: what says whether it is dead has to be of the same view.
             region.HoldsExpiring = true;
@@ -338,7 +346,7 @@ internal sealed class ReadLoop : Pump
             _lookAt!(read.Region, read.Key!);
         }
 
-        return new ViewTime(view, read.Region, _regionClock).Judge(result) == Ending.Due;
+        return new ViewTime(view, read, _regionClock).Judge(result) == Ending.Due;
     }
 
     /// <summary>All keys from one view, under one look at the gate; a prefix of them when they are too many.</summary>
@@ -365,7 +373,7 @@ internal sealed class ReadLoop : Pump
         }
 
         var answer = new MultiGetResponse();
-        var time = new ViewTime(view, read.Region, _regionClock);
+        var time = new ViewTime(view, read, _regionClock);
         long bytes = 0;
         int most = Math.Min(keys.Length, MultiGetAnswersMax);
         for (int i = 0; i < most && (bytes < _limits.ScanPageBytesMax || i == 0); i++)
@@ -483,6 +491,7 @@ internal sealed class ReadLoop : Pump
             Move(rows, scan.Reverse);
         }
 
+        _skipped.Add(read.Region.Id, rows.SkippedCount + deadCount);
         SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
         read.Region.Load.NoteRead(rows.Valid ? rows.Key : descriptor.Start);
         read.Region.Load.NoteReadBytes(bytes);

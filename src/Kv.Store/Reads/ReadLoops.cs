@@ -1,6 +1,7 @@
 // Owns which read loop a read goes to. The first runs scans and confirmed reads, whose answers then go out together (in
 // turn over all loops a scan costs a third more CPU time); the others take multi-gets and gets that need the disk in
 // turn, so that one that waits long does not hold up all. Beyond memory, scans wait for the disk too, and take turns.
+// A read passes over the loops that another region keeps busy with slow reads.
 using Kv.Base;
 using Kv.Engine;
 
@@ -11,21 +12,26 @@ internal sealed class ReadLoops
 {
     private readonly ReadLoop[] _loops;
     private readonly IEngine _engine;
+    private readonly TimeProvider _clock;
     private uint _turn;
 
     public ReadLoops(IEngine engine, TimeProvider clock, RegionClock regionClock, StoreOptions options)
     {
         Invariant.Require(options.ReadLoops > 0);
         _engine = engine;
+        _clock = clock;
+        Skipped = new SkippedRows(clock);
         _loops = new ReadLoop[options.ReadLoops];
         for (int i = 0; i < _loops.Length; i++)
         {
             _loops[i] = new ReadLoop(
-                i + 1, engine, clock, regionClock, options.Limits, options.ReadsWaitingMax);
+                i + 1, engine, clock, regionClock, options, Skipped);
         }
     }
 
     public IReadOnlyList<Pump> Pumps => _loops;
+
+    public SkippedRows Skipped { get; }
 
     /// <inheritdoc cref="ReadLoop.SetRaft"/>
     public void SetRaft(Func<ReadRequest, bool> askRaft)
@@ -45,7 +51,7 @@ internal sealed class ReadLoops
         Array.ForEach(_loops, loop => loop.SetLookAt(lookAt));
 
     /// <summary>A scan or a confirmed read. False = too many wait.</summary>
-    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory ? TryPostGet(read) : _loops[0].TryPost(read);
+    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory ? TryPostGet(read) : TryPostFrom(0, read);
 
     /// <summary>
     /// A multi-get under lease, or a get under lease that was not in memory. False = too many wait.
@@ -53,6 +59,21 @@ internal sealed class ReadLoops
     public bool TryPostGet(ReadRequest read)
     {
         int others = _loops.Length - 1;
-        return _loops[others == 0 ? 0 : 1 + (int)(Interlocked.Increment(ref _turn) % (uint)others)].TryPost(read);
+        return TryPostFrom(others == 0 ? 0 : 1 + (int)(Interlocked.Increment(ref _turn) % (uint)others), read);
+    }
+
+    private bool TryPostFrom(int first, ReadRequest read)
+    {
+        Instant now = Instant.Now(_clock);
+        for (int i = 0; i < _loops.Length; i++)
+        {
+            ReadLoop loop = _loops[(first + i) % _loops.Length];
+            if (!loop.Slow.Delays(read.Region, now))
+            {
+                return loop.TryPost(read);
+            }
+        }
+
+        return _loops[first].TryPost(read);
     }
 }

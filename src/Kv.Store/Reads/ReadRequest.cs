@@ -50,6 +50,12 @@ internal sealed class ReadRequest
     /// <summary>A ReadIndex round has shown that a view taken from now on is linearizable.</summary>
     public bool Confirmed { get; set; }
 
+    /// <summary>
+    /// An entry has moved region time past the start of this read. Keys that became due since then count as live, or a
+    /// scan of keys that keep expiring would start again and again.
+    /// </summary>
+    public bool HasMovedTime { get; set; }
+
     /// <summary>ReadIndex rounds of this read that were given up without a response.</summary>
     public int UnansweredCount { get; set; }
 

@@ -38,9 +38,6 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     // Written by the apply loop; null = there were none since the peer was loaded.
     private volatile Transactions.HoldSet? _holds;
 
-    // Lowered by the apply loop, taken by the sweeper, both atomically. 0 = not known.
-    private ulong _nextExpiry;
-
     // Replaced by whoever asks for the region's time, as a whole.
     private TimeMark? _ahead;
 
@@ -50,9 +47,6 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
 
     // Set at admission, cleared by the thread that responds.
     private Transactions.UnqueuedSettle? _settling;
-
-    // Only ever set, by the apply loop and the sweeper.
-    private volatile bool _hasLeases;
 
     // 1 = the durability loop will look at what is applied here. Set by whoever notes it, cleared by that loop.
     private int _isNoted;
@@ -165,13 +159,6 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         set => Volatile.Write(ref _leasesSince, value);
     }
 
-    /// <summary>Whether a value of the region was seen to be under a lease since the start.</summary>
-    public bool HasLeases
-    {
-        get => _hasLeases;
-        set => _hasLeases = value;
-    }
-
     public ReadGate? Gate
     {
         get => _isGone || _damage is not null ? null : _gate;
@@ -234,15 +221,12 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
 
     public long ProposalBytes => Volatile.Read(ref _proposalBytes);
 
-    /// <summary>
-    /// No value of the region ends before this region time, in microseconds; 0 = nobody has looked yet.
-    /// </summary>
-    public ulong NextExpiry => Volatile.Read(ref _nextExpiry);
-
-    /// <summary>
-    /// The region time from which many values have expired, as of an applied index. Used by the sweeper alone.
-    /// </summary>
-    public (LogIndex Applied, ulong Due) BulkExpiry { get; set; }
+    /// <summary>When the region's keys are due; null = it is not led here. Written by the sweeper.</summary>
+    public ExpirySchedule? Expiries
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>When region time was last seen to be ahead of the store's clock; null = never.</summary>
     public TimeMark? Ahead
@@ -257,19 +241,6 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         get => _holdsExpiring;
         set => _holdsExpiring = value;
     }
-
-    /// <summary>Values end from then on. To be called once they can be read.</summary>
-    public void LowerNextExpiry(ulong expiry)
-    {
-        for (ulong known = NextExpiry; expiry < known;)
-        {
-            ulong seen = Interlocked.CompareExchange(ref _nextExpiry, expiry, known);
-            known = seen == known ? 0 : seen;
-        }
-    }
-
-    /// <summary>The sweeper looks at all values from now on: only what comes later lowers it again.</summary>
-    public void TakeNextExpiry() => Volatile.Write(ref _nextExpiry, ulong.MaxValue);
 
     public void SetApplied(LogIndex index, Term term)
     {

@@ -205,6 +205,7 @@ internal sealed class Reports(LoopParts loop)
             ForgotPeers = loop.Forgotten.IsAsking,
         };
         AddCondition(report);
+        AddSkippingRegions(report);
         foreach ((StoreId store, StoreContact contact) in loop.Contacts.All.Where(one => !loop.Stores.IsLost(one.Key)))
         {
             (contact.Silent ? report.SilentStores : report.HeardStores).Add(store.Value);
@@ -257,6 +258,17 @@ internal sealed class Reports(LoopParts loop)
             foreach ((RegionId region, int perMille) in loop.Snapshots!.Receiving)
             {
                 report.Receiving.Add(new SnapshotProgress { RegionId = region.Value, PerMille = (uint)perMille });
+            }
+        }
+    }
+
+    private void AddSkippingRegions(StoreReport report)
+    {
+        if (loop.Context.Protocol.Current >= Protocol.ProtocolVersion.SkippedRows)
+        {
+            foreach ((RegionId region, long rows) in loop.ReadLoops.Skipped.Regions())
+            {
+                report.Skipping.Add(new SkippingScans { RegionId = region.Value, RowsPerScan = (ulong)rows });
             }
         }
     }

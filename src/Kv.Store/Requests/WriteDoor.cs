@@ -195,6 +195,7 @@ internal sealed class WriteDoor(
                 return;
             }
 
+            read.HasMovedTime = true;
             read.Confirmed = false;
             read.GateSeen = null;
             if (!raft.TryPostRead(read))

@@ -165,7 +165,6 @@ internal sealed partial class RegionHolds(RegionApplier owner)
             byte[] anchor = span.First.ToArray();
             batch.Read(ColumnFamily.Aux, anchor);
             told = guarded.Execute(ref command, revision, owner.State.RegionTime, batch);
-            owner.NoteExpiry(guarded.Expiry);
             if (told.Outcome == WriteOutcome.Applied && step.CommitsOnce)
             {
                 owner.Remember(once, index, new CommandSpan { First = span.Last, Last = span.Last }, told: null);
@@ -355,10 +354,10 @@ internal sealed partial class RegionHolds(RegionApplier owner)
         {
             ReadOnlySpan<byte> value = StoredValue.Read(settled.Stored, out _, out ulong expiry);
             batch.Put(ColumnFamily.Data, key, StoredValue.Of(owner.State.Revision, value, expiry));
-            if ((expiry & StoredValue.Lease) == 0)
+            if (expiry > 0 && (expiry & StoredValue.Lease) == 0)
             {
-                noted = expiry > 0 ? expiry : noted;
-                owner.NoteExpiry(expiry);
+                noted = expiry;
+                batch.HintExpiry(key, expiry, isLease: false);
             }
         }
         else if (settled?.Kind == HoldKind.Delete)

@@ -112,7 +112,7 @@ internal sealed class ChangeRecorder(RegionApplier owner)
             if (TryRead(batch, ColumnFamily.Aux, key, out byte[]? beside))
             {
                 batch.Put(ColumnFamily.Aux, key, AuxRecord.WithNote(beside, new(delete.Revision, owner.Kept.Until))!);
-                owner.NoteExpiry(owner.Kept.Until);
+                batch.HintExpiry(key, owner.Kept.Until, isLease: false);
             }
             else
             {

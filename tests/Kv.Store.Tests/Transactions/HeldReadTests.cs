@@ -36,7 +36,8 @@ public sealed class HeldReadTests
         };
         var clock = new HookedClock();
         var sink = new Answers();
-        var loop = new ReadLoop(1, engine, clock, new RegionClock(clock), Limits.Default, waitingMax: 1);
+        var loop = new ReadLoop(
+            1, engine, clock, new RegionClock(clock), StoreOptions.Default, new SkippedRows(clock));
         Assert.True(loop.TryPost(new ReadRequest
         {
             RequestId = 1,
