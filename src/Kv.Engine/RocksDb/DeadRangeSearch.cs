@@ -1,6 +1,6 @@
 // Owns the search for deleted rows that no record names, since they were deleted before the engine was opened. It
 // halves the largest range again and again, and measures what the tables hold outside each half's live keys. In the
-// ranges that are left, it samples the share of tombstones.
+// ranges that are left, it samples the share of deleted rows.
 using Kv.Base;
 
 namespace Kv.Engine.RocksDb;
@@ -10,9 +10,11 @@ internal sealed class DeadRangeSearch(DatabaseHandle database, ColumnFamily fami
     /// <summary>Each takes four seeks. Together they find ranges of about a thousandth of the family.</summary>
     private const int HalvingsMax = 1_024;
 
-    private const long HalvedBytesMin = 32 << 10;
+    private const long HalvedBytesMin = 128 << 10;
     private const long BlockBytesMax = 12 << 10;
-    private const int SampleRows = 16;
+    private const int SampleRows = 128;
+    private const int SampleBytes = 32 << 10;
+    private const int RowOverheadBytes = 16;
 
     private readonly List<DeadRange> _dead = [];
     private readonly PriorityQueue<LiveRange, long> _largestFirst = new();
@@ -46,19 +48,25 @@ internal sealed class DeadRangeSearch(DatabaseHandle database, ColumnFamily fami
         return [.. last.AsSpan(0, shared), (byte)((low + last[shared] + 1) / 2)];
     }
 
-    /// <summary>Moves the iterator over some rows, and returns the share of tombstones among them.</summary>
-    private static double SampleDeadShare(IEngineIterator rows)
+    /// <summary>
+    /// Moves the iterator over some rows from the first. Their tombstones show deletes among compressed rows. Their
+    /// size in the tables shows deleted ranges and large deleted values.
+    /// </summary>
+    private double SampleDeadShare(IEngineIterator rows, byte[] first, byte[] last)
     {
         long before = rows.SkippedCount;
         int liveCount = 0;
-        for (long bytes = 0; rows.Valid && liveCount < SampleRows && bytes < HalvedBytesMin; rows.Next())
+        long liveBytes = 0;
+        for (; rows.Valid && liveCount < SampleRows && liveBytes < SampleBytes; rows.Next())
         {
             liveCount++;
-            bytes += rows.Value.Length;
+            liveBytes += RowOverheadBytes + rows.Key.Length + rows.Value.Length;
         }
 
         double skipped = rows.SkippedCount - before;
-        return skipped / (skipped + liveCount);
+        double storedBytes = Math.Max(1, Bytes(first, rows.Valid ? rows.Key.ToArray() : last));
+        double deadBytes = storedBytes - liveBytes - TableLayout.Default.BlockBytes;
+        return Math.Max(skipped / (skipped + liveCount), deadBytes / storedBytes);
     }
 
     private void Probe(byte[] start, byte[] end)
@@ -79,7 +87,7 @@ internal sealed class DeadRangeSearch(DatabaseHandle database, ColumnFamily fami
         AddWithoutLiveKey([.. last, 0], end);
         if (!first.SequenceEqual(last))
         {
-            var range = new LiveRange(first, last, Bytes(first, last), SampleDeadShare(rows));
+            var range = new LiveRange(first, last, Bytes(first, last), SampleDeadShare(rows, first, last));
             _largestFirst.Enqueue(range, -range.Bytes);
         }
     }

@@ -40,6 +40,7 @@ public sealed class DeletedRangeTests : IDisposable
     [InlineData(10, true)]
     [InlineData(100, true)]
     [InlineData(6_000, false)]
+    [InlineData(6_000, true)]
     public void SmallRanges_GiveTheirSpaceBack_AlsoAfterARestart(int tenantCount, bool restarts)
     {
         RocksDbEngine engine = Open();
