@@ -22,7 +22,7 @@ internal sealed class GapIterator : IEngineIterator
     private const int TombstonesPerSeek = 16;
 
     /// <summary>A check reads its gap again, so a walk over many gaps leaves most of them to later walks.</summary>
-    private const int ChecksMax = 4;
+    private const int ChecksMax = 16;
 
     /// <summary>A check ends without a gap if so many keys were put there since the walk's view.</summary>
     private const int LiveKeysMax = 1_024;

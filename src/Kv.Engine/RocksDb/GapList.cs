@@ -14,7 +14,7 @@ internal sealed record Gap(byte[] Start, byte[] End, long FoundAtStep, int PutCo
 internal sealed class GapList(List<Gap> gaps)
 {
     /// <summary>Later puts keep only one side, or a range that fills again would get a gap for each row.</summary>
-    private const int SplitsMax = 6;
+    private const int SplitsMax = 8;
 
     /// <summary>After so many puts, a gap has cost its writers more than it costs a scan to find it again.</summary>
     private const int PutsMax = 1_024;
