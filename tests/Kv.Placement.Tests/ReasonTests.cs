@@ -1,4 +1,5 @@
 using Kv.Placement.Balance;
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;

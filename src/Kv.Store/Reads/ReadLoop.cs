@@ -435,14 +435,7 @@ internal sealed class ReadLoop : Pump
         int rowsMax = Bound(scan.Limit, _limits.ScanPageRowsMax);
         int bytesMax = Bound(scan.BytesMax, _limits.ScanPageBytesMax);
         long bytes = 0;
-        if (scan.Reverse)
-        {
-            rows.SeekToLast();
-        }
-        else
-        {
-            rows.SeekToFirst();
-        }
+        MoveToStart(rows, scan.Reverse);
 
         // Use: the last key looked at, when its value was dead.
         ByteString? passed = null;
@@ -501,6 +494,18 @@ internal sealed class ReadLoop : Pump
 
     /// <summary>The caller's bound of a page, where it is below the store's; 0 = it has named none.</summary>
     internal static int Bound(uint asked, int most) => asked == 0 ? most : (int)Math.Min(asked, (uint)most);
+
+    private static void MoveToStart(IEngineIterator rows, bool reverse)
+    {
+        if (reverse)
+        {
+            rows.SeekToLast();
+        }
+        else
+        {
+            rows.SeekToFirst();
+        }
+    }
 
     private static void Move(IEngineIterator rows, bool reverse)
     {
