@@ -110,6 +110,7 @@ internal sealed class ApplyBatch(
         if (family == ColumnFamily.Data && Writer is not null)
         {
             Writer.Changes?.OnDelete(key, this);
+            HintDelete(Writer.Handle, key, end: default);
             Observer?.Invoke(Writer.State.Revision, key.ToArray(), null, null);
         }
 
@@ -128,6 +129,7 @@ internal sealed class ApplyBatch(
         if (family == ColumnFamily.Data && Writer is not null)
         {
             Writer.Changes?.OnDeleteRange(start, end);
+            HintDelete(Writer.Handle, start, end);
             Observer?.Invoke(Writer.State.Revision, start.ToArray(), end.ToArray(), null);
         }
 
@@ -236,6 +238,19 @@ internal sealed class ApplyBatch(
         }
 
         return last.Value;
+    }
+
+    private void HintDelete(RegionHandle region, ReadOnlySpan<byte> key, ReadOnlySpan<byte> end)
+    {
+        if (region.Expiries is { HasHadTtls: true })
+        {
+            ulong due = Writer!.State.RegionTime + ExpirySweeper.AfterDeleteMicroseconds;
+            _hints.Add(new ExpiryHint(region, key.ToArray(), due, IsLease: false)
+            {
+                IsDelete = true,
+                End = end.IsEmpty ? null : end.ToArray(),
+            });
+        }
     }
 
     private void OnPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)

@@ -77,6 +77,8 @@ internal sealed class DueKeys(
 
     private void Read(ExpirySlice slice, SliceRead read, int rowsMax, int costMax)
     {
+        bool checksValues = slice.DeleteCount == ExpirySlice.DeletesMax;
+        read.Slice.DeleteCount = checksValues ? 0 : slice.DeleteCount;
         using IEngineIterator rows = view.Iterate(ColumnFamily.Aux, slice.Start, schedule.EndOf(slice));
         for (rows.SeekToFirst(); rows.Valid && read.Slice.RowCount < rowsMax && HasRoom(costMax); rows.Next())
         {
@@ -88,13 +90,17 @@ internal sealed class DueKeys(
             }
 
             ulong due = DueOf(record);
-            if (due > _now)
+            if (due <= _now)
             {
-                Keep(read, due);
+                Judge(rows.Key.ToArray(), record, read);
+            }
+            else if (checksValues && AuxRecord.ReadExpiry(record) > 0 && !ReadHeader(rows.Key))
+            {
+                Remove(new DueValue(rows.Key.ToArray(), 0));
             }
             else
             {
-                Judge(rows.Key.ToArray(), record, read);
+                Keep(read, due);
             }
         }
 
@@ -155,11 +161,12 @@ internal sealed class DueKeys(
         }
     }
 
-    private void ReadHeader(byte[] key)
+    /// <summary>False = the key has no value.</summary>
+    private bool ReadHeader(ReadOnlySpan<byte> key)
     {
         (_revision, _expiry) = (0, 0);
         Cost += DueKeyCost;
-        view.TryRead(ColumnFamily.Data, key, this, static (stored, keys) =>
+        return view.TryRead(ColumnFamily.Data, key, this, static (stored, keys) =>
         {
             StoredValue.Read(stored, out keys._revision, out keys._expiry);
             keys.Cost += stored.Length / BytesPerCost;
@@ -168,6 +175,11 @@ internal sealed class DueKeys(
 
     private void Keep(SliceRead read, ulong due)
     {
+        if (due != ExpirySchedule.Never)
+        {
+            schedule.HasHadTtls = true;
+        }
+
         read.Slice.RowCount++;
         read.Slice.Due = Math.Min(read.Slice.Due, Math.Max(due, _now + RestMicroseconds));
     }

@@ -3,7 +3,14 @@
 namespace Kv.Store.Expiring;
 
 /// <summary>The key may have to be removed at this region time.</summary>
-internal readonly record struct ExpiryHint(RegionHandle Region, byte[] Key, ulong Due, bool IsLease);
+internal readonly record struct ExpiryHint(RegionHandle Region, byte[] Key, ulong Due, bool IsLease)
+{
+    /// <summary>The key was deleted instead, which leaves the record of its TTL behind.</summary>
+    public bool IsDelete { get; init; }
+
+    /// <summary>The end of a deleted range that starts at the key.</summary>
+    public byte[]? End { get; init; }
+}
 
 /// <param name="wake">Wakes the sweeper before its next regular turn.</param>
 internal sealed class ExpiryHints(Action wake)
@@ -32,8 +39,9 @@ internal sealed class ExpiryHints(Action wake)
                 return;
             }
 
+            schedule.HasHadTtls = true;
             _hints.Add(hint);
-            _bytes += HintBytes + hint.Key.Length;
+            _bytes += HintBytes + hint.Key.Length + (hint.End?.Length ?? 0);
             isFilling = _bytes >= BytesMax / 8;
         }
 

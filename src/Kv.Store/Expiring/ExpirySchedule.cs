@@ -1,6 +1,6 @@
 // Owns when the sweeper reads which part of a region that is led here. The region's rows of aux are divided into short
 // slices, each with the earliest time at which one of its keys is due. So a due key costs the read of one slice, and a
-// live key a share of one slice's memory. Only the sweeper uses it, apart from the two volatile flags.
+// live key a share of one slice's memory. Only the sweeper uses it, apart from the volatile flags.
 // Invariants: the slices cover the region in order; a key's slice is due no later than the key, unless the key's
 // removal is in flight or postponed.
 using Kv.Base;
@@ -11,6 +11,9 @@ namespace Kv.Store.Expiring;
 /// <summary>The keys from its start up to the start of the next slice.</summary>
 internal sealed class ExpirySlice(byte[] start)
 {
+    /// <summary>So many deletes are worth looking up each value of the slice.</summary>
+    public const int DeletesMax = 32;
+
     public byte[] Start => start;
 
     /// <summary>In region time.</summary>
@@ -18,6 +21,9 @@ internal sealed class ExpirySlice(byte[] start)
 
     /// <summary>The rows at its last read, plus the hints since then.</summary>
     public int RowCount { get; set; }
+
+    /// <summary>The deletes since its values were last looked up, up to <see cref="DeletesMax"/>.</summary>
+    public int DeleteCount { get; set; }
 
     /// <summary>Due keys that stay while the region sleeps.</summary>
     public int PostponedCount { get; set; }
@@ -43,6 +49,7 @@ internal sealed class ExpirySchedule
     private readonly SortedSet<ExpirySlice> _withoutLease = new(ByDue);
     private volatile bool _isIncomplete;
     private volatile bool _isRemoving;
+    private volatile bool _hasHadTtls;
 
     /// <summary>Begins with one slice that is due. Reading it divides it.</summary>
     public ExpirySchedule(RegionHandle region)
@@ -62,6 +69,13 @@ internal sealed class ExpirySchedule
     {
         get => _isIncomplete;
         set => _isIncomplete = value;
+    }
+
+    /// <summary>Until then, apply does not report deletes. Set by any thread.</summary>
+    public bool HasHadTtls
+    {
+        get => _hasHadTtls;
+        set => _hasHadTtls = value;
     }
 
     /// <summary>A removal is in flight. Cleared by the thread that gets its response.</summary>
@@ -110,7 +124,14 @@ internal sealed class ExpirySchedule
         }
 
         int found = _slices.BinarySearch(new ExpirySlice(hint.Key), ByStart);
-        ExpirySlice slice = _slices[found >= 0 ? found : ~found - 1];
+        int index = found >= 0 ? found : ~found - 1;
+        if (hint.IsDelete)
+        {
+            AddDelete(index, hint);
+            return;
+        }
+
+        ExpirySlice slice = _slices[index];
         slice.RowCount++;
         ulong due = slice.RowCount > 3 * rowsMax ? Math.Min(hint.Due, Region.RegionTime) : hint.Due;
         if (due < slice.Due || hint.IsLease)
@@ -138,6 +159,7 @@ internal sealed class ExpirySchedule
             {
                 Due = slice.Due,
                 RowCount = rowsMax,
+                DeleteCount = slice.DeleteCount,
                 LeaseKey = hasLease ? slice.LeaseKey : null,
             });
         }
@@ -165,6 +187,23 @@ internal sealed class ExpirySchedule
         ResumedAt = now;
     }
 
+    private void AddDelete(int index, ExpiryHint hint)
+    {
+        int count = hint.End is null ? 1 : ExpirySlice.DeletesMax;
+        do
+        {
+            ExpirySlice slice = _slices[index++];
+            slice.DeleteCount = Math.Min(slice.DeleteCount + count, ExpirySlice.DeletesMax);
+            if (slice.DeleteCount == ExpirySlice.DeletesMax && hint.Due < slice.Due)
+            {
+                Unlist(slice);
+                slice.Due = hint.Due;
+                List(slice);
+            }
+        }
+        while (hint.End is not null && index < _slices.Count && _slices[index].Start.SequenceCompareTo(hint.End) < 0);
+    }
+
     private void MaybeJoinNext(int index, int rowsMax)
     {
         if (index < 0 || index + 1 >= _slices.Count)
@@ -184,6 +223,7 @@ internal sealed class ExpirySchedule
         _slices.RemoveAt(index + 1);
         slice.Due = Math.Min(slice.Due, next.Due);
         slice.RowCount += next.RowCount;
+        slice.DeleteCount = Math.Max(slice.DeleteCount, next.DeleteCount);
         slice.PostponedCount += next.PostponedCount;
         slice.LeaseKey ??= next.LeaseKey;
         List(slice);
@@ -202,7 +242,7 @@ internal sealed class ExpirySchedule
         List(slice);
     }
 
-    /// <summary>Adds the slice to its queue and to the sums. Meanwhile only its row count may change.</summary>
+    /// <summary>Enters the slice in queue and sums. Then only its counts of rows and deletes may change.</summary>
     private void List(ExpirySlice slice)
     {
         Invariant.Require(QueueOf(slice).Add(slice));

@@ -19,6 +19,9 @@ internal sealed class ExpirySweeper : Pump
     /// <summary>A key that a removal has left is due again after this time.</summary>
     public const ulong RetryMicroseconds = 500_000;
 
+    /// <summary>Deletes gather for so long before the records of their TTLs are removed.</summary>
+    public const ulong AfterDeleteMicroseconds = 2_000_000;
+
     /// <summary>Between two looks at all regions.</summary>
     private const int LookMs = 1_000;
 

@@ -82,6 +82,26 @@ public sealed class TimelyExpiryTests
         Assert.True(rig.Status().ExpiredCount > 1_000);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void DeletedSessions_LoseTheirRecords_LongBeforeTheirTtlEnds(bool asRange)
+    {
+        using var rig = new StoreRig();
+        Mutation[] sessions = Sessions(1_000, DayMs).Single();
+        rig.Write(sessions);
+        rig.Pass(1_000);
+
+        rig.Write(asRange
+            ? [new Mutation { Kind = MutationKind.DeleteRange, Key = sessions[0].Key, EndKey = sessions[950].Key }]
+            : [.. sessions[..950].Select(static put => new Mutation { Kind = MutationKind.Delete, Key = put.Key })]);
+        rig.Pass(5_000);
+
+        bool HasRecord(Mutation put) => rig.Engine.Get(ColumnFamily.Aux, KeySpace.ToInternal(put.Key.Span)) is not null;
+        Assert.Equal(sessions[950..], sessions.Where(HasRecord));
+        Assert.True(Has(rig.Engine, "a000950"));
+    }
+
     /// <summary>While the entry for one due key is applied, the next key becomes due.</summary>
     [Fact]
     public void Scan_OfKeysThatKeepExpiring_WaitsForOneEntry()
