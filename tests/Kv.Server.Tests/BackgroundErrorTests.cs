@@ -81,6 +81,10 @@ public sealed class BackgroundErrorTests
         policy.Mode = Protocol.V1.AccessMode.Audit;
         await admin.SetPolicyAsync(new() { Policy = policy });
         await using KvClient client = await KvClient.ConnectAsync(server.Options.ClientAddress);
+
+        // Only a large range gets a tombstone, whose space is then reclaimed.
+        await client.PutAsync("b1", new string('x', 300_000));
+        await client.PutAsync("b2", "x");
         await client.DeleteRangeAsync("b", "c");
 
         await server.UntilAsync(() => Task.FromResult(Tasks.FirstOrDefault(
