@@ -6,10 +6,15 @@ namespace Kv.Store.Reads;
 
 internal sealed class SlowRead
 {
+    /// <summary>One such read may only have lost the CPU, so a region needs two in a row.</summary>
     private const int SlowMs = 2;
+
+    /// <summary>One such read is enough, also while it runs.</summary>
+    private const int LongMs = 10;
 
     private volatile RegionHandle? _running;
     private volatile RegionHandle? _lastSlow;
+    private RegionHandle? _suspect;
     private Instant _startedAt;
     private Instant _keptUntil;
 
@@ -24,9 +29,18 @@ internal sealed class SlowRead
         long tookMs = now.MsSince(_startedAt);
         if (tookMs >= SlowMs)
         {
-            // The region's next read is likely to be slow too, so it keeps the loop for as long again.
-            _keptUntil = now.PlusMs(tookMs);
-            _lastSlow = _running;
+            if (tookMs >= LongMs || _suspect == _running)
+            {
+                // The region's next read is likely to be slow too, so it keeps the loop meanwhile.
+                _keptUntil = now.PlusMs(LongMs);
+                _lastSlow = _running;
+            }
+
+            _suspect = _running;
+        }
+        else if (_suspect == _running)
+        {
+            _suspect = null;
         }
 
         _running = null;
@@ -35,7 +49,7 @@ internal sealed class SlowRead
     /// <summary>Whether a read of this region would wait for slow reads of another one.</summary>
     public bool Delays(RegionHandle region, Instant now)
     {
-        if (_running is { } running && now.MsSince(_startedAt) >= SlowMs)
+        if (_running is { } running && now.MsSince(_startedAt) >= LongMs)
         {
             return running != region;
         }

@@ -7,10 +7,12 @@ namespace Kv.Store.Tests.Requests;
 public sealed class SlowScanTests
 {
     [Theory]
-    [InlineData(5, StoreRig.Right, true)]
-    [InlineData(5, StoreRig.Left, false)]
-    [InlineData(0, StoreRig.Right, false)]
-    public void Scan_TakesAnotherLoop_OnlyBesideASlowScanOfAnotherRegion(int firstMs, ulong region, bool overtakes)
+    [InlineData(0, 20, StoreRig.Right, 2)]
+    [InlineData(0, 20, StoreRig.Left, 0)]
+    [InlineData(0, 3, StoreRig.Right, 0)]
+    [InlineData(3, 3, StoreRig.Right, 1)]
+    public void Scan_TakesAnotherLoop_OnlyBesideSlowScansOfAnotherRegion(
+        int earlierMs, int firstMs, ulong region, int expectedCount)
     {
         using var rig = new StoreRig();
         rig.Ask(ScanOf(StoreRig.Left));
@@ -23,6 +25,8 @@ public sealed class SlowScanTests
             Loop("read2").RunOnce();
         }
 
+        rig.Store.Door.Submit(ScanOf(StoreRig.Left), new Sink(() => rig.Stand(earlierMs)));
+
         // Once while the first scan runs, and once right after it.
         rig.Store.Door.Submit(ScanOf(StoreRig.Left), new Sink(() =>
         {
@@ -32,7 +36,7 @@ public sealed class SlowScanTests
         Assert.True(Loop("read1").RunOnce());
         ScanOnTheSecondLoop();
 
-        Assert.Equal(overtakes ? 2 : 0, servedCount);
+        Assert.Equal(expectedCount, servedCount);
     }
 
     private static Request ScanOf(ulong region) =>
