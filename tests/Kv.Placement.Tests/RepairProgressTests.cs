@@ -156,7 +156,7 @@ public sealed class RepairProgressTests
         Assert.Equal(expected, Texts(new() { StoreId = 2 }));
         Assert.Equal(expected, Texts(new() { RegionId = 10 }));
         Assert.Empty(Texts(new() { StoreId = 1 }));
-        Assert.Empty(Texts(new() { RegionId = 1 }));
+        Assert.Empty(Texts(new() { RegionId = 11 }));
     }
 
     [Fact]
