@@ -27,6 +27,12 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     // A flush cuts n nested range tombstones into n²/2 pieces. The bound also holds while a WAL is replayed.
     private const uint MemtableRangeDeletesMax = 64;
 
+    /// <summary>
+    /// The blocks of a deleted table leave the cache, which they would otherwise fill. RocksDB looks for them while it
+    /// expects to find one in a thousand.
+    /// </summary>
+    private const uint UncacheAggressiveness = 690;
+
     // Flow control slows writers long before the compaction debt gets here. RocksDB's defaults are within its range.
     private const ulong DebtSlowdownBytes = 512UL << 30;
     private const ulong DebtStopBytes = 1UL << 40;
@@ -225,6 +231,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetWriteBufferSize(pointer, (nuint)bufferBytes);
         Native.OptionsSetMaxWriteBufferCount(pointer, 3);
         Native.OptionsSetMemtableRangeDeletesMax(pointer, MemtableRangeDeletesMax);
+        Native.OptionsSetUncacheAggressiveness(pointer, UncacheAggressiveness);
 
         Native.OptionsSetDynamicLevelBytes(pointer, 1);
         SetLevels(pointer, LevelShape.For(options, dataBytes: 0));

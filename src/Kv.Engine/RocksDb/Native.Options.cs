@@ -114,6 +114,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_write_buffer_number")]
     internal static partial void OptionsSetMaxWriteBufferCount(nint options, int count);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_uncache_aggressiveness")]
+    internal static partial void OptionsSetUncacheAggressiveness(nint options, uint value);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_memtable_max_range_deletions")]
     internal static partial void OptionsSetMemtableRangeDeletesMax(nint options, uint count);
 
