@@ -27,11 +27,16 @@ internal sealed class GapIterator : IEngineIterator
     /// <summary>A check ends without a gap if so many keys were put there since the walk's view.</summary>
     private const int LiveKeysMax = 1_024;
 
+    /// <summary>Counting slows every move, so most walks stop it if their first moves have skipped nothing.</summary>
+    private const int CountedMovesMin = 8;
+
     private readonly WalkRange _range;
     private readonly RocksDbIterator _rows;
     private readonly GapList _gaps;
     private int _window;
     private int _checksLeft;
+    private long _moveCount;
+    private bool _isCounting = true;
 
     // The key at which the current move began.
     private byte[] _from = [];
@@ -86,9 +91,29 @@ internal sealed class GapIterator : IEngineIterator
 
     public void SeekForPrev(ReadOnlySpan<byte> key) => Run(Move.SeekForPrev, Lesser(key, End));
 
-    public void Next() => Run(Move.Next, Key);
+    public void Next()
+    {
+        if (_isCounting)
+        {
+            Run(Move.Next, Key);
+        }
+        else
+        {
+            Forward(Move.Next);
+        }
+    }
 
-    public void Prev() => Run(Move.Prev, Key);
+    public void Prev()
+    {
+        if (_isCounting)
+        {
+            Run(Move.Prev, Key);
+        }
+        else
+        {
+            Backward(Move.Prev);
+        }
+    }
 
     public void Dispose()
     {
@@ -121,6 +146,16 @@ internal sealed class GapIterator : IEngineIterator
         {
             _checksLeft--;
             CheckPassedRange(move);
+        }
+
+        if (++_moveCount == CountedMovesMin && SkippedCount == 0 && _range.Kind != WalkKind.Keys)
+        {
+            _isCounting = _range.Database.State.Skips.SampleWalk();
+        }
+
+        if (!_isCounting)
+        {
+            SkippedTombstones.StopCounting();
         }
     }
 

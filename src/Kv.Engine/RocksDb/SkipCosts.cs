@@ -11,13 +11,32 @@ internal sealed class SkipCosts
     /// <summary>A compaction rewrites about so many bytes in the time of one skip.</summary>
     private const int BytesPerSkip = 32;
 
+    /// <summary>One in so many long walks counts its skips to the end.</summary>
+    internal const int WalksPerSample = 8;
+
+    /// <summary>Multiples of the golden ratio fall in step with no periodic load.</summary>
+    private const uint GoldenRatio = 0x9E3779B9;
+
+    /// <summary>After a walk that has skipped many tombstones, so many further ones are all counted.</summary>
+    internal const int WalksAfterSkips = 256;
+
     private readonly Lock _lock = new();
+    private long _walkCount;
+    private long _countsAllUntil = WalksAfterSkips;
     private long _count;
 
     /// <summary>The walk that has skipped most since the last step.</summary>
     private (WalkRange Range, long Count) _worst;
 
     private long _oldestSnapshot;
+
+    /// <summary>Whether a walk that has skipped nothing so far keeps counting.</summary>
+    public bool SampleWalk()
+    {
+        long walk = Interlocked.Increment(ref _walkCount);
+        return walk <= Volatile.Read(ref _countsAllUntil)
+            || unchecked((uint)walk * GoldenRatio) <= uint.MaxValue / WalksPerSample;
+    }
 
     public void Add(WalkRange range, long skippedCount)
     {
@@ -28,6 +47,7 @@ internal sealed class SkipCosts
 
         lock (_lock)
         {
+            _countsAllUntil = _walkCount + WalksAfterSkips;
             _count += skippedCount - FreeCount;
             if (skippedCount > _worst.Count)
             {

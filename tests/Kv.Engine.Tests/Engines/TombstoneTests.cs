@@ -61,6 +61,38 @@ public sealed class TombstoneTests : IDisposable
         });
     }
 
+    [Fact]
+    public void TombstonesAfterLiveRows_AreFoundBySampledScans_AndThenCountedByAll()
+    {
+        Fill(1_000);
+        for (int i = 0; i < SkipCosts.WalksAfterSkips; i++)
+        {
+            Assert.Equal(0, SkippedByAScan());
+        }
+
+        Delete(1_000, keptEvery: 10, first: 100);
+        long[] counts = [.. Enumerable.Range(0, 4 * SkipCosts.WalksPerSample).Select(_ => SkippedByAScan())];
+
+        Assert.Equal(0, counts[0]);
+        Assert.All(counts[(2 * SkipCosts.WalksPerSample)..], static count => Assert.Equal(810, count));
+    }
+
+    [Fact]
+    public void BlocksOfDeletedTables_LeaveTheCache()
+    {
+        Fill(50_000);
+        SkippedByAScan();
+        Assert.True(RocksDbNumbers.Read(_engine).CacheBytes > 4 << 20);
+
+        Delete(50_000, keptEvery: 50);
+
+        Wait.Until(() =>
+        {
+            _engine.Tuner.Step(freeBytes: 0);
+            return RocksDbNumbers.Read(_engine).CacheBytes < 1 << 20;
+        });
+    }
+
     private static byte[] Key(int i) => System.Text.Encoding.ASCII.GetBytes($"k{i:D6}");
 
     private RocksDbEngine Open() => RocksDbEngine.Open(new() { Folder = _folder, CreateIfMissing = true });
@@ -92,10 +124,10 @@ public sealed class TombstoneTests : IDisposable
         _engine.Flush();
     }
 
-    private void Delete(int count, int keptEvery, ColumnFamily family = ColumnFamily.Data)
+    private void Delete(int count, int keptEvery, ColumnFamily family = ColumnFamily.Data, int first = 0)
     {
         using IEngineBatch batch = _engine.NewBatch();
-        foreach (int i in Enumerable.Range(0, count).Where(i => i % keptEvery != 0))
+        foreach (int i in Enumerable.Range(0, count).Where(i => i >= first && i % keptEvery != 0))
         {
             batch.Delete(family, Key(i));
         }
