@@ -23,8 +23,9 @@ internal sealed class TogetherScenario(EnduranceCluster cluster, EnduranceOption
     private volatile bool _isOver;
     private long _steps;
 
-    /// <summary>At this pace, a raft log of the default size would take much of the run to fill.</summary>
-    public static string[] Settings => [$"log.segmentBytes={4 << 20}", $"log.bytesTarget={16 << 20}"];
+    /// <summary>By default, the raft log and the deletes that are kept for watchers fill for the whole run.</summary>
+    public static string[] Settings =>
+        [$"log.segmentBytes={4 << 20}", $"log.bytesTarget={16 << 20}", "watch.keepMs=300000"];
 
     public async Task RunAsync()
     {
