@@ -207,12 +207,17 @@ internal sealed class ReadLoop : Pump
         {
             FailHeld(read, held.Key, held.Hold);
         }
-        else if (!TryPage(
-            read, descriptor, rows, held, view is null ? null : new ViewTime(view, read, _regionClock)))
+        else
         {
-            // The first value that ends: what says whether it is dead has to be of the same view.
-            region.HoldsExpiring = true;
-            RunRows(read, before, descriptor);
+            ViewTime? time = view is null ? null : new ViewTime(view, read, _regionClock);
+            bool isServed = TryPage(read, descriptor, rows, held, time, out int deadCount);
+            _skipped.Add(region.Id, rows.SkippedCount + deadCount);
+            if (!isServed)
+            {
+                // The first value that ends: what says whether it is dead has to be of the same view.
+                region.HoldsExpiring = true;
+                RunRows(read, before, descriptor);
+            }
         }
     }
 
@@ -428,7 +433,8 @@ internal sealed class ReadLoop : Pump
 
     /// <summary>False = it has met a value that ends, and <paramref name="time"/> is null.</summary>
     private bool TryPage(
-        ReadRequest read, RegionDescriptor descriptor, IEngineIterator rows, HeldEdge? held, ViewTime? time)
+        ReadRequest read, RegionDescriptor descriptor, IEngineIterator rows, HeldEdge? held, ViewTime? time,
+        out int deadCount)
     {
         ScanRequest scan = read.Scan!;
         var page = new ScanResponse { RegionTime = read.Region.RegionTime };
@@ -439,7 +445,7 @@ internal sealed class ReadLoop : Pump
 
         // Use: the last key looked at, when its value was dead.
         ByteString? passed = null;
-        int deadCount = 0;
+        deadCount = 0;
         while (rows.Valid && page.Rows.Count < rowsMax && deadCount < DeadPerPageMax
             && (bytes < bytesMax || page.Rows.Count == 0))
         {
@@ -484,7 +490,6 @@ internal sealed class ReadLoop : Pump
             Move(rows, scan.Reverse);
         }
 
-        _skipped.Add(read.Region.Id, rows.SkippedCount + deadCount);
         SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
         read.Region.Load.NoteRead(rows.Valid ? rows.Key : descriptor.Start);
         read.Region.Load.NoteReadBytes(bytes);

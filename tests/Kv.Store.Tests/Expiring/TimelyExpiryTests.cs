@@ -144,6 +144,28 @@ public sealed class TimelyExpiryTests
         Assert.Empty(Reported(group));
     }
 
+    [Fact]
+    public void Scan_WhoseResponseIsTooLarge_StillCountsTheRowsThatItSkipped()
+    {
+        using var group = new StoreGroup(1);
+        group.AwaitLeader();
+        group[1].Held.Add("expiry");
+        group.Ask(1, StoreRig.WriteRequest(Sessions(50, ttlMs: 100).Single()));
+        group.Pass(200);
+        group.Put(1, "b", new string('v', 100_000));
+        group.Pass(100);
+        LocalStore store = group[1].Store!;
+        var scan = new Request(Scan()) { RegionId = 2, ResponseBytesMax = 1_000 };
+        var answer = new StoreGroup.Answer { Memory = new(store.Shares) };
+        answer.Memory.Begin(store.Shares.Store, scan);
+
+        store.Door.Submit(scan, answer);
+        group.Pass(100);
+
+        Assert.NotNull(answer.Error?.ServerIsBusy);
+        Assert.Equal(50, store.SkippedRows.Count);
+    }
+
     /// <summary>Returns the region that has the lease afterwards.</summary>
     private static ulong Change(StoreGroup group, string change, ulong leader)
     {

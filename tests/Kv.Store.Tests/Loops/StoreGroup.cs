@@ -280,6 +280,8 @@ internal sealed class StoreGroup : IDisposable
     {
         public Response? Response { get; private set; }
 
+        public Kv.Store.Sharing.RequestMemory? Memory { get; init; }
+
         public bool IsOpen => Response is null;
 
         public RegionError? Error => Response?.Error;
