@@ -23,14 +23,19 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
 
     public int RecordCount { get; private set; }
 
-    public void Begin()
+    /// <param name="payloadBytes">Of the entries that the frame will have, as far as they are known.</param>
+    public void Begin(long payloadBytes = 0)
     {
-        if (Output.Capacity > BufferBytesKept)
+        // Doubling up to a large frame would take three times its size. Large frames in a row share their buffer.
+        int bytes = (int)Math.Min(BufferBytesStart + payloadBytes + (payloadBytes / 64), options.FrameBytesMax);
+        bool isLarge = bytes > BufferBytesKept;
+        if (isLarge ? Output.Capacity < bytes : Output.Capacity > BufferBytesKept)
         {
-            Output = new ByteBuilder(BufferBytesStart);
+            Output = new ByteBuilder(bytes);
         }
 
         Output.Clear();
+        Output.Reserve(bytes);
         Output.Skip(LogFormat.FrameHeaderBytes);
         RecordCount = 0;
         _staged.Clear();
@@ -41,8 +46,6 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
 
     public void Encode(LogBatch batch)
     {
-        // Doubling up to a large frame would take three times its size.
-        Output.Reserve((int)Math.Min(batch.PayloadBytes + (batch.PayloadBytes / 64), options.FrameBytesMax));
         if (batch.EngineTick > 0)
         {
             RecordCodec.WriteEngineMark(Output, batch.EngineTick);

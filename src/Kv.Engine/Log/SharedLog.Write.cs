@@ -16,7 +16,7 @@ public sealed partial class SharedLog
     public void Write(LogBatch batch)
     {
         ThrowIfDead();
-        _encoder.Begin();
+        _encoder.Begin(batch.PayloadBytes);
         _encoder.Encode(batch);
         if (_encoder.RecordCount == 0)
         {

@@ -11,6 +11,22 @@ public sealed class SharedLogMemoryTests
     private readonly MemoryFileSystem _files = new();
 
     [Fact]
+    public void LargeFramesInARow_ShareOneBuffer_UntilASmallOne()
+    {
+        var encoder = new BatchEncoder(new GroupTable(), new SharedLogOptions());
+        encoder.Begin(payloadBytes: 10 << 20);
+        encoder.Begin(payloadBytes: 16 << 20);
+        object largest = encoder.Output;
+
+        encoder.Begin(payloadBytes: 12 << 20);
+        Assert.Same(largest, encoder.Output);
+        Assert.InRange(encoder.Output.Capacity, 16 << 20, 17 << 20);
+
+        encoder.Begin();
+        Assert.InRange(encoder.Output.Capacity, 1, 1 << 20);
+    }
+
+    [Fact]
     public void Open_TenThousandGroups_AllReturnAndCostLittle()
     {
         const int Count = 10_000;
