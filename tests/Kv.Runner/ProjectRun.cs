@@ -10,7 +10,7 @@ internal readonly record struct Counts(int Passed, int Failed, int Skipped);
 internal sealed partial class ProjectRun(string project, bool isLong, string results)
 {
     /// <summary>Every test has a limit of its own. This one stops a project that hangs outside its tests.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromHours(1);
+    private readonly TimeSpan _limit = TimeSpan.FromHours(isLong ? 3 : 1);
 
     private static readonly Dictionary<string, string> ShortProcesses = new()
     {
@@ -92,7 +92,12 @@ internal sealed partial class ProjectRun(string project, bool isLong, string res
         await using var errors = new FileStream(ErrorPath, FileMode.Create, FileAccess.Write, FileShare.Read, 0);
         Task copies = Task.WhenAll(
             process.StandardOutput.BaseStream.CopyToAsync(log), process.StandardError.BaseStream.CopyToAsync(errors));
-        await process.WaitForExitAsync().WaitAsync(Limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await process.WaitForExitAsync().WaitAsync(_limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!process.HasExited)
+        {
+            Console.WriteLine($"{project} has not finished within {_limit.TotalMinutes} minutes, and is killed");
+        }
+
         process.Kill(entireProcessTree: true);
         await process.WaitForExitAsync();
 
