@@ -53,8 +53,11 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
             deploy /run/next
             {{operate[2]}}
             if env -u KVCTL_TOKEN_FILE kvctl get counter; then false; fi
-            curl -fs --cacert certs/ca.crt -u ":$(<ann.token)" \
-              https://shop-1.shop.default.svc:7402/dashboard/cluster.json | grep -o '"lastBackupUnixMs":[1-9]'
+            dashboard_shows_backup() {
+              curl -fs --cacert certs/ca.crt -u ":$(<ann.token)" \
+                https://shop-1.shop.default.svc:7402/dashboard/cluster.json | grep -o '"lastBackupUnixMs":[1-9]'
+            }
+            eventually dashboard_shows_backup
 
             for n in 0 1 2; do
               at=kv-$n.shop.default.svc
