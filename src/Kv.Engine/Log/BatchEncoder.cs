@@ -29,7 +29,9 @@ internal sealed class BatchEncoder(GroupTable table, SharedLogOptions options)
         // Doubling up to a large frame would take three times its size. Large frames in a row share their buffer.
         int bytes = (int)Math.Min(BufferBytesStart + payloadBytes + (payloadBytes / 64), options.FrameBytesMax);
         bool isLarge = bytes > BufferBytesKept;
-        if (isLarge ? Output.Capacity < bytes : Output.Capacity > BufferBytesKept)
+        bool mustGrow = isLarge && Output.Capacity < bytes;
+        bool mayShrink = !isLarge && Output.Capacity > BufferBytesKept;
+        if (mustGrow || mayShrink)
         {
             Output = new ByteBuilder(bytes);
         }
