@@ -1,6 +1,7 @@
 // Owns the compactions that scans earn. Where tombstones are too scattered for gaps, a range is compacted once stepping
 // over them has cost as much as rewriting it. Any thread adds; the tuner's thread steps.
-// Invariant: only speed depends on it.
+// It also chooses the walks that count their tombstones.
+// Invariant: only speed and the metrics of skipped rows depend on it.
 namespace Kv.Engine.RocksDb;
 
 internal sealed class SkipCosts
@@ -14,7 +15,7 @@ internal sealed class SkipCosts
     /// <summary>One in so many long walks counts its skips to the end.</summary>
     internal const int WalksPerSample = 8;
 
-    /// <summary>Multiples of the golden ratio fall in step with no periodic load.</summary>
+    /// <summary>Hashes a walk's number, so that the sample does not always miss a periodic scan.</summary>
     private const uint GoldenRatio = 0x9E3779B9;
 
     /// <summary>After a walk that has skipped many tombstones, so many further ones are all counted.</summary>

@@ -214,7 +214,7 @@ internal sealed class ReadLoop : Pump
             _skipped.Add(region.Id, rows.SkippedCount + deadCount);
             if (!isServed)
             {
-                // The first value that ends: what says whether it is dead has to be of the same view.
+                // The scan has met a TTL. It starts again, to read the rows and the region time from one snapshot.
                 region.HoldsExpiring = true;
                 RunRows(read, before, descriptor);
             }
