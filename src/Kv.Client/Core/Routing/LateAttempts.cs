@@ -11,9 +11,9 @@ internal sealed class LateAttempts
     /// <summary>The call's attempt in flight has timed out.</summary>
     public void Add(Call call)
     {
-        if (call is RegionCall { Wanted: true, Operation.AcceptsLateResults: true, Region: { } region } late)
+        if (call is RegionCall { Wanted: true, Operation.AcceptsLateResults: true, Region: not null } late)
         {
-            _byId.Add(late.RequestId, new Attempt(late, late.Lane!, region.Id, region.Version, late.LateRequestId));
+            _byId.Add(late.RequestId, new Attempt(late, late.Lane!, Slice.Of(late), late.LateRequestId));
             late.LateRequestId = late.RequestId;
         }
     }
@@ -26,9 +26,7 @@ internal sealed class LateAttempts
             return null;
         }
 
-        // In another region, the call may stand for other keys.
-        CachedRegion region = attempt.Call.Region!;
-        bool isSameRequest = region.Id == attempt.RegionId && region.Version == attempt.Version;
+        bool isSameRequest = attempt.Slice == Slice.Of(attempt.Call);
         bool isResult = response is { Get: not null } or { Write: not null } or { Scan: { RegionError: null } }
             or { MultiGet: { RegionError: null } };
         return isSameRequest && isResult ? attempt.Call : null;
@@ -42,6 +40,11 @@ internal sealed class LateAttempts
         }
     }
 
-    private readonly record struct Attempt(
-        RegionCall Call, StoreLane Lane, ulong RegionId, ulong Version, ulong EarlierId);
+    private readonly record struct Attempt(RegionCall Call, StoreLane Lane, Slice Slice, ulong EarlierId);
+
+    /// <summary>In another region, or after it was cut, a call stands for other keys.</summary>
+    private readonly record struct Slice(ulong RegionId, ulong Version, int KeyCount)
+    {
+        public static Slice Of(RegionCall call) => new(call.Region!.Id, call.Region.Version, call.MutationCount);
+    }
 }
