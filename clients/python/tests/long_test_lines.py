@@ -6,6 +6,7 @@ import threading
 import time
 import unittest
 from contextlib import suppress
+from unittest import mock
 
 from store import Store
 from support import PATIENCE, address_of, wait_until
@@ -62,6 +63,17 @@ class LineTests(unittest.TestCase):
         kv.add("forgotten")
         line.known.clear()
         self.assertEqual(kv.add("forgotten"), 2)
+
+    def test_hanging_name_lookup_does_not_delay_the_replacement(self):
+        line = self.line(0)
+        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE))
+        kv.add("unresolved")
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        with mock.patch("kvstore._watchdog.addresses_of", side_effect=lambda _: ended.wait()) as lookup:
+            line.known.clear()
+            self.assertEqual(kv.add("unresolved"), 2)
+        lookup.assert_called()
 
     def test_near_seed_is_preferred(self):
         kv = self.enterContext(kvstore.Client([self.line(0.2).address, self.store.client], timeout=PATIENCE))

@@ -19,25 +19,30 @@ _TRANSFER_BYTES_MIN = 8_192
 
 
 class Traffic(NamedTuple):
+    machine: bytes
     moved_bytes: int
     is_waiting: bool
 
 
-def traffic_with(host: str, port: int) -> dict[int, Traffic]:
+def addresses_of(host: str) -> set[bytes]:
+    return {ipaddress.ip_address(one[4][0]).packed for one in socket.getaddrinfo(host, None)}
+
+
+def traffic_to(port: int) -> dict[int, Traffic]:
     """By file descriptor. It is empty on other systems."""
     found: dict[int, Traffic] = {}
     with suppress(OSError, ValueError):
         descriptors = [int(name) for name in os.listdir("/proc/self/fd")]
         libc = ctypes.CDLL(None)
         machines = {one: machine for one in descriptors if (machine := _machine_of(libc, one, port))}
-        named = {ipaddress.ip_address(one[4][0]).packed for one in socket.getaddrinfo(host, port)}
-        found = {one: _traffic_of(libc, one) for one, machine in machines.items() if machine in named}
+        found = {one: _traffic_of(libc, one, machine) for one, machine in machines.items()}
     return found
 
 
-def has_transferred(before: dict[int, Traffic], after: dict[int, Traffic]) -> bool:
+def has_transferred(before: dict[int, Traffic], after: dict[int, Traffic], machines: set[bytes]) -> bool:
     """Other clients of this process may use the same address. So one stuck connection outweighs those that move."""
-    moved = {one: after[one].moved_bytes - before[one].moved_bytes for one in before.keys() & after.keys()}
+    connections = [one for one in before.keys() & after.keys() if after[one].machine in machines]
+    moved = {one: after[one].moved_bytes - before[one].moved_bytes for one in connections}
     is_stuck = any(count == 0 and after[one].is_waiting for one, count in moved.items())
     return not is_stuck and any(count >= _TRANSFER_BYTES_MIN for count in moved.values())
 
@@ -54,8 +59,8 @@ def _machine_of(libc: ctypes.CDLL, descriptor: int, port: int) -> bytes | None:
     return (address.ipv4_mapped or address).packed
 
 
-def _traffic_of(libc: ctypes.CDLL, descriptor: int) -> Traffic:
+def _traffic_of(libc: ctypes.CDLL, descriptor: int, machine: bytes) -> Traffic:
     info = ctypes.create_string_buffer(_TCP_INFO.size)
     libc.getsockopt(descriptor, socket.IPPROTO_TCP, _TCP_INFO_OPTION, info, ctypes.byref(ctypes.c_uint(len(info))))
     unacknowledged, acknowledged, received = _TCP_INFO.unpack(info.raw)
-    return Traffic(acknowledged + received, is_waiting=unacknowledged > 0)
+    return Traffic(machine, acknowledged + received, is_waiting=unacknowledged > 0)

@@ -1,12 +1,13 @@
 """Tells a slow transfer from a silent store. gRPC shows no progress of a call, so a health check runs beside it."""
 
 import time
+from contextlib import suppress
 
 import grpc
 
 from ._exit import outlive_exit
 from ._process import process
-from ._tcp import has_transferred, traffic_with
+from ._tcp import addresses_of, has_transferred, traffic_to
 from ._waiting import run_in_thread
 
 HEALTH_CHECK = "/grpc.health.v1.Health/Check"
@@ -30,6 +31,8 @@ class Watchdog:
         self._attempts: dict[object, tuple[float, float]] = {}
         self._is_running = False
         self._check: grpc.Future | None = None
+        self._machines: set[bytes] = set()
+        self._is_resolving = False
 
     def begin(self, silence_seconds: float) -> object:
         attempt = object()
@@ -72,8 +75,19 @@ class Watchdog:
         now = time.monotonic()
         return any(now >= max(began, self.heard) + seconds for began, seconds in self._attempts.copy().values())
 
+    async def _resolve(self) -> None:
+        """Runs in its own thread, so that an outage of DNS delays no failover."""
+        self._is_resolving = True
+        # A fork must not copy the resolver's locks while they are held.
+        with suppress(OSError, ValueError), process.calling_grpc():
+            self._machines = addresses_of(self._host)
+        self._is_resolving = False
+
     def _is_serving(self, seconds: float) -> bool:
-        before = traffic_with(self._host, self._port)
+        if not self._is_resolving:
+            with suppress(RuntimeError):
+                run_in_thread("kvstore-resolve", self._resolve())
+        before = traffic_to(self._port)
         try:
             # It has no deadline: a call that gRPC cancels before it was written ends the whole connection.
             if self._check is None or self._check.done():
@@ -81,6 +95,6 @@ class Watchdog:
             return bytes(self._check.result(timeout=seconds)) == SERVING
         except grpc.FutureTimeoutError:
             # The check itself may wait behind a large transfer.
-            return has_transferred(before, traffic_with(self._host, self._port))
+            return has_transferred(before, traffic_to(self._port), self._machines)
         except (grpc.RpcError, grpc.FutureCancelledError, ValueError, RuntimeError):
             return False
