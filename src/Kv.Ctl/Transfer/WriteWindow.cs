@@ -19,8 +19,9 @@ internal sealed class WriteWindow(ByteWindow window, TimeProvider clock) : IAsyn
 
     public int CountMax { get; init; } = CountPreset;
 
-    private bool IsFull =>
-        !window.HasRoom || _running.Count >= CountMax || (_bytes - NearBytes) / BytesPerMs > window.ShortestMs;
+    private bool IsFull => !window.HasRoom || _running.Count >= CountMax || CoversRoundTrip;
+
+    private bool CoversRoundTrip => (_bytes - NearBytes) / BytesPerMs > window.ShortestMs;
 
     public static ByteWindow NewLine() => new(firstBytes: 512 * 1024, bytesMax: 16 << 20);
 

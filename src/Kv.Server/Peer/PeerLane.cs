@@ -92,9 +92,15 @@ internal sealed class PeerLane : IAsyncDisposable
     /// In the queue, and in the message that is being written. Many small envelopes count as a full lane too: if one
     /// were dropped, raft would send all that wait before it again.
     /// </summary>
-    public long UnsentBytes => Volatile.Read(ref _bytes) is var bytes && bytes > 0 && IsCrowded ? DataBytesMax : bytes;
-
-    private bool IsCrowded => _queue.Reader.Count >= EnvelopeCountMax / 2;
+    public long UnsentBytes
+    {
+        get
+        {
+            long bytes = Volatile.Read(ref _bytes);
+            bool isCrowded = bytes > 0 && _queue.Reader.Count >= EnvelopeCountMax / 2;
+            return isCrowded ? DataBytesMax : bytes;
+        }
+    }
 
     public bool TrySend(StoreEnvelope envelope)
     {

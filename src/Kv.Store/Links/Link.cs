@@ -94,10 +94,9 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
             _countedTo = Instant.Never;
             _silentMs = 0;
         }
-        else if (hasEcho && new Instant(news.Echo * 1_000) is var echoed && echoed > _countedTo)
+        else if (hasEcho)
         {
-            _silentMs += Math.Min(echoed.MsSince(_countedTo), EchoGapMsMax);
-            _countedTo = echoed;
+            CountSilenceTo(new Instant(news.Echo * 1_000));
         }
 
         // A new connection carries small messages even where the MTU is wrong. So only a large probe clears a link.
@@ -144,4 +143,13 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     }
 
     public static long Microseconds(Instant time) => time.Nanoseconds / 1_000;
+
+    private void CountSilenceTo(Instant echoed)
+    {
+        if (echoed > _countedTo)
+        {
+            _silentMs += Math.Min(echoed.MsSince(_countedTo), EchoGapMsMax);
+            _countedTo = echoed;
+        }
+    }
 }
