@@ -64,6 +64,16 @@ public sealed class RegionDescriptor
     public bool Overlaps(RegionDescriptor other) =>
         Start.AsSpan().SequenceCompareTo(other.End) < 0 && other.Start.AsSpan().SequenceCompareTo(End) < 0;
 
+    /// <summary>The part of a range of user keys that lies in this region, as internal keys.</summary>
+    public (byte[] Start, byte[] End) Intersect(ReadOnlySpan<byte> userStart, ReadOnlySpan<byte> userEnd)
+    {
+        byte[] start = KeySpace.ToInternal(userStart);
+        byte[] end = KeySpace.EndToInternal(userEnd);
+        return (
+            start.AsSpan().SequenceCompareTo(Start) > 0 ? start : Start,
+            end.AsSpan().SequenceCompareTo(End) < 0 ? end : End);
+    }
+
     public PeerDescriptor? PeerOn(StoreId store)
     {
         foreach (PeerDescriptor peer in _peers)

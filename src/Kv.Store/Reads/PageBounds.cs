@@ -1,3 +1,5 @@
+// Owns where the next pages of a range would end, so that a client can read several at once. Invariant: the bounds
+// ascend, and each is the first key of the page after it.
 using Google.Protobuf;
 using Kv.Engine;
 using Kv.Protocol;
@@ -5,7 +7,6 @@ using Kv.Protocol.V1;
 
 namespace Kv.Store.Reads;
 
-/// <summary>Finds where the next pages of a range would end, so that a client can read several at once.</summary>
 internal static class PageBounds
 {
     private const int CountMax = 64;

@@ -169,8 +169,9 @@ internal sealed class ReadLoop : Pump
     private void RunRows(ReadRequest read, ReadGate? before, RegionDescriptor descriptor)
     {
         RegionHandle region = read.Region;
-        (byte[] start, byte[] end) = read.Scan is null ? (descriptor.Start, descriptor.End) : Bounds(read.Scan,
-            descriptor);
+        (byte[] start, byte[] end) = read.Scan is null
+            ? (descriptor.Start, descriptor.End)
+            : descriptor.Intersect(read.Scan.StartKey.Span, read.Scan.EndKey.Span);
         if (start.AsSpan().SequenceCompareTo(end) >= 0)
         {
             read.Fail(Errors.KeyNotInRegion(region, start));
@@ -425,15 +426,6 @@ internal sealed class ReadLoop : Pump
         read.Region.Load.NoteReadBytes(bytes);
         read.Sink.OnResponse(
             new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, MultiGet = answer });
-    }
-
-    private static (byte[] Start, byte[] End) Bounds(ScanRequest scan, RegionDescriptor descriptor)
-    {
-        byte[] start = KeySpace.ToInternal(scan.StartKey.Span);
-        byte[] end = KeySpace.EndToInternal(scan.EndKey.Span);
-        return (
-            start.AsSpan().SequenceCompareTo(descriptor.Start) > 0 ? start : descriptor.Start,
-            end.AsSpan().SequenceCompareTo(descriptor.End) < 0 ? end : descriptor.End);
     }
 
     /// <summary>False = it has met a value that ends, and <paramref name="time"/> is null.</summary>

@@ -69,19 +69,10 @@ internal sealed class ViewPages
         return page;
     }
 
-    private (byte[] Start, byte[] End) Bounds()
-    {
-        byte[] start = KeySpace.ToInternal(_asked.StartKey.Span);
-        byte[] end = KeySpace.EndToInternal(_asked.EndKey.Span);
-        return (
-            start.AsSpan().SequenceCompareTo(_view.Region.Start) > 0 ? start : _view.Region.Start,
-            end.AsSpan().SequenceCompareTo(_view.Region.End) < 0 ? end : _view.Region.End);
-    }
-
     private ViewPage Read(Limits limits, RequestMemory? memory)
     {
         var page = new ViewPage();
-        (byte[] start, byte[] end) = Bounds();
+        (byte[] start, byte[] end) = _view.Region.Intersect(_asked.StartKey.Span, _asked.EndKey.Span);
         if (start.AsSpan().SequenceCompareTo(end) >= 0)
         {
             return page;
