@@ -64,16 +64,19 @@ class LineTests(unittest.TestCase):
         line.known.clear()
         self.assertEqual(kv.add("forgotten"), 2)
 
-    def test_hanging_name_lookup_does_not_delay_the_replacement(self):
+    def test_hanging_name_lookup_fails_no_call(self):
         line = self.line(0)
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE))
-        kv.add("unresolved")
+        value = os.urandom(1_000_000)
         ended = threading.Event()
         self.addCleanup(ended.set)
         with mock.patch("kvstore._watchdog.addresses_of", side_effect=lambda _: ended.wait()) as lookup:
+            kv.put("unresolved", value)
             line.known.clear()
-            self.assertEqual(kv.add("unresolved"), 2)
+            line.pause = 0.06
+            self.assertEqual(kv.get("unresolved"), value)
         lookup.assert_called()
+        self.assertLess(line.carried, 2.2 * len(value))
 
     def test_near_seed_is_preferred(self):
         kv = self.enterContext(kvstore.Client([self.line(0.2).address, self.store.client], timeout=PATIENCE))

@@ -25,6 +25,8 @@ class Traffic(NamedTuple):
 
 
 def addresses_of(host: str) -> set[bytes]:
+    with suppress(ValueError):
+        return {ipaddress.ip_address(host).packed}
     return {ipaddress.ip_address(one[4][0]).packed for one in socket.getaddrinfo(host, None)}
 
 
@@ -39,12 +41,11 @@ def traffic_to(port: int) -> dict[int, Traffic]:
     return found
 
 
-def has_transferred(before: dict[int, Traffic], after: dict[int, Traffic], machines: set[bytes]) -> bool:
+def transferring_machines(before: dict[int, Traffic], after: dict[int, Traffic]) -> set[bytes]:
     """Other clients of this process may use the same address. So one stuck connection outweighs those that move."""
-    connections = [one for one in before.keys() & after.keys() if after[one].machine in machines]
-    moved = {one: after[one].moved_bytes - before[one].moved_bytes for one in connections}
-    is_stuck = any(count == 0 and after[one].is_waiting for one, count in moved.items())
-    return not is_stuck and any(count >= _TRANSFER_BYTES_MIN for count in moved.values())
+    moved = [(after[one], after[one].moved_bytes - before[one].moved_bytes) for one in before.keys() & after.keys()]
+    stuck = {traffic.machine for traffic, count in moved if count == 0 and traffic.is_waiting}
+    return {traffic.machine for traffic, count in moved if count >= _TRANSFER_BYTES_MIN} - stuck
 
 
 def _machine_of(libc: ctypes.CDLL, descriptor: int, port: int) -> bytes | None:

@@ -7,7 +7,7 @@ import grpc
 
 from ._exit import outlive_exit
 from ._process import process
-from ._tcp import addresses_of, has_transferred, traffic_to
+from ._tcp import Traffic, addresses_of, traffic_to, transferring_machines
 from ._waiting import run_in_thread
 
 HEALTH_CHECK = "/grpc.health.v1.Health/Check"
@@ -49,6 +49,8 @@ class Watchdog:
         del self._attempts[attempt]
 
     async def _run(self) -> None:
+        if not self._machines:
+            self._start_lookup()
         with process.calling_grpc():
             while process.is_open(self.channel) and not self.has_closed:
                 time.sleep(_TICK_SECONDS)
@@ -75,18 +77,29 @@ class Watchdog:
         now = time.monotonic()
         return any(now >= max(began, self.heard) + seconds for began, seconds in self._attempts.copy().values())
 
+    def _has_transferred(self, before: dict[int, Traffic], after: dict[int, Traffic]) -> bool:
+        machines = transferring_machines(before, after)
+        if machines and self._machines.isdisjoint(machines):
+            # The name may have a new address.
+            self._start_lookup()
+            time.sleep(_TICK_SECONDS)
+        # While the store's address is not known, the port alone identifies it.
+        return bool(machines & self._machines if self._machines else machines)
+
+    def _start_lookup(self) -> None:
+        if not self._is_resolving:
+            self._is_resolving = True
+            with suppress(RuntimeError):
+                run_in_thread("kvstore-resolve", self._resolve())
+
     async def _resolve(self) -> None:
         """Runs in its own thread, so that an outage of DNS delays no failover."""
-        self._is_resolving = True
         # A fork must not copy the resolver's locks while they are held.
         with suppress(OSError, ValueError), process.calling_grpc():
             self._machines = addresses_of(self._host)
         self._is_resolving = False
 
     def _is_serving(self, seconds: float) -> bool:
-        if not self._is_resolving:
-            with suppress(RuntimeError):
-                run_in_thread("kvstore-resolve", self._resolve())
         before = traffic_to(self._port)
         try:
             # It has no deadline: a call that gRPC cancels before it was written ends the whole connection.
@@ -95,6 +108,6 @@ class Watchdog:
             return bytes(self._check.result(timeout=seconds)) == SERVING
         except grpc.FutureTimeoutError:
             # The check itself may wait behind a large transfer.
-            return has_transferred(before, traffic_to(self._port), self._machines)
+            return self._has_transferred(before, traffic_to(self._port))
         except (grpc.RpcError, grpc.FutureCancelledError, ValueError, RuntimeError):
             return False
