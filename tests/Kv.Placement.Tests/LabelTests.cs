@@ -68,6 +68,20 @@ public class LabelTests
         Assert.Equal((1u, 0u), (check.SharedPlace, check.Unavoidable));
     }
 
+    [Fact]
+    public void RulesAreChecked_AlsoForARegionWithoutALeader()
+    {
+        var world = new ObedientWorld(3);
+        world.Add(1, 2, 3).LeaderPeerId = 0;
+        world.Start();
+        Assert.Null(Set(world, new Rules { Required = { ["disk"] = "fast" } }).Refusal);
+
+        RulesCheck check = world.Ask<GetRulesResponse>(
+            static (driver, done) => driver.Ask(new GetRulesRequest { Check = true }, done)).Value!.Check;
+
+        Assert.Equal(1u, check.Misplaced);
+    }
+
     /// <summary>Its learner shares a rack with a voter anyway, wherever the voters are.</summary>
     [Fact]
     public void RegionHasALearner_ItsVotersAreStillSpread()

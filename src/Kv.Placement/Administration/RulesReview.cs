@@ -52,7 +52,7 @@ internal sealed class RulesReview(Leadership lead)
             view = view with { Peers = [.. view.Peers.Where(static peer => peer.Voter)] };
         }
 
-        PeerFinding finding = region.LeaderStore.IsNone ? default : balance.Check(view);
+        PeerFinding finding = balance.Check(view);
         check.SharedPlace += finding.Why.Reason == Reason.PlaceShared ? 1u : 0;
         check.Unavoidable += finding.Blocked?.Reason == Reason.NoPlaceApart ? 1u : 0;
         check.Misplaced += finding.Why.Reason == Reason.LabelMissing ? 1u : 0;
