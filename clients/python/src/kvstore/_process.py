@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from weakref import WeakSet
 
@@ -25,6 +25,7 @@ from ._errors import InvalidRequestError
 CONNECT_SECONDS_MAX = 5
 _STOP_SECONDS_MAX = CONNECT_SECONDS_MAX + 2
 _CHANNEL_SECONDS_MIN = 0.1
+_LOOKUP_SECONDS_MAX = 0.2
 _POLL_SECONDS = 0.002
 _GRPC_THREAD_NAMES = (b"grpc_", b"event_engine", b"lifeguard", b"timer_manager", b"default-exec", b"resolver-exec")
 
@@ -35,6 +36,7 @@ class Process:
     def __init__(self) -> None:
         self._channels = WeakSet[grpc.Channel]()
         self._callers = set[object]()
+        self._lookups = set[object]()
         self._forking_threads = set[int]()
         self._may_run_grpc = False
         self._last_opened = 0.0
@@ -66,19 +68,26 @@ class Process:
             while True:
                 self._channels.pop().close()
 
-    @contextmanager
-    def calling_grpc(self) -> Iterator[None]:
+    def calling_grpc(self) -> AbstractContextManager[None]:
         """The block and a fork wait for each other."""
+        return self._between_forks(self._callers)
+
+    def looking_up(self) -> AbstractContextManager[None]:
+        """A fork waits briefly, so as not to copy the resolver's locks. A longer lookup only waits for the network."""
+        return self._between_forks(self._lookups)
+
+    @contextmanager
+    def _between_forks(self, callers: set[object]) -> Iterator[None]:
         caller = object()
         try:
-            self._callers.add(caller)
+            callers.add(caller)
             while self._forking_threads:
-                self._callers.discard(caller)
+                callers.discard(caller)
                 time.sleep(_POLL_SECONDS)
-                self._callers.add(caller)
+                callers.add(caller)
             yield
         finally:
-            self._callers.discard(caller)
+            callers.discard(caller)
 
     def before_fork(self) -> None:
         if threading.get_ident() in self._forking_threads:
@@ -90,6 +99,9 @@ class Process:
         while not self._try_stop_grpc() and time.monotonic() < deadline:
             time.sleep(_POLL_SECONDS)
         self._has_failed_to_stop = self._may_run_grpc
+        deadline = time.monotonic() + _LOOKUP_SECONDS_MAX
+        while self._lookups and time.monotonic() < deadline:
+            time.sleep(_POLL_SECONDS)
 
     def after_fork_in_parent(self) -> None:
         self._forking_threads.discard(threading.get_ident())
@@ -98,6 +110,7 @@ class Process:
         grpc_handles_forks = os.environ.get("GRPC_ENABLE_FORK_SUPPORT", "").lower() in ("1", "true", "yes")
         self._has_inherited_grpc |= self._may_run_grpc and not grpc_handles_forks
         self._callers.clear()
+        self._lookups.clear()
         self._forking_threads.clear()
 
     def _try_stop_grpc(self) -> bool:

@@ -53,8 +53,7 @@ class SeedList:
 
     async def _resolve(self, address: str) -> None:
         try:
-            # A fork must not copy the resolver's locks while they are held.
-            with process.calling_grpc():
+            with process.looking_up():
                 machines = _machines_of(address)
         except (OSError, UnicodeError):
             return  # The attempts on the name report it.

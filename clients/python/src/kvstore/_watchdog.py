@@ -94,8 +94,7 @@ class Watchdog:
 
     async def _resolve(self) -> None:
         """Runs in its own thread, so that an outage of DNS delays no failover."""
-        # A fork must not copy the resolver's locks while they are held.
-        with suppress(OSError, ValueError), process.calling_grpc():
+        with suppress(OSError, ValueError), process.looking_up():
             self._machines = addresses_of(self._host)
         self._is_resolving = False
 
