@@ -252,6 +252,27 @@ public sealed class ReplicationTests
         Assert.Equal(ProgressState.Replicate, group[1].Core.Status().Progress[1].State);
     }
 
+    [Theory]
+    [InlineData(-1, 0)]
+    [InlineData(0, 1)]
+    public void LargeProbe_IsSentAgain_OnlyIfALaterAppendIsRejected(int sentAfterProbeMs, int copies)
+    {
+        var group = new TestGroup(3);
+        TestPeer leader = group.Elect(1);
+        leader.Core.OnUnreachable(new PeerId(2));
+        group.Cut(1, 2);
+        group.Propose(1, new byte[1_000]);
+        group.Settle();
+        LogIndex match = leader.Core.Status().Progress[1].Match;
+        Message rejection = Messages.Answer(MessageKind.AppendResponse, 2, 1, leader.Core.Term.Value, reject: true);
+        Instant sentAt = new(leader.Now.Nanoseconds + (sentAfterProbeMs * 1_000_000L));
+
+        group.Deliver(rejection with { LogIndex = match.Next(), RejectHint = match, SentAt = sentAt });
+        leader.Drain();
+
+        Assert.Equal(copies, group.Wire.Count(static message => message.Entries.Count > 0));
+    }
+
     /// <summary>A refusal that was overtaken says nothing: neither of what is matched, nor of another probe.</summary>
     [Fact]
     public void Refusal_OfAnOlderAppend_ChangesNothing()

@@ -238,6 +238,7 @@ internal sealed class Leading(PeerCore core)
 
             bytes = Entry.BytesOf(entries);
             window?.OnSent(bytes);
+            peer.EntriesSentAt = now;
         }
 
         if (entries is null && !evenEmpty)
@@ -378,6 +379,12 @@ internal sealed class Leading(PeerCore core)
 
     private void OnAppendRejected(Progress peer, in Message message)
     {
+        // An append from before the probe may name the same index, but says nothing about the probe (Silence law).
+        if (peer.IsProbeSent && message.LogIndex == peer.ProbeEnd && message.SentAt < peer.EntriesSentAt)
+        {
+            return;
+        }
+
         LogIndex hint = LogIndex.Min(message.RejectHint, message.LogIndex);
         if (message.LogTerm > Term.Zero)
         {

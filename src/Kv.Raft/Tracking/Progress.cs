@@ -67,6 +67,9 @@ internal sealed class Progress(PeerId id, LogIndex next, int inflightCountMax, l
 
     public bool IsProbeSent => ProbeEnd != LogIndex.Zero;
 
+    /// <summary>When entries were last sent to the peer.</summary>
+    public Instant EntriesSentAt { get; set; }
+
     public Inflights Inflights { get; } = new(inflightCountMax, inflightBytesMax);
 
     /// <summary>Whether nothing may be sent now.</summary>
