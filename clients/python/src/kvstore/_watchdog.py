@@ -80,17 +80,21 @@ class Watchdog:
     def _has_transferred(self, before: dict[int, Traffic], after: dict[int, Traffic]) -> bool:
         machines = transferring_machines(before, after)
         if machines and self._machines.isdisjoint(machines):
-            # The name may have a new address.
+            # The name may have a new address. The lookup gets one tick to find it.
             self._start_lookup()
             time.sleep(_TICK_SECONDS)
         # While the store's address is not known, the port alone identifies it.
-        return bool(machines & self._machines if self._machines else machines)
+        if self._machines:
+            machines &= self._machines
+        return bool(machines)
 
     def _start_lookup(self) -> None:
         if not self._is_resolving:
             self._is_resolving = True
-            with suppress(RuntimeError):
+            try:
                 run_in_thread("kvstore-resolve", self._resolve())
+            except RuntimeError:  # No thread is available now, so a later check tries again.
+                self._is_resolving = False
 
     async def _resolve(self) -> None:
         """Runs in its own thread, so that an outage of DNS delays no failover."""
