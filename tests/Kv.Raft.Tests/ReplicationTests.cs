@@ -255,7 +255,8 @@ public sealed class ReplicationTests
     [Theory]
     [InlineData(-1, 0)]
     [InlineData(0, 1)]
-    public void LargeProbe_IsSentAgain_OnlyIfALaterAppendIsRejected(int sentAfterProbeMs, int copies)
+    [InlineData(null, 1)]
+    public void LargeProbe_IsSentAgain_UnlessTheRejectionIsOlder(int? sentAfterProbeMs, int copies)
     {
         var group = new TestGroup(3);
         TestPeer leader = group.Elect(1);
@@ -265,7 +266,7 @@ public sealed class ReplicationTests
         group.Settle();
         LogIndex match = leader.Core.Status().Progress[1].Match;
         Message rejection = Messages.Answer(MessageKind.AppendResponse, 2, 1, leader.Core.Term.Value, reject: true);
-        Instant sentAt = new(leader.Now.Nanoseconds + (sentAfterProbeMs * 1_000_000L));
+        Instant sentAt = sentAfterProbeMs is { } ms ? new(leader.Now.Nanoseconds + (ms * 1_000_000L)) : Instant.Zero;
 
         group.Deliver(rejection with { LogIndex = match.Next(), RejectHint = match, SentAt = sentAt });
         leader.Drain();

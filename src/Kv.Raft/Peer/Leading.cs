@@ -380,7 +380,9 @@ internal sealed class Leading(PeerCore core)
     private void OnAppendRejected(Progress peer, in Message message)
     {
         // An append from before the probe may name the same index, but says nothing about the probe (Silence law).
-        if (peer.IsProbeSent && message.LogIndex == peer.ProbeEnd && message.SentAt < peer.EntriesSentAt)
+        // A store that does not have the peer yet echoes no time.
+        bool isOlder = message.SentAt != Instant.Zero && message.SentAt < peer.EntriesSentAt;
+        if (peer.IsProbeSent && message.LogIndex == peer.ProbeEnd && isOlder)
         {
             return;
         }
