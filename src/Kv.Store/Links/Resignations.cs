@@ -1,5 +1,5 @@
-// Owns the decision that a peer must not lead because its appends do not reach a quorum (Link law). Invariant: a leader
-// resigns only if the appends of another voter would reach one.
+// Owns the decision that a peer must not lead because its appends reach a quorum late or never (Link law).
+// Invariant: a leader resigns only if the appends of another voter would reach one.
 using Kv.Base;
 using Kv.Protocol.V1;
 
@@ -13,9 +13,11 @@ internal sealed class Resignations(StoreId self, LinkWatch links, StoreContacts 
     {
         bool reachesQuorum = links.Blocked.Count == 0 || links.ReachesQuorum(self, peer.Handle.Descriptor);
         peer.Core.CannotReplicate = !reachesQuorum && !FindSuccessor(peer).IsNone;
-        if (peer.Core is { CannotReplicate: true, IsLeader: true })
+        bool hasFailedToLeave = peer.Departure?.Term == peer.Core.Term && !peer.Core.IsHandingOver;
+        if (peer.Core.IsLeader && (peer.Core.CannotReplicate || hasFailedToLeave))
         {
             TryResign(peer);
+            peer.Departure = null;
         }
     }
 
@@ -39,5 +41,6 @@ internal sealed class Resignations(StoreId self, LinkWatch links, StoreContacts 
         .Where(other => links.ReachesQuorum(other.Store, peer.Handle.Descriptor))
         .Select(static other => other.Id)
         .OrderByDescending(other => peer.Core.ProgressOf(other)?.Match.Value)
+        .ThenBy(other => other == peer.Departure?.Target)
         .FirstOrDefault();
 }

@@ -40,6 +40,9 @@ internal sealed class StorePeer(
 
     public CatchUpState CatchUp { get; } = new();
 
+    /// <summary>A transfer away from a far store, whose failure makes the leader resign (Link law).</summary>
+    public (Term Term, PeerId Target)? Departure { get; set; }
+
     /// <summary>The log knows nothing of the region yet: this peer has promised nothing to anyone.</summary>
     public bool IsNewborn { get; init; }
 

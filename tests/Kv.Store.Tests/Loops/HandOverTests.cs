@@ -121,6 +121,34 @@ public sealed class HandOverTests
         Assert.Equal((leader, term), (group[leader].Show().Status.LeaderStoreId, group[leader].Show().Status.Term));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(100, true)]
+    public void Transfer_WhoseTargetDoesNotAnswer_MakesOnlyAFarStoreResign(int roundTripMs, bool resigns)
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        ulong target = (leader % 3) + 1;
+        ulong other = 6 - leader - target;
+        group.InTransit = (_, to, envelope) => envelope.Heartbeat?.Link.Echo -= to == leader ? roundTripMs * 1_000 : 0;
+        group.Pass(8_000);
+        group.InTransit += (_, to, envelope) =>
+        {
+            if (to == target)
+            {
+                envelope.Appends.Clear();
+                envelope.Messages.Clear();
+            }
+        };
+
+        Order(group, leader, target, byPlacement: true);
+        group.Pass(300);
+        Assert.Equal(leader, group[other].Show().Status.LeaderStoreId);
+        group.Pass(1_200);
+
+        Assert.True(group[resigns ? other : leader].IsLeader);
+    }
+
     /// <summary>The order was here before the loop stood still: by now somebody else may lead.</summary>
     [Theory]
     [InlineData(0, true)]

@@ -127,6 +127,9 @@ internal sealed class StoreGroup : IDisposable
     /// <summary>Names a store that hears nothing any more once this envelope has arrived; null = go on.</summary>
     public Func<ulong, ulong, StoreEnvelope, ulong?>? Isolated { get; set; }
 
+    /// <summary>May change an envelope before it arrives.</summary>
+    public Action<ulong, ulong, StoreEnvelope>? InTransit { get; set; }
+
     /// <summary>Everything that can happen without time passing.</summary>
     public void Settle()
     {
@@ -170,6 +173,7 @@ internal sealed class StoreGroup : IDisposable
     {
         if (!_cuts.Contains((from, to)))
         {
+            InTransit?.Invoke(from, to, envelope);
             if (envelope.Life == 0)
             {
                 // Made by a test, in its sender's name.

@@ -180,11 +180,12 @@ internal sealed class LeaderTransfers(LoopParts loop)
         StoreLog.LeaderTransfer(loop.Context.Logger, order.RegionId, order.ToPeerId, order.Reason);
 
         // A far store may never get the target caught up. The others do that quickly (Link law).
-        bool resigns = loop.Slowness.Current?.Cause == Protocol.V1.SlownessCause.Distance
-            && loop.Links.IsTooLate(target!.Value.Store);
+        bool isFar = loop.Slowness.Current?.Cause == Protocol.V1.SlownessCause.Distance;
+        bool resigns = isFar && loop.Links.IsTooLate(target!.Value.Store);
         if (!resigns || !loop.Resignations.TryResign(peer!))
         {
             HandOver(peer!, target!.Value.Id);
+            peer!.Departure = isFar && peer.Core.IsHandingOver ? (peer.Core.Term, target.Value.Id) : null;
         }
     }
 
