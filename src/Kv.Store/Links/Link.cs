@@ -1,6 +1,7 @@
 // Owns what this store measures of the link to one incarnation of another store (Link law). Invariant: silence counts
 // only between heartbeats that the other store has echoed, so no delay or pause makes a link blocked.
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 
 namespace Kv.Store.Links;
@@ -50,6 +51,9 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     /// <summary>The shortest of the last second, in microseconds; 0 = not known.</summary>
     public long RoundTrip { get; private set; }
 
+    /// <summary>As <see cref="RoundTrip"/>, but always with the queue of a full link.</summary>
+    public long LoadedRoundTrip { get; private set; }
+
     /// <summary>By how much heartbeats overtake the appends.</summary>
     public long BacklogMs { get; private set; }
 
@@ -57,6 +61,10 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
 
     /// <summary>A transfer of leadership over it would time out.</summary>
     public bool IsTooLate => Math.Max(0, BacklogMs) + (RoundTrip / 1_000) >= CongestedMs;
+
+    /// <summary>A leader sends the same appends over both links, so this compares them under the same load.</summary>
+    public bool IsNarrowerThan(Link other) => IsCongested && !other.IsCongested && other.LoadedRoundTrip > 0
+        && SlownessRule.IsSlow(LoadedRoundTrip, other.LoadedRoundTrip);
 
     public void OnAppendSent(Instant now)
     {
@@ -126,7 +134,8 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
         return IsBlocked ? LargeProbeBytes : 1;
     }
 
-    public void EndSecond()
+    /// <param name="isOwnLineNarrow">Then a queue counts as distance, since another leader would not have it.</param>
+    public void EndSecond(bool isOwnLineNarrow)
     {
         long total = unchecked((long)(_receivedBytes + News.ReceivedBytes));
         long bytes = total - _carriedBytes;
@@ -134,9 +143,10 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
         _peakBytes = Math.Max(_peakBytes, bytes);
         bool isFull = bytes >= Math.Max(BusyBytesPerSecondMin, _peakBytes / 2);
         bool mayBeQueue = isFull && RoundTrip > 0 && _shortestRoundTrip - RoundTrip is > 0 and < QueueMicrosecondsMax;
-        if (_shortestRoundTrip != long.MaxValue && !mayBeQueue)
+        if (_shortestRoundTrip != long.MaxValue)
         {
-            RoundTrip = _shortestRoundTrip;
+            LoadedRoundTrip = _shortestRoundTrip;
+            RoundTrip = mayBeQueue && !isOwnLineNarrow ? RoundTrip : _shortestRoundTrip;
         }
 
         _shortestRoundTrip = long.MaxValue;

@@ -79,6 +79,7 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
             AppendArrivals = _arrivals.TryGetValue(to, out StrongBox<ulong>? box) ? Volatile.Read(ref box.Value) : 0,
             Blocked = { _blockedFromHere },
             Silent = { _silent },
+            IsNarrow = IsCongested(to) && IsNarrow(to),
         };
         _links.GetValueOrDefault(to)?.Describe(news, now);
         return news;
@@ -151,6 +152,9 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
         [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner).Select(static peer => peer.Store)];
 
     private Link? FindHeard(StoreId store) => contacts.IsAlive(store) ? _links.GetValueOrDefault(store) : null;
+
+    private bool IsNarrow(StoreId to) =>
+        FindHeard(to) is { } link && Heard.Any(other => link.IsNarrowerThan(other.Value));
 
     private long RoundTripTo(StoreId store) => FindHeard(store)?.RoundTrip ?? 0;
 

@@ -16,6 +16,9 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     /// <summary>From so many other stores on, a second slow disk does not hide this one.</summary>
     private const int ManyOthers = 4;
 
+    /// <summary>One narrow link may be the fault of either end.</summary>
+    private const int NarrowLinksMin = 2;
+
     private readonly SlowVerdict _disk = new(SlownessCause.Disk);
     private readonly SlowVerdict _distance = new(SlownessCause.Distance);
     private readonly List<long> _syncs = [];
@@ -49,7 +52,8 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
 
         _due = now.PlusMs(IntervalMs);
         List<Link> heard = [.. links.Heard.Select(static one => one.Value)];
-        heard.ForEach(static link => link.EndSecond());
+        bool isOwnLineNarrow = heard.Count(static link => link.News.IsNarrow) >= NarrowLinksMin;
+        heard.ForEach(link => link.EndSecond(isOwnLineNarrow));
         _syncTime = _syncs.Count > 0 ? Median(Known(_syncs)) : _syncTime;
         _syncs.Clear();
         _quorumTime = Median(Known(

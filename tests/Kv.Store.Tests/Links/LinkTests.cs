@@ -89,7 +89,7 @@ public sealed class LinkTests
             _link.OnNews(_news.Clone(), _now);
             if (beat % 4 == 0)
             {
-                _link.EndSecond();
+                _link.EndSecond(isOwnLineNarrow: false);
             }
         }
     }
