@@ -1,7 +1,6 @@
 // Owns what this store measures of the link to one incarnation of another store (Link law). Invariant: silence counts
 // only between heartbeats that the other store has echoed, so no delay or pause makes a link blocked.
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 
 namespace Kv.Store.Links;
@@ -18,11 +17,6 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     /// <summary>A longer gap between two echoes is a silence of the whole link, which is another fault.</summary>
     private const int EchoGapMsMax = 500;
 
-    private const long BusyBytesPerSecondMin = 32 * 1024;
-
-    /// <summary>Up to so much of a full link's delay may be a queue that any leader would fill.</summary>
-    private const long QueueMicrosecondsMax = 250_000;
-
     private Instant _newsAt;
 
     /// <summary>Silence is counted up to here; never = nothing was sent since bytes last arrived.</summary>
@@ -36,9 +30,6 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     private Instant _probeAt;
     private ulong _largeProbes;
     private ulong _receivedBytes;
-    private long _carriedBytes;
-    private long _peakBytes;
-    private long _shortestRoundTrip = long.MaxValue;
 
     public ulong Incarnation => incarnation;
 
@@ -48,11 +39,12 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     /// <summary>This store's heartbeats arrive, and its appends do not.</summary>
     public bool IsBlocked { get; private set; }
 
-    /// <summary>The shortest of the last second, in microseconds; 0 = not known.</summary>
-    public long RoundTrip { get; private set; }
+    public LinkDelay Delay { get; } = new();
 
-    /// <summary>As <see cref="RoundTrip"/>, but always with the queue of a full link.</summary>
-    public long LoadedRoundTrip { get; private set; }
+    /// <summary>Counts what has arrived at the other store.</summary>
+    public ByteRate Sent { get; } = new();
+
+    public ByteRate Received { get; } = new();
 
     /// <summary>By how much heartbeats overtake the appends.</summary>
     public long BacklogMs { get; private set; }
@@ -60,11 +52,10 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     public bool IsCongested => BacklogMs >= CongestedMs;
 
     /// <summary>A transfer of leadership over it would time out.</summary>
-    public bool IsTooLate => Math.Max(0, BacklogMs) + (RoundTrip / 1_000) >= CongestedMs;
+    public bool IsTooLate => Math.Max(0, BacklogMs) + (Delay.RoundTrip / 1_000) >= CongestedMs;
 
-    /// <summary>A leader sends the same appends over both links, so this compares them under the same load.</summary>
-    public bool IsNarrowerThan(Link other) => IsCongested && !other.IsCongested && other.LoadedRoundTrip > 0
-        && SlownessRule.IsSlow(LoadedRoundTrip, other.LoadedRoundTrip);
+    public bool IsNarrowerThan(Link other) =>
+        IsCongested && !other.IsCongested && other.Sent.PerSecond > 2 * Sent.PerSecond;
 
     public void OnAppendSent(Instant now)
     {
@@ -92,7 +83,7 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
         bool hasEcho = news.Echo >= Microseconds(createdAt) && news.Echo <= Microseconds(now) && news.EchoAge >= 0;
         if (hasEcho)
         {
-            _shortestRoundTrip = Math.Clamp(Microseconds(now) - news.Echo - news.EchoAge, 1, _shortestRoundTrip);
+            Delay.Add(Microseconds(now) - news.Echo - news.EchoAge, inbound: Microseconds(now) - news.SentAt);
             long oldest = Math.Max(news.AppendEcho, _appendsSentAt.First);
             BacklogMs = news.AppendEcho >= _appendsSentAt.Last ? 0 : (news.Echo - oldest) / 1_000;
         }
@@ -134,22 +125,11 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
         return IsBlocked ? LargeProbeBytes : 1;
     }
 
-    /// <param name="isOwnLineNarrow">Then a queue counts as distance, since another leader would not have it.</param>
-    public void EndSecond(bool isOwnLineNarrow)
+    public void EndSecond()
     {
-        long total = unchecked((long)(_receivedBytes + News.ReceivedBytes));
-        long bytes = total - _carriedBytes;
-        _carriedBytes = total;
-        _peakBytes = Math.Max(_peakBytes, bytes);
-        bool isFull = bytes >= Math.Max(BusyBytesPerSecondMin, _peakBytes / 2);
-        bool mayBeQueue = isFull && RoundTrip > 0 && _shortestRoundTrip - RoundTrip is > 0 and < QueueMicrosecondsMax;
-        if (_shortestRoundTrip != long.MaxValue)
-        {
-            LoadedRoundTrip = _shortestRoundTrip;
-            RoundTrip = mayBeQueue && !isOwnLineNarrow ? RoundTrip : _shortestRoundTrip;
-        }
-
-        _shortestRoundTrip = long.MaxValue;
+        Delay.EndSecond();
+        Sent.EndSecond(News.ReceivedBytes);
+        Received.EndSecond(_receivedBytes);
     }
 
     public static long Microseconds(Instant time) => time.Nanoseconds / 1_000;

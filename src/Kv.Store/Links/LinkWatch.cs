@@ -79,7 +79,7 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
             AppendArrivals = _arrivals.TryGetValue(to, out StrongBox<ulong>? box) ? Volatile.Read(ref box.Value) : 0,
             Blocked = { _blockedFromHere },
             Silent = { _silent },
-            IsNarrow = IsCongested(to) && IsNarrow(to),
+            NarrowBacklog = IsCongested(to) ? NarrowBacklog(to) : 0,
         };
         _links.GetValueOrDefault(to)?.Describe(news, now);
         return news;
@@ -124,10 +124,10 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
     }
 
     /// <summary>The round trip to the farthest voter of the nearest quorum, in microseconds; 0 = not known.</summary>
-    public long QuorumTime(RegionDescriptor region)
+    public long QuorumTime(RegionDescriptor region, Func<Link, long> roundTripOf)
     {
         StoreId[] voters = VotersOf(region);
-        return voters.Select(RoundTripTo).Where(static time => time > 0).Order()
+        return voters.Select(FindHeard).OfType<Link>().Select(roundTripOf).Where(static time => time > 0).Order()
             .ElementAtOrDefault((voters.Length / 2) - 1);
     }
 
@@ -146,17 +146,15 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
     }
 
     public (StoreId Store, long Microseconds)[] RoundTrips() =>
-        [.. Heard.Where(static one => one.Value.RoundTrip > 0).Select(static one => (one.Key, one.Value.RoundTrip))];
+        [.. Heard.Select(static one => (one.Key, one.Value.Delay.RoundTrip)).Where(static one => one.RoundTrip > 0)];
 
     private static StoreId[] VotersOf(RegionDescriptor region) =>
         [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner).Select(static peer => peer.Store)];
 
     private Link? FindHeard(StoreId store) => contacts.IsAlive(store) ? _links.GetValueOrDefault(store) : null;
 
-    private bool IsNarrow(StoreId to) =>
-        FindHeard(to) is { } link && Heard.Any(other => link.IsNarrowerThan(other.Value));
-
-    private long RoundTripTo(StoreId store) => FindHeard(store)?.RoundTrip ?? 0;
+    private long NarrowBacklog(StoreId to) =>
+        FindHeard(to) is { } link && Heard.Any(other => link.IsNarrowerThan(other.Value)) ? link.BacklogMs * 1_000 : 0;
 
     private bool Misses(StoreId from, StoreId to) => from == context.Id
         ? _blockedFromHere.Contains(to.Value) || _silent.Contains(to.Value)

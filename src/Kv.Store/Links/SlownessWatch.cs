@@ -16,8 +16,8 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     /// <summary>From so many other stores on, a second slow disk does not hide this one.</summary>
     private const int ManyOthers = 4;
 
-    /// <summary>One narrow link may be the fault of either end.</summary>
-    private const int NarrowLinksMin = 2;
+    /// <summary>A line that less fills is faulty.</summary>
+    private const int BusyBytesPerSecondMin = 64 * 1024;
 
     private readonly SlowVerdict _disk = new(SlownessCause.Disk);
     private readonly SlowVerdict _distance = new(SlownessCause.Distance);
@@ -52,17 +52,15 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
 
         _due = now.PlusMs(IntervalMs);
         List<Link> heard = [.. links.Heard.Select(static one => one.Value)];
-        bool isOwnLineNarrow = heard.Count(static link => link.News.IsNarrow) >= NarrowLinksMin;
-        heard.ForEach(link => link.EndSecond(isOwnLineNarrow));
+        heard.ForEach(static link => link.EndSecond());
         _syncTime = _syncs.Count > 0 ? Median(Known(_syncs)) : _syncTime;
         _syncs.Clear();
-        _quorumTime = Median(Known(
-            peers.All.Take(RegionSamplesMax).Select(peer => links.QuorumTime(peer.Handle.Descriptor))));
+        _quorumTime = QuorumTime(static link => link.Delay.RoundTrip);
 
         SlownessCause? before = Current?.Cause;
         _disk.Judge(_syncTime, UsualSyncTime(Known(heard.Select(static link => link.News.SyncTime))));
         long[] distances = Known(heard.Select(static link => link.News.QuorumTime));
-        _distance.Judge(_quorumTime, distances.Length < 2 ? 0 : Median(distances));
+        _distance.Judge(OwnDistance(heard), distances.Length < 2 ? 0 : Median(distances));
         if (Current?.Cause != before)
         {
             LogVerdict();
@@ -80,6 +78,23 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     private static long[] Known(IEnumerable<long> times) => [.. times.Where(static time => time > 0).Order()];
 
     private static long Median(long[] sorted) => sorted.Length == 0 ? 0 : sorted[sorted.Length / 2];
+
+    private long QuorumTime(Func<Link, long> roundTripOf) => Median(Known(
+        peers.All.Take(RegionSamplesMax).Select(peer => links.QuorumTime(peer.Handle.Descriptor, roundTripOf))));
+
+    private long OwnDistance(List<Link> heard)
+    {
+        // The queue of a store that leads most of the writes would only move with its leaders.
+        double sent = heard.Sum(static link => link.Sent.PerSecond);
+        bool isBusiest = sent >= BusyBytesPerSecondMin && sent > heard.Sum(static link => link.Received.PerSecond);
+        long distance = isBusiest && _distance.Current is null
+            ? QuorumTime(static link => link.Delay.WithoutOwnQueue)
+            : _quorumTime;
+
+        // One narrow link may be the fault of either end.
+        long[] backlogs = Known(heard.Select(static link => link.News.NarrowBacklog));
+        return backlogs.Length < 2 ? distance : Math.Max(distance, backlogs[^2]);
+    }
 
     private void LogVerdict()
     {

@@ -37,15 +37,18 @@ public sealed class LinkTests
     }
 
     [Theory]
-    [InlineData(250_000, 80, 2)]
-    [InlineData(25_000, 80, 80)]
-    [InlineData(250_000, 400, 400)]
-    public void RoundTrip_LeavesOutTheQueueOfAFullLink(uint bytes, int roundTripMs, int expectedMs)
+    [InlineData(100)]
+    [InlineData(-100)]
+    public void ClockDrift_DuringAnHourOfQueueing_IsNoDistance(int driftPerSecond)
     {
-        Run(seconds: 2, static news => news.ReceivedBytes += 250_000);
-        Run(seconds: 2, news => news.ReceivedBytes += bytes, roundTripMs);
+        var delay = new LinkDelay();
+        for (int second = 0; second < 3_600; second++)
+        {
+            delay.Add(second == 0 ? 2_000 : 200_000, inbound: -5_000_000 + (second * driftPerSecond));
+            delay.EndSecond();
+        }
 
-        Assert.Equal(expectedMs * 1_000, _link.RoundTrip);
+        Assert.Equal((200_000, 2_000), (delay.RoundTrip, delay.WithoutOwnQueue));
     }
 
     [Fact]
@@ -87,10 +90,6 @@ public sealed class LinkTests
             _news.Echo = Link.Microseconds(_now.PlusMs(-roundTripMs));
             change?.Invoke(_news);
             _link.OnNews(_news.Clone(), _now);
-            if (beat % 4 == 0)
-            {
-                _link.EndSecond(isOwnLineNarrow: false);
-            }
         }
     }
 }

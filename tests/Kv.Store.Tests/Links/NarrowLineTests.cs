@@ -6,13 +6,44 @@ namespace Kv.Store.Tests.Links;
 
 public sealed class NarrowLineTests
 {
-    private const ulong Narrow = 3;
+    private const ulong Suspect = 3;
 
     [Theory]
-    [InlineData(2, 0, true)]
-    [InlineData(1, 0, false)]
-    [InlineData(2, 40, false)]
-    public void Queue_MakesAStoreFar_OnlyIfTwoOthersHaveFasterLinks(uint congestedLinks, int otherQueueMs, bool isFar)
+    [InlineData(1_000, 400, 0, false)]
+    [InlineData(1_000, 40, 40, true)]
+    [InlineData(0, 80, 0, true)]
+    public void Delay_MakesAStoreFar_UnlessItsOwnWritesQueueUp(uint bytesPerMs, int outMs, int inMs, bool isFar)
+    {
+        bool[] verdicts = Run((from, to, news, ms) =>
+        {
+            news.ReceivedBytes += to == Suspect ? ms * bytesPerMs : 0;
+            news.Echo -= from == Suspect || to == Suspect ? 1_000 * (outMs + inMs) : 0;
+
+            // The echo of the earlier send time is corrected.
+            news.SentAt -= to == Suspect ? 1_000 * inMs : 0;
+            news.Echo += from == Suspect ? 1_000 * inMs : 0;
+        });
+
+        Assert.Equal([false, false, isFar], verdicts);
+    }
+
+    [Theory]
+    [InlineData(2, 3_000, true)]
+    [InlineData(1, 3_000, false)]
+    [InlineData(2, 1_200, false)]
+    public void Backlog_MakesAStoreFar_OnlyIfTwoOthersHaveWiderLinks(uint congestedLinks, uint otherRate, bool isFar)
+    {
+        bool[] verdicts = Run((from, to, news, ms) =>
+        {
+            news.ReceivedBytes += ms * (from == Suspect ? 1_000 : otherRate);
+            news.AppendEcho -= from == Suspect && to <= congestedLinks ? 1_000_000 : 0;
+        });
+
+        Assert.Equal([false, false, isFar], verdicts);
+    }
+
+    /// <summary>Changes the news between the stores for ten seconds, and returns which stores are then far.</summary>
+    private static bool[] Run(Action<ulong, ulong, LinkNews, ulong> change)
     {
         using var group = new StoreGroup(3, regions: 2);
         group.Pass(3_000);
@@ -20,13 +51,7 @@ public sealed class NarrowLineTests
         MoveLeader(group, region: 3, to: 2);
         Instant began = group.Now;
         group.InTransit = (from, to, envelope) =>
-        {
-            LinkNews news = envelope.Heartbeat?.Link ?? new LinkNews();
-            news.ReceivedBytes += (ulong)group.Now.MsSince(began) * 1_000;
-            news.Echo -= 1_000 * (from == Narrow || to == Narrow ? 40 : otherQueueMs);
-            news.AppendEcho -= from == Narrow && to <= congestedLinks ? 1_000_000 : 0;
-        };
-
+            change(from, to, envelope.Heartbeat?.Link ?? new LinkNews(), (ulong)group.Now.MsSince(began));
         for (int i = 0; i < 100; i++)
         {
             group.Put(1, "a", "1");
@@ -34,7 +59,7 @@ public sealed class NarrowLineTests
             group.Pass(100);
         }
 
-        Assert.Equal([false, false, isFar], [IsFar(group, 1), IsFar(group, 2), IsFar(group, Narrow)]);
+        return [IsFar(group, 1), IsFar(group, 2), IsFar(group, Suspect)];
     }
 
     private static void MoveLeader(StoreGroup group, ulong region, ulong to)
