@@ -43,7 +43,7 @@ public class LabelTests
             static (driver, done) => driver.Ask(new GetRulesRequest { Check = true }, done)).Value!.Check;
         Assert.Equal(pairsLeft > 0 ? 30u : 0u, check.SharedPlace);
         Assert.Equal(check.SharedPlace, check.Unavoidable);
-        Assert.Equal(pairsLeft > 0, check.Warnings.Count > 0);
+        Assert.Equal(pairsLeft > 0, check.Warnings.Any(static warning => !IsOfGap(warning)));
     }
 
     /// <summary>
@@ -80,6 +80,21 @@ public class LabelTests
             static (driver, done) => driver.Ask(new GetRulesRequest { Check = true }, done)).Value!.Check;
 
         Assert.Equal(1u, check.Misplaced);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Check_WarnsOfKeysWhoseRegionIsUnknown(bool hasGap)
+    {
+        var world = new ObedientWorld(3);
+        world.Add(1, 2, 3);
+        (hasGap ? world : world.Cover()).Start();
+
+        RulesCheck check = world.Ask<GetRulesResponse>(
+            static (driver, done) => driver.Ask(new GetRulesRequest { Check = true }, done)).Value!.Check;
+
+        Assert.Equal(hasGap, check.Warnings.Any(IsOfGap));
     }
 
     /// <summary>Its learner shares a rack with a voter anyway, wherever the voters are.</summary>
@@ -197,4 +212,6 @@ public class LabelTests
         var request = new ChangeStoreRequest { StoreId = store, Labels = { [name] = value } };
         Assert.Null(world.Ask<ChangeStoreResponse>((driver, done) => driver.Ask(request, done)).Refusal);
     }
+
+    private static bool IsOfGap(string warning) => warning.Contains("not checked", StringComparison.Ordinal);
 }

@@ -115,7 +115,7 @@ internal static partial class AdminReports
             .Fact("peers without a required label", "misplaced", Cell.Of(check.Misplaced))
             .Fact("led elsewhere than preferred", "leaders_elsewhere", Cell.Of(check.LeadersElsewhere))
             .Fact("examples", "examples", Cell.Lines(check.Examples))
-            .Fact("cannot be kept", "warnings", Cell.Lines(check.Warnings));
+            .Fact("warnings", "warnings", Cell.Lines(check.Warnings));
 
     // For people the first word says whether to act, and the last line how.
     private static ReportList ExplanationRows(IEnumerable<Explanation> explanations)

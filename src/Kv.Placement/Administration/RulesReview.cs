@@ -89,5 +89,10 @@ internal sealed class RulesReview(Leadership lead)
         {
             yield return "no store has the labels that leaders prefer";
         }
+
+        if (lead.Regions.HasGap())
+        {
+            yield return "some keys were not checked, because no store has reported their region";
+        }
     }
 }
