@@ -7,6 +7,15 @@ namespace Kv.Store.Peers;
 /// <summary>Writes of one region on their way through this store: first they gather, then they are entries.</summary>
 internal sealed class ProposalQueue
 {
+    /// <summary>A smaller write costs less to replicate again than to search for.</summary>
+    private const int RetryBytesMin = 4 * 1024;
+
+    /// <summary>Callers rarely retry sooner, so a region that commits in time searches nothing.</summary>
+    private const int RetryAfterMsMin = 250;
+
+    /// <summary>Retries are of the oldest writes, and a region without a quorum may have many thousands.</summary>
+    private const int RetryLooksMax = 1_024;
+
     /// <summary>Writes that gather to become entries.</summary>
     public List<PendingWrite> Gathered { get; } = new(4);
 
@@ -36,6 +45,35 @@ internal sealed class ProposalQueue
         Gathered.Add(write);
         GatheredBytes += write.Command.Count;
         return isFirst;
+    }
+
+    /// <summary>True = the write is a retry of one that is still being replicated (Silence law).</summary>
+    public bool TryJoinEarlierAttempt(PendingWrite write, Instant now)
+    {
+        if (write.Command.Count < RetryBytesMin && !Buggify.At("store.retry.small"))
+        {
+            return false;
+        }
+
+        int looks = 0;
+        foreach (ProposalBatch proposal in Proposed)
+        {
+            if (now.MsSince(proposal.Proposed) < RetryAfterMsMin || looks >= RetryLooksMax)
+            {
+                break;
+            }
+
+            looks += proposal.Writes.Length;
+            foreach (PendingWrite earlier in proposal.Writes)
+            {
+                if (earlier.TryAddRetry(write))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 
     public void ClearGathered()

@@ -174,7 +174,7 @@ internal sealed class WriteProposals(LoopParts loop)
                 continue;
             }
 
-            if (!Transactions.RangeChecks.Admit(peer, write))
+            if (!Transactions.RangeChecks.Admit(peer, write) || peer.Writes.TryJoinEarlierAttempt(write, loop.Now))
             {
                 continue;
             }

@@ -15,6 +15,9 @@ internal sealed class PendingWrite(
     private readonly Tenant _tenant = sink.Memory?.Tenant ?? credits.Shares.Store;
     private int _answered;
 
+    // Added to by the raft loop, before the apply loop gets the write.
+    private List<PendingWrite>? _retries;
+
     // Of the apply loop, which must not touch the sink: the write may expire at any time.
     private long _valueBytes;
     private long _unforeseenBytes;
@@ -68,6 +71,18 @@ internal sealed class PendingWrite(
 
     public bool IsAnswered => Volatile.Read(ref _answered) != 0;
 
+    /// <summary>A copy of this write gets the same response, and needs no entry. False = it is no copy.</summary>
+    public bool TryAddRetry(PendingWrite retry)
+    {
+        if (IsAnswered || retry.Version != version || !retry.Command.AsSpan().SequenceEqual(command))
+        {
+            return false;
+        }
+
+        (_retries ??= []).Add(retry);
+        return true;
+    }
+
     /// <summary>Values have grown since admission only by writes in flight, which bounds what is taken here.</summary>
     public bool TryReserveValue(int bytes, bool isReplaced)
     {
@@ -112,7 +127,6 @@ internal sealed class PendingWrite(
     /// </summary>
     public void Succeed(ulong revision, ulong regionTime, WriteResult? told) => Answer(new Response
     {
-        Id = requestId,
         RegionTime = regionTime,
         Write = told ?? new WriteResult { Revision = revision },
         AllowsStaging = AllowsStaging,
@@ -120,14 +134,9 @@ internal sealed class PendingWrite(
 
     /// <summary>Answers that a view of the region is open.</summary>
     public void Succeed(ViewStepResult opened) =>
-        Answer(new Response { Id = requestId, RegionTime = opened.RegionTime, View = opened });
+        Answer(new Response { RegionTime = opened.RegionTime, View = opened });
 
-    public void Fail(RegionError error) => Answer(new Response
-    {
-        Id = requestId,
-        RegionTime = region.RegionTime,
-        Error = error
-    });
+    public void Fail(RegionError error) => Answer(new Response { RegionTime = region.RegionTime, Error = error });
 
     private void Answer(Response response)
     {
@@ -136,6 +145,12 @@ internal sealed class PendingWrite(
             return;
         }
 
+        for (int i = 0; i < _retries?.Count; i++)
+        {
+            _retries[i].Answer(response.Clone());
+        }
+
+        response.Id = requestId;
         credits.Return(region, _tenant, Cost);
         sink.Times?.Entry = Entry;
         sink.OnResponse(response);
