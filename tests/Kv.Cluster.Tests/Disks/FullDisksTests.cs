@@ -67,6 +67,9 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
 
         await ReactsAsync("writes resume after the volumes grew", async () => !await IsRefusedAsync(client));
 
+        // A repair would free space afterwards, and an engine write that finds none stops its store.
+        await Wait.UntilAsync(async () => await WhatLagsAsync(cluster) ?? await WhatStillWritesAsync(disks));
+
         // Somebody else takes everything that is left, to the last byte.
         FileStream[] foreign = [.. disks.Volumes.Select(static volume => volume.Fill("foreign"))];
         await ReactsAsync("writes are rejected", () => IsRefusedAsync(client));
@@ -162,6 +165,14 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         }
 
         return null;
+    }
+
+    private static async Task<string?> WhatStillWritesAsync(SmallDisks disks)
+    {
+        long[] FreeMebi() => [.. Enumerable.Range(0, disks.Volumes.Count).Select(i => disks.FreeBytes(i) >> 20)];
+        long[] before = FreeMebi();
+        await Task.Delay(3_000, TestContext.Current.CancellationToken);
+        return before.SequenceEqual(FreeMebi()) ? null : "the free space still changes";
     }
 
     /// <summary>Imports until the disks are full; how many rows were acknowledged.</summary>
