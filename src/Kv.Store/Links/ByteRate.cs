@@ -1,3 +1,4 @@
+// Owns the rate of one direction of a link (Link law).
 namespace Kv.Store.Links;
 
 /// <summary>A moving average over several seconds, since one large message may take that long.</summary>

@@ -4,7 +4,7 @@ namespace Kv.Store.Links;
 
 internal sealed class LinkDelay
 {
-    /// <summary>The clocks of two stores drift apart by less.</summary>
+    /// <summary>How far the clocks of two stores may drift apart, in microseconds.</summary>
     private const long DriftPerSecondMax = 200;
 
     private static readonly Sample None = new(long.MaxValue, long.MaxValue);

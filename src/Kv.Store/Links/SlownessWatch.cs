@@ -16,7 +16,7 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     /// <summary>From so many other stores on, a second slow disk does not hide this one.</summary>
     private const int ManyOthers = 4;
 
-    /// <summary>A line that less fills is faulty.</summary>
+    /// <summary>If a lower rate fills a line, the line is at fault, and not the load.</summary>
     private const int BusyBytesPerSecondMin = 64 * 1024;
 
     private readonly SlowVerdict _disk = new(SlownessCause.Disk);
