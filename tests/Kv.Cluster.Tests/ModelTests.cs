@@ -13,14 +13,20 @@ public sealed class ModelTests
     [InlineData("DISCARD_IN_DOUBT", 1)]
     [InlineData("PROBE_ALLOWS", 1)]
     [InlineData("VIEW_STAGED", 1)]
-    public async Task StageLaw_Holds_AndNeedsEachOfItsRules(string bug, int errors)
+    [InlineData("OWNER_PROBES", 1)]
+    [InlineData("KEEP_SENDING", 1)]
+    [InlineData("NONE", 0, "TWO_PHASE")]
+    [InlineData("ASK_UNSENT", 1, "TWO_PHASE")]
+    [InlineData("DISCARD_IN_DOUBT", 1, "TWO_PHASE")]
+    public async Task Commit_KeepsItsLaws_AndNeedsEachOfItsRules(string bug, int errors, string path = "PARALLEL")
     {
         using var folder = new TemporaryFolder();
         File.Copy(
             Path.Combine(Programs.RepositoryRoot, "tests", "models", "stage.pml"), Path.Combine(folder.Path, "m.pml"));
 
         (_, string log) = await OwnProcess.RunAsync(
-            new ProcessStartInfo("spin", ["-DREGIONS=2", $"-DBUG_{bug}", "-run", "-safety", "-O1", "m.pml"])
+            new ProcessStartInfo(
+                "spin", ["-DREGIONS=2", $"-D{path}", $"-DBUG_{bug}", "-run", "-safety", "-O1", "m.pml"])
             {
                 WorkingDirectory = folder.Path,
             });

@@ -2,6 +2,9 @@
  * owner, two other clients that resolve it, and a view. Each atomic block is one applied entry. A request may arrive at
  * any later time, and a region may forget its outcomes. Any client may stop at any step.
  *
+ * With TWO_PHASE, the primary key's region gets a Decide instead of a hold (Verdict law). One region may never respond
+ * to the owner, which then has to free the keys of the others (Outage law).
+ *
  * Each BUG_ symbol removes one rule, and Spin must then find an error. */
 
 #ifndef REGIONS
@@ -24,6 +27,10 @@ bool record;
 mtype heard[REGIONS] = none;
 mtype told = none;
 
+/* Whether a region's request may be executed. Attempts that a store has rejected do not count. */
+bool sent[REGIONS];
+bool stopped;
+
 #define ALL(array, value) (array[0] == value && array[1] == value && array[LAST] == value)
 #define ANY(array, value) (array[0] == value || array[1] == value || array[LAST] == value)
 #define KEPT(region) (held[region] || written[region])
@@ -38,7 +45,7 @@ inline check() {
 inline resolve(region, commits) {
   if
   :: held[region] && commits -> written[region] = true
-  :: held[region] && !commits -> discarded[region] = true
+  :: held[region] && !(commits) -> discarded[region] = true
   :: else
   fi;
   held[region] = false;
@@ -79,6 +86,13 @@ inline settle(commits, place) {
 /* The attempts of one hold. Each may fail a condition, and its response may be lost. */
 proctype hold(byte region) {
   mtype answer;
+end_unsent:
+  atomic {
+#ifdef TWO_PHASE
+    (region != PRIMARY || (heard[1] == success && heard[LAST] == success)) &&
+#endif
+    !stopped -> sent[region] = true
+  }
 end:
   do
   :: atomic {
@@ -90,6 +104,12 @@ end:
       :: else ->
         if
         :: held[region] = true; answer = success
+#ifdef TWO_PHASE
+          if
+          :: region == PRIMARY -> resolve(PRIMARY, true); record = true; outcome = success
+          :: else
+          fi
+#endif
         :: answer = failure
         fi;
         holdOutcome[region] = answer
@@ -114,22 +134,52 @@ end:
   od
 }
 
-proctype owner() {
-  mtype answer;
-  byte place;
-end:
+/* An owner that needs the lost region waits for ever, and so do the keys that it holds. */
+inline await(region) {
   if
-  :: atomic { ALL(heard, success) -> told = success; check() };
-    atomic { conclude(true, answer) }
-  :: ANY(heard, failure) -> answer = failure
-#ifdef BUG_DISCARD_IN_DOUBT
-  :: true -> answer = failure
+  :: region == lost -> assert(lost == PRIMARY && ALL(sent, true)); goto blocked
+  :: else
+  fi
+}
+
+proctype owner() {
+  mtype answer = none;
+  byte place;
+  byte lost;
+  atomic {
+    select(lost : 0 .. REGIONS);
+    if
+    :: ALL(heard, success) -> told = success; check()
+    :: ANY(heard, failure) -> answer = failure
+#ifndef BUG_ASK_UNSENT
+    :: ANY(sent, false) -> answer = failure
+    :: ALL(sent, true)
 #else
-  :: atomic { conclude(false, answer) }
+    :: true
 #endif
-  fi;
+#ifdef BUG_DISCARD_IN_DOUBT
+    :: true -> answer = failure
+#endif
+    fi;
+#ifndef BUG_KEEP_SENDING
+    stopped = true
+#endif
+  }
+  atomic {
+    if
+    :: answer == none ->
+#ifdef BUG_OWNER_PROBES
+      await(LAST);
+#endif
+      await(PRIMARY);
+      conclude(told == success, answer)
+    :: else
+    fi;
+    lost = 0
+  }
   atomic { told = (told == none && answer != forgotten -> answer : told); check() };
-  settle(answer == success, place)
+  settle(answer == success, place);
+blocked:
 }
 
 /* A client of an earlier release is one that stops when it hears "staged". */
