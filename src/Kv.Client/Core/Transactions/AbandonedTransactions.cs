@@ -21,30 +21,23 @@ internal sealed class AbandonedTransactions(ClientPump pump)
     /// <summary>An operation begins, or ends.</summary>
     public void NoteSettling(ClientOperation operation, int change)
     {
-        if (operation is SettleOperation or AskOperation { IsCommitted: true })
+        if (operation is SettleOperation or AskOperation { Wanted: not null })
         {
             Interlocked.Add(ref _settling, change);
         }
     }
 
-    /// <summary>Somebody met a hold.</summary>
+    /// <summary>Somebody met a hold. If it is late, this asks what became of it, and settles it.</summary>
     public void OnHeld(KeyHeld held)
     {
-        if (held.IsLate && held.Transaction is not null)
+        if (held is { IsLate: true, Transaction: not null } && _ending.Add(NameOf(held)))
         {
             // The span where it was met may be known to nobody else.
             var met = new KeySpan { StartKey = held.Key, EndKey = ByteString.CopyFrom([.. held.Key.Span, 0]) };
-            End(held, [met]);
+            pump.Start(new AskOperation(held, [met], ended: () => _ending.Remove(NameOf(held))));
         }
     }
 
-    /// <summary>Asks what became of it, and settles these spans and those that the verdict names.</summary>
-    public void End(KeyHeld held, IReadOnlyList<KeySpan> spans)
-    {
-        (ByteString, ulong, ByteString) name = (held.Transaction.Session, held.Transaction.Sequence, held.Key);
-        if (_ending.Add(name))
-        {
-            pump.Start(new AskOperation(held, spans, ended: () => _ending.Remove(name)));
-        }
-    }
+    private static (ByteString, ulong, ByteString) NameOf(KeyHeld held) =>
+        (held.Transaction.Session, held.Transaction.Sequence, held.Key);
 }

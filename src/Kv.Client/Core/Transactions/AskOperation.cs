@@ -12,7 +12,7 @@ internal sealed class AskOperation : RegionOperation
 {
     private readonly KeyHeld _held;
     private readonly IReadOnlyList<KeySpan> _spans;
-    private readonly Action _ended;
+    private readonly Action? _ended;
     private readonly List<RegionCall> _probes = [];
     private RegionCall? _call;
     private IReadOnlyList<StagedHold> _staged = [];
@@ -25,7 +25,7 @@ internal sealed class AskOperation : RegionOperation
     /// <param name="held">The hold that was met.</param>
     /// <param name="spans">Where keys of it are held, beside those that the verdict names.</param>
     /// <param name="ended">Called once, when the transaction holds nothing any more, or when that was given up.</param>
-    public AskOperation(KeyHeld held, IReadOnlyList<KeySpan> spans, Action ended)
+    public AskOperation(KeyHeld held, IReadOnlyList<KeySpan> spans, Action? ended = null)
     {
         _held = held;
         _spans = spans;
@@ -34,13 +34,13 @@ internal sealed class AskOperation : RegionOperation
         {
             if (!_isSettling)
             {
-                ended();
+                ended?.Invoke();
             }
         };
     }
 
-    /// <summary>The owner has staged it, and has seen all its holds succeed.</summary>
-    public bool IsCommitted { get; init; }
+    /// <summary>How the owner of a parallel commit concludes it, without probes; null = it is asked for.</summary>
+    public bool? Wanted { get; init; }
 
     internal override string Kind => "ask";
 
@@ -48,7 +48,7 @@ internal sealed class AskOperation : RegionOperation
 
     internal override KvInvalidRequestException? Check(Limits limits) => null;
 
-    internal override void Begin(ClientPump pump) => Send(pump, conclusion: IsCommitted ? true : null);
+    internal override void Begin(ClientPump pump) => Send(pump, conclusion: Wanted);
 
     internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(call.Key.Span);
 
@@ -152,7 +152,7 @@ internal sealed class AskOperation : RegionOperation
                 pump, _held.Transaction, _held.Anchor, committed,
                 [.. all.Select(static span => (span, (RegionCall?)null))])
             {
-                Completed = _ => _ended(),
+                Completed = _ => _ended?.Invoke(),
                 Span = Span,
                 IsDelayed = IsDelayed,
             });

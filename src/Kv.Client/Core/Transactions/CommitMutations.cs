@@ -3,10 +3,14 @@
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
 namespace Kv.Client.Core;
+
+/// <summary>The mutations of a commit that begin in one region.</summary>
+internal readonly record struct CommitPart(CachedRegion Region, int First, int Count);
 
 internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 {
@@ -26,9 +30,6 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 
     /// <summary>Of the attempt, before any call is cut.</summary>
     public int Count { get; private set; } = given.Count;
-
-    /// <summary>Whether the attempt is one Decide, whose ranges the leader checks.</summary>
-    public bool IsOneRound { get; private set; }
 
     public int GivenCount => _given.Length;
 
@@ -110,32 +111,55 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
                 _given.Where(one => one.Kind != MutationKind.CheckRange && !Ranges.Rows.ContainsKey(one.Key));
             _cut = [.. Sorted(Ranges.All.Select(NewRange).Concat(held))];
             Count = _cut.Count;
-            IsOneRound = false;
         }
     }
 
-    /// <summary>Makes the attempt one Decide with its ranges last, if it is small and lies in the region.</summary>
-    /// <param name="region">That of the last key.</param>
-    /// <param name="needsLastKey">The Decide must have <see cref="LastKey"/> as its last key (Once law).</param>
-    public bool TryOneRound(CachedRegion region, bool needsLastKey)
+    public CommitFacts ToFacts() => new(
+        Writes: !IsReadOnly, RangeCount: Ranges is null ? 0 : Math.Max(1, Ranges.All.Count), IsSentAsChecks: true,
+        MutationCount: GivenCount, EndsWithRange: _given[^1].Kind == MutationKind.CheckRange);
+
+    /// <summary>Empty unless they are several, all known, and few enough for a parallel commit.</summary>
+    public List<CommitPart> FindParts(RegionCache cache)
     {
-        if (Ranges is not { All.Count: > 0 and <= RangeCheckLimits.RangesMax } || IsReadOnly
-            || GivenCount > RangeCheckLimits.MutationsMax || !LiesIn(region)
-            || (needsLastKey && _given[^1].Kind == MutationKind.CheckRange))
+        List<CommitPart> parts = [];
+        for (int first = 0; first < Count; first += parts[^1].Count)
         {
-            return false;
+            if (parts.Count == StagedHolds.CountMax || cache.Find(this[first].Key.Span) is not { } region)
+            {
+                return [];
+            }
+
+            parts.Add(new CommitPart(region, first, FirstBehind(region, first, Count) - first));
+        }
+
+        return parts.Count > 1 ? parts : [];
+    }
+
+    /// <summary>
+    /// Returns the place of the Decide's first mutation. A Decide has its ranges last, and after a rescan nothing.
+    /// </summary>
+    public int Arrange(CommitPath path, CachedRegion last)
+    {
+        if (Ranges is null)
+        {
+            return Array.FindIndex(_given, one => last.Contains(one.Key.Span));
+        }
+
+        if (path != CommitPath.OneRegion)
+        {
+            return Count;
         }
 
         _cut = [.. _given.Where(static one => one.Kind != MutationKind.CheckRange), .. Ranges.All.Select(NewRange)];
         Count = _cut.Count;
-        IsOneRound = true;
-        return true;
+        return 0;
     }
 
-    /// <summary>Whether the region has all keys and ranges, of which there is at least one.</summary>
-    public bool LiesIn(CachedRegion region) => _given[0].Key.Span.SequenceCompareTo(region.Start.Span) >= 0
+    /// <summary>Whether the region has all keys and ranges. Ranges that are all empty lie in none.</summary>
+    public bool LiesIn(CachedRegion region) => region.Contains(_given[0].Key.Span)
         && region.IsBelowEnd(_given[^1].Key.Span)
-        && (region.End.IsEmpty || Ranges!.All[^1].End.Span.SequenceCompareTo(region.End.Span) <= 0);
+        && Ranges is not { All: [] }
+        && (Ranges is null || region.End.IsEmpty || Ranges.All[^1].End.Span.SequenceCompareTo(region.End.Span) <= 0);
 
     /// <summary>Whether the region, which has the call's first key, has all of them.</summary>
     public bool Fits(RegionCall call, CachedRegion region) => call.MutationCount == 0
@@ -145,12 +169,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
     public (int First, int Count) Cut(RegionCall call, CachedRegion region)
     {
         int end = call.First + call.MutationCount;
-        int cut = call.First + 1;
-        while (cut < end && region.IsBelowEnd(this[cut].Key.Span))
-        {
-            cut++;
-        }
-
+        int cut = FirstBehind(region, call.First, end);
         (int First, int Count) rest = (cut, end - cut);
         if (FindCrossing(call, region) is var crossing and >= 0)
         {
@@ -162,6 +181,7 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
         }
 
         call.CutTo(cut - call.First, CostOf(call.First, cut - call.First));
+        Invariant.Require(rest.Count > 0 && Fits(call, region));
         return rest;
     }
 
@@ -220,6 +240,9 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
 
     private static Mutation NewRange(KeyInterval range) =>
         new() { Kind = MutationKind.CheckRange, Key = range.Start, EndKey = range.End };
+
+    private int FirstBehind(CachedRegion region, int first, int end) =>
+        RegionOperation.FirstBehind(region, first, end, place => this[place].Key.Memory);
 
     /// <summary>The place of the call's range that begins in the region and ends beyond it; -1 = none does.</summary>
     private int FindCrossing(RegionCall call, CachedRegion region) => _cut is null || region.End.IsEmpty

@@ -19,10 +19,15 @@ internal sealed class ParallelCommits
     /// <summary>What the last response to a Hold has said.</summary>
     public bool IsOffered { get; set; }
 
+    public HashSet<CommitAttempt> InProgress { get; } = [];
+
     /// <param name="now">The pump's.</param>
     /// <param name="operationCount">In progress, without the cleanup of earlier commits.</param>
-    public bool IsWorthwhile(Instant now, int operationCount) =>
-        IsOffered && ((now >= _resumesAt && operationCount <= OperationsMax) || Buggify.At("client.commit.parallel"));
+    public bool IsWorthwhile(Instant now, int operationCount)
+    {
+        bool isLight = operationCount + InProgress.Count <= OperationsMax;
+        return IsOffered && ((isLight && now >= _resumesAt) || Buggify.At("client.commit.parallel"));
+    }
 
     public void OnResponse(Response response, Instant now)
     {

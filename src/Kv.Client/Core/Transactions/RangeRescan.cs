@@ -1,6 +1,7 @@
 // Owns the second scan of a commit's ranges, keys only, while its range intents keep writers out (Range law).
 // Invariant: every key of the ranges is in exactly one call that is not settled, or was compared.
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
@@ -35,8 +36,6 @@ internal sealed class RangeRescan(ClientPump pump, RegionOperation commit, Check
         pump.DispatchSoon(call);
     }
 
-    public bool Owns(RegionCall call) => call.First < _pages.Count && _pages[call.First].Call == call;
-
     /// <summary>One row more than expected shows a difference, so the page is no larger than that.</summary>
     public ScanRequest RequestOf(RegionCall call, TransactionId transaction)
     {
@@ -55,6 +54,7 @@ internal sealed class RangeRescan(ClientPump pump, RegionOperation commit, Check
 
     public void OnPage(RegionCall call, ScanResponse page)
     {
+        Invariant.Require(_pages[call.First].Call == call && !IsDone);
         call.Settle(BatchPartOutcome.Applied, revision: 0, error: null);
         _unanswered--;
         foreach (KeyValue row in page.Rows)

@@ -1,6 +1,7 @@
 // Owns the end of one transaction in all regions that may hold keys of it, after its caller was answered (Verdict law).
 // The verdict is forgotten only when every part of every span has answered, also where regions were split meanwhile.
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -123,6 +124,7 @@ internal sealed class SettleOperation : RegionOperation
             return;
         }
 
+        Invariant.Require(_calls.TrueForAll(static call => call.IsSettled));
         _forget = new RegionCall(pump, this, _anchor.Length);
         pump.DispatchSoon(_forget);
     }

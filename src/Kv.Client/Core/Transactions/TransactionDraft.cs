@@ -117,17 +117,20 @@ public sealed class TransactionDraft
     internal ClientOperation? Commit(
         CommitTurn turn, out bool committed, int timeoutMs = 0, Action<ClientOperation>? completed = null)
     {
-        // A single read or page was true at its own moment. A required key was not read at all.
         bool isOneRead = _scanned is null ? _reads.Count <= 1 : _scanned.PageCount == 1 && !Unscanned.Any();
+        CommitPath path = CommitPaths.Choose(new CommitFacts(
+            Writes: _writes.Count > 0,
+            RangeCount: _scanned?.Protected.All.Count ?? 0,
+            IsOneRead: isOneRead && _required.Count == 0,
+            ReadAbsentKey: Unscanned.Any(static read => read.Value == 0)));
         committed = _contradicted.Count == 0;
-        if (!committed || (_writes.Count == 0 && isOneRead && _required.Count == 0))
+        if (!committed || path == CommitPath.NoRequest)
         {
             return null;
         }
 
-        // Revisions only rise: what is the same at a second look was so all the time in between. That is not true of
-        // an absent key or a range, but one range can be read again at one moment of that time.
-        if (_writes.Count > 0 || Unscanned.Any(static read => read.Value == 0) || _scanned?.Protected.All.Count > 1)
+        // The other paths depend on the regions, so each attempt chooses among them.
+        if (path != CommitPath.Reread)
         {
             return NewCommit(turn, timeoutMs, completed);
         }
