@@ -103,6 +103,7 @@ internal sealed class HoldTable
 
         if (marks is null)
         {
+            Invariant.Require(_marks.Count > 0 || (_held.Count, _anchors.Count, _ranges.Count) == (0, 0, 0));
             return;
         }
 

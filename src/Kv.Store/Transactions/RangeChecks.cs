@@ -26,6 +26,7 @@ internal sealed class RangeChecks(
             return;
         }
 
+        Invariant.Require(peer.Core.IsLeader && peer.Core.CommittedInOwnTerm);
         open.Add(write);
         write.RequiredTerm = peer.Core.Term;
         sleep.Wake(peer);
@@ -55,6 +56,7 @@ internal sealed class RangeChecks(
             return false;
         }
 
+        Invariant.Require(write.Ranges is null or { UnscannedCount: 0 });
         for (int i = (open?.Count ?? 0) - 1; i >= 0; i--)
         {
             if (open![i].Ranges!.WhyNotAfter(write) is { } changed)

@@ -65,6 +65,7 @@ internal sealed partial class RegionHolds
 
         ulong revision = owner.RaiseRevision();
         Resolve(transaction, step.Committed, batch);
+        Invariant.Require(FindStaged(step) is null);
         byte[] spans = StagedHolds.SpansOutside(holds, descriptor);
         if (step.Committed && spans.Length > 0 && _marks.VerdictOn(transaction) is null)
         {

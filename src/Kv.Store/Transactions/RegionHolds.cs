@@ -321,6 +321,8 @@ internal sealed partial class RegionHolds(RegionApplier owner)
             Hold? own = marks.Holds.FirstOrDefault(each => each.Transaction == transaction);
             Mark(key, marks.WithoutHolds(transaction), batch, committed ? own : null);
         }
+
+        Invariant.Require(_marks?.KeysOf(transaction) is null or []);
     }
 
     private CommandResult Forget(TransactionIdentity transaction, ApplyBatch batch)
