@@ -21,6 +21,7 @@ internal static class ClientMetrics
     private const string ErrorTag = "error.type";
     private const string AddressTag = "server.address";
     private const string PortTag = "server.port";
+    private const string PathTag = "kv.commit.path";
 
     public static readonly ActivitySource Activities = new(Name);
 
@@ -45,6 +46,24 @@ internal static class ClientMetrics
 
     private static readonly UpDownCounter<long> Degraded = Meter.CreateUpDownCounter<long>(
         "kv.client.degraded", "{task}", "Background tasks that are failing now, by kind.");
+
+    private static readonly Counter<long> Commits =
+        Meter.CreateCounter<long>("kv.client.commits", "{transaction}", "Committed transactions, by path.");
+
+    public static void OnCommitted(CommitPath path, Activity? transaction)
+    {
+        Commits.Add(1, new KeyValuePair<string, object?>("path", NameOf(path)));
+        transaction?.SetTag(PathTag, NameOf(path));
+    }
+
+    public static string NameOf(CommitPath path) => path switch
+    {
+        CommitPath.NoRequest => "no_request",
+        CommitPath.Reread => "reread",
+        CommitPath.OneRegion => "one_region",
+        CommitPath.Parallel => "parallel",
+        _ => "two_phase",
+    };
 
     public static void AddDegraded(string kind, int count) =>
         Degraded.Add(count, new KeyValuePair<string, object?>("kind", kind));
@@ -114,6 +133,11 @@ internal static class ClientMetrics
 
     public static void OnEnd(Activity? activity, ClientOperation operation)
     {
+        if (operation is CommitOperation { Path: { } path })
+        {
+            activity?.SetTag(PathTag, NameOf(path));
+        }
+
         if (activity is not null && Split(operation.AnsweredBy) is { } store)
         {
             activity.SetTag(AddressTag, store.Host);

@@ -24,6 +24,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
 
     // Reads of the function may release it from any thread.
     private Reservation? _reservation;
+    private CommitPath _path;
 
     private long ElapsedMs => Instant.Now(client.Options.Clock).MsSince(_begun);
 
@@ -73,6 +74,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 bool yields = run == 1 && draft.DependsOnReads;
                 if (await CommitAsync(draft, yields, needsIntents: run > OneRoundRunsMax).ConfigureAwait(false))
                 {
+                    ClientMetrics.OnCommitted(_path, activity);
                     return result;
                 }
 
@@ -128,6 +130,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
             await client.RunAsync(next, cancellationToken).ConfigureAwait(false);
         }
 
+        _path = commit is null ? CommitPath.NoRequest : (commit as CommitOperation)?.Path ?? CommitPath.Reread;
         if (committed && commit is CommitOperation && reserved?.Except(draft.KeysToReserve()).Any() == false)
         {
             // The commit has used the reservation in every region.
