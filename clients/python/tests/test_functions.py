@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import sys
 import threading
 import unittest
 import uuid
@@ -92,6 +93,7 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         shapes = {
             "wait_for": lambda tx: loop.create_task(asyncio.wait_for(self.move_async(tx), PATIENCE)),
             "to_thread": lambda tx: loop.create_task(asyncio.to_thread(self.move, tx)),
+            "indirect": lambda tx: loop.create_task(asyncio.wait([loop.create_task(self.move_async(tx))])),
             "call_later": lambda tx: loop.call_later(PATIENCE, tx.put, self.prefix + "to", ""),
         }
         left = []
@@ -116,6 +118,31 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             await self.aio.transact(start)
         tasks[0].cancel()
         self.assertEqual(0, self.written())
+
+    async def test_a_callback_that_is_ready_writes_nothing(self):
+        loop = asyncio.get_running_loop()
+        with self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+            await self.aio.transact(lambda tx: tx.put(self.prefix, "") or bool(loop.call_soon(id, tx)))
+        self.assertEqual(0, self.written())
+
+    async def test_a_commit_does_no_work_for_unrelated_tasks(self):
+        def keep(tx):
+            self.kept = tx
+
+        async def count_calls():
+            calls = []
+            sys.setprofile(lambda *_: calls.append(None))
+            try:
+                await self.aio.transact(keep)
+            finally:
+                sys.setprofile(None)
+            return len(calls)
+
+        asyncio.get_running_loop().set_debug(False)
+        alone = await count_calls()
+        idle = [asyncio.create_task(asyncio.sleep(3600)) for _ in range(5000)]
+        await asyncio.sleep(0)
+        self.assertLess(await count_calls() - alone, len(idle))
 
     async def test_finished_tasks_can_be_returned(self):
         async def read(tx):

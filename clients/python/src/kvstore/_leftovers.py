@@ -1,14 +1,16 @@
 """Finds work that a transaction's function has started and not finished."""
 
 import asyncio
-import contextvars
 import gc
 import inspect
 import sys
 import threading
+import traceback
+import weakref
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future
+from contextvars import Context, ContextVar
 from functools import partial
 from types import FrameType, FunctionType, MethodType, ModuleType
 
@@ -17,19 +19,11 @@ _REFERENCES_MAX = 8
 _OBJECTS_MAX = 2_000
 
 # These refer to much that their holder does not use.
-_HUBS = (
-    type,
-    ModuleType,
-    FrameType,
-    threading.Thread,
-    asyncio.Future,
-    asyncio.AbstractEventLoop,
-    Executor,
-    contextvars.Context,
-)
+_HUBS = (type, ModuleType, FrameType, threading.Thread, asyncio.Future, asyncio.AbstractEventLoop, Executor, Context)
 
-# Tasks and callbacks inherit it, which tells whose they are.
-_current_run = contextvars.ContextVar[object]("kvstore.transaction")
+# Tasks and callbacks inherit it, which tells whose they are. Transactions may be nested.
+_current_runs = ContextVar[tuple["FunctionRun", ...]]("kvstore.transaction", default=())
+_observed_loops = weakref.WeakSet[asyncio.AbstractEventLoop]()
 
 
 class FunctionRun:
@@ -38,18 +32,23 @@ class FunctionRun:
     def __init__(self, function: object) -> None:
         self._function = function
         self._earlier_threads = threading.enumerate()
+        self._loop = task.get_loop() if (task := current_task()) else None
+        self.started: list[weakref.ref[object]] = []  # Its tasks and timers.
+        self.is_active = True
 
     def __enter__(self) -> None:
-        self._token = _current_run.set(self)
+        self._token = _current_runs.set((self, *(run for run in _current_runs.get() if run.is_active)))
+        if self._loop is not None:
+            _observe(self._loop)
 
     def __exit__(self, *_: object) -> None:
-        _current_run.reset(self._token)
+        self.is_active = False
+        _current_runs.reset(self._token)
 
     def running_work(self, transaction: object) -> str | None:
         """Names a thread or task that can still use the transaction."""
-        for thread, innermost in sys._current_frames().items():
-            if thread != threading.get_ident() and any(_takes(frame, transaction) for frame in _callers_of(innermost)):
-                return "a thread"
+        if any(thread != threading.get_ident() and _takes(frame, transaction) for thread, frame in _frames()):
+            return "a thread"
         if any(_leads_to(call, transaction) for call in self._calls_of_new_threads()):
             return "a thread"
 
@@ -57,12 +56,7 @@ class FunctionRun:
         owners = _owners_of(self._function)
         if any(_leads_to(call, transaction, avoiding=owners) for call in _calls_of_pools()):
             return "a thread"
-        for task in _other_tasks():
-            if is_running(task) and any(_takes(frame, transaction) for frame in _awaited_by(task)):
-                return "a task"
-        if any(_leads_to(call, transaction) for call in self._calls_of_event_loop()):
-            return "a task"
-        return None
+        return "a task" if any(_leads_to(call, transaction) for call in self._calls_of_event_loop()) else None
 
     def _calls_of_new_threads(self) -> Iterator[object]:
         for thread in set(threading.enumerate()).difference(self._earlier_threads):
@@ -70,20 +64,31 @@ class FunctionRun:
                 yield vars(thread)
 
     def _calls_of_event_loop(self) -> Iterator[object]:
-        if current_task() is None:
-            return
-        for task in _other_tasks():
-            if is_running(task) and self._has_made(task):
-                yield task.get_coro()
-                yield getattr(task, "_callbacks", None)
+        for work in (reference() for reference in self.started):
+            if isinstance(work, asyncio.Task) and is_running(work):
+                yield from (work.get_coro(), getattr(work, "_callbacks", None))
+            elif getattr(work, "_scheduled", False):
+                yield work
 
         # Other loops than asyncio's own do not show their callbacks.
-        loop = asyncio.get_running_loop()
-        yield from filter(self._has_made, [*getattr(loop, "_ready", ()), *getattr(loop, "_scheduled", ())])
+        ready = list(getattr(self._loop, "_ready", ()))
+        yield from (callback for callback in ready if self in callback._context.get(_current_runs, ()))
 
-    def _has_made(self, work: object) -> bool:
-        contexts = [part for part in gc.get_referents(work) if isinstance(part, contextvars.Context)]
-        return any(context.get(_current_run) is self for context in contexts)
+
+def _observe(loop: asyncio.AbstractEventLoop) -> None:
+    """Makes the loop report new tasks and timers to their runs. A search for them would visit all others too."""
+    if hasattr(loop, "__dict__") and loop not in _observed_loops:
+        _observed_loops.add(loop)
+        for name in ("create_task", "call_at"):
+            setattr(loop, name, partial(_start, getattr(loop, name)))
+
+
+def _start(method: Callable[..., object], /, *args: object, **keywords: object) -> object:
+    work = method(*args, **keywords)
+    for run in _current_runs.get():
+        if run.is_active:
+            run.started.append(weakref.ref(work))
+    return work
 
 
 def returned_work(result: object, transaction: object, levels: int = _NESTING_MAX) -> Iterator[object]:
@@ -122,8 +127,7 @@ def _calls_of_pools() -> Iterator[object]:
     """Yields the unfinished calls of thread pools, except the one that runs the transaction."""
     workers = {
         thread: frame
-        for thread, innermost in sys._current_frames().items()
-        for frame in _callers_of(innermost)
+        for thread, frame in _frames()
         if frame.f_code.co_name == "_worker" and frame.f_globals.get("__name__") == "concurrent.futures.thread"
     }
 
@@ -186,21 +190,10 @@ def _parts_of(holder: object) -> list[object]:
     return gc.get_referents(holder)
 
 
-def _other_tasks() -> "set[asyncio.Task[object]]":
-    return set() if current_task() is None else asyncio.all_tasks()
-
-
-def _callers_of(frame: FrameType | None) -> Iterator[FrameType]:
-    while frame is not None:
-        yield frame
-        frame = frame.f_back
-
-
-def _awaited_by(task: "asyncio.Task[object]") -> Iterator[FrameType]:
-    awaited: object = task.get_coro()
-    while inspect.iscoroutine(awaited) and awaited.cr_frame is not None:
-        yield awaited.cr_frame
-        awaited = awaited.cr_await
+def _frames() -> Iterator[tuple[int, FrameType]]:
+    """Yields the frames of all threads, each with its thread."""
+    for thread, innermost in sys._current_frames().items():
+        yield from ((thread, frame) for frame, _ in traceback.walk_stack(innermost))
 
 
 def _takes(frame: FrameType, transaction: object) -> bool:
