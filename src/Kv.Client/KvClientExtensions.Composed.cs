@@ -127,7 +127,7 @@ public static partial class KvClientExtensions
         // One more row shows whether there is another page.
         List<KeyValueEntry> rows = PageToken.Continue(options, continuationToken) is { } rest
             ? await client.ScanAsync(rest with { Limit = size + 1 }, cancellationToken)
-                .ToListAsync(cancellationToken).ConfigureAwait(false)
+                .CollectAsync(cancellationToken).ConfigureAwait(false)
             : [];
         return rows.Count > size
             ? new KvPage(rows[..^1], PageToken.After(rows[^2].Key.Span, options.Reverse))

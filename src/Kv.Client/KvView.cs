@@ -92,7 +92,7 @@ public sealed class KvView : IAsyncDisposable
     {
         byte[] own = RequireInside(key);
         return await ScanAsync(new KvRange(own, (byte[])[.. own, 0]), cancellationToken)
-            .Select(static row => row.Value.ToArray()).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
+            .FindAsync(static row => row.Value.ToArray(), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Reads a value as UTF-8 text, as it was when the view was opened.</summary>

@@ -45,8 +45,8 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         {
             IAsyncEnumerable<KeyValueEntry> rows = client.ScanAsync(last, cancellationToken)
                 ?? throw new NotSupportedException();
-            byte[]? key = await rows.Select(static row => row.Key.ToArray())
-                .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
+            byte[]? key = await rows.FindAsync(static row => row.Key.ToArray(), cancellationToken)
+                .ConfigureAwait(false);
             _found = LockProtocol.NumberOf(key, Encoding.UTF8.GetByteCount(name));
             return key;
         }
@@ -124,8 +124,9 @@ internal sealed class LockQueue(IKvClient client, string name, KvLockOptions opt
         {
             // The watch of a test double may be null, or end.
             bool isDeleted = client.WatchAsync(KvRange.Key(key), options: null, ending.Token) is { } batches
-                && await batches.AnyAsync(static batch => batch is [.., { Kind: not KvChangeKind.Put }], ending.Token)
-                    .ConfigureAwait(false);
+                && await batches
+                    .FindAsync(static one => one is [.., { Kind: not KvChangeKind.Put }] ? one : null, ending.Token)
+                    .ConfigureAwait(false) is not null;
             _polls = !isDeleted;
             return isDeleted;
         }

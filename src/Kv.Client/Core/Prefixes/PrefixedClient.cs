@@ -90,7 +90,8 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
 
     public override IAsyncEnumerable<KvChanges> WatchAsync(
         KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        Inner.WatchAsync(prefix.Add(range), options, cancellationToken).Select(batch => batch.Below(prefix));
+        Inner.WatchAsync(prefix.Add(range), options, cancellationToken)
+            .MapAsync(batch => batch.Below(prefix), CancellationToken.None);
 
     public override async ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
@@ -128,7 +129,7 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
             .ScanAsync(
                 options with { Start = range.Start, End = range.End, Prefix = prefix.Add(options.Prefix.Memory) },
                 cancellationToken)
-            .Select(row => row with { Key = prefix.Remove(row.Key) });
+            .MapAsync(row => row with { Key = prefix.Remove(row.Key) }, CancellationToken.None);
     }
 
     public override async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
