@@ -162,7 +162,8 @@ public partial interface IKvClient
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default)
     {
         byte[] added = more.ToArray();
-        byte[]? whole = await this.UpdateAsync(key, held => [.. held ?? [], .. added], cancellationToken)
+        byte[]? whole = await KvUpdateExtensions
+            .ChangeAsync(this, key, held => [.. held?.Value ?? [], .. added], PutOptions.Default, cancellationToken)
             .ConfigureAwait(false);
         return whole!.Length;
     }

@@ -118,6 +118,7 @@ public static class KvLocks
     {
         ArgumentNullException.ThrowIfNull(lead);
         options = (options ?? KvLockOptions.Default) with { WaitThroughOutages = true, Fair = true };
+        var caller = new CallerContext();
         while (true)
         {
             KvLock leadership = await client.LockAsync(name, options, cancellationToken).ConfigureAwait(false);
@@ -127,7 +128,8 @@ public static class KvLocks
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
                 try
                 {
-                    await TransactionFunction.WaitAsync(lead(leadership, ending.Token)).ConfigureAwait(false);
+                    Task leading = await caller.StartAsync(() => lead(leadership, ending.Token)).ConfigureAwait(false);
+                    await TransactionFunction.WaitAsync(leading).ConfigureAwait(false);
                     if (!leadership.Lost.IsCancellationRequested)
                     {
                         return;

@@ -64,8 +64,8 @@ public static class KvUpdateExtensions
         this IKvClient client, KvBytes key, long by, PutOptions options, CancellationToken cancellationToken = default)
     {
         byte[] own = key.NotNull().ToArray();
-        byte[]? sum =
-            await client.UpdateAsync(own, held => Add(own, held, by), options, cancellationToken).ConfigureAwait(false);
+        byte[]? sum = await ChangeAsync(client, own, held => Add(own, held?.Value, by), options, cancellationToken)
+            .ConfigureAwait(false);
         return Parse(own, sum);
     }
 
@@ -122,13 +122,21 @@ public static class KvUpdateExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ChangeAsync(client, key.NotNull(), held => change(held?.Value), options, cancellationToken);
+        var caller = new CallerContext();
+        return SwapAsync(
+            client, key.NotNull(), held => caller.CallAsync(() => change(held?.Value)), options, cancellationToken);
     }
 
-    internal static async ValueTask<byte[]?> ChangeAsync(
+    /// <summary>For the library's own functions, which may run on any thread.</summary>
+    internal static ValueTask<byte[]?> ChangeAsync(
+        IKvClient client, ReadOnlyMemory<byte> key, Func<ValueWithRevision?, byte[]?> change, PutOptions options,
+        CancellationToken cancellationToken) =>
+        SwapAsync(client, key, held => ValueTask.FromResult(change(held)), options, cancellationToken);
+
+    private static async ValueTask<byte[]?> SwapAsync(
         IKvClient client,
         ReadOnlyMemory<byte> key,
-        Func<ValueWithRevision?, byte[]?> change,
+        Func<ValueWithRevision?, ValueTask<byte[]?>> change,
         PutOptions options,
         CancellationToken cancellationToken)
     {
@@ -139,7 +147,7 @@ public static class KvUpdateExtensions
             await client.GetWithRevisionAsync(own, options: null, cancellationToken).ConfigureAwait(false);
         for (int race = 0; race < RacesMax; race++)
         {
-            byte[]? changed = change(held);
+            byte[]? changed = await change(held).ConfigureAwait(false);
             if (changed is null && held is null)
             {
                 return null;

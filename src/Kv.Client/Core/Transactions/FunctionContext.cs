@@ -9,7 +9,6 @@ namespace Kv.Client.Core;
 /// <summary>Continuations run where they would without it: on the caller's context or scheduler.</summary>
 internal sealed class FunctionContext : SynchronizationContext
 {
-    private readonly SynchronizationContext? _outer = Current;
     private readonly TaskScheduler _scheduler = TaskScheduler.Current;
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action<Exception> _onLateFailure;
@@ -20,6 +19,8 @@ internal sealed class FunctionContext : SynchronizationContext
     /// <param name="onLateFailure">Gets what an async void method throws after the run has ended.</param>
     public FunctionContext(Action<Exception> onLateFailure) => _onLateFailure = onLateFailure;
 
+    public SynchronizationContext? Outer { get; } = Current;
+
     /// <summary>Calls the function, and waits until it and its async void methods have ended.</summary>
     /// <param name="function">The function.</param>
     /// <param name="patience">The longest wait after the function has returned.</param>
@@ -28,7 +29,7 @@ internal sealed class FunctionContext : SynchronizationContext
     {
         try
         {
-            T result = await CallAsync(function).ConfigureAwait(false);
+            T result = await CallerContext.CallIn(this, function).ConfigureAwait(false);
             OperationCompleted();
             await WaitUntilIdleAsync(patience, cancellationToken).ConfigureAwait(false);
             if (_failure is not null)
@@ -54,49 +55,18 @@ internal sealed class FunctionContext : SynchronizationContext
         }
     }
 
-#pragma warning disable VSTHRD001 // A context has to pass callbacks on to the one that it wraps.
     public override void Post(SendOrPostCallback d, object? state)
     {
         OperationStarted();
-        if (_outer is not null)
-        {
-            _outer.Post(_ => Run(d, state), state: null);
-        }
-        else
-        {
-            _ = Task.Factory.StartNew(
-                () => Run(d, state), CancellationToken.None, TaskCreationOptions.None, _scheduler);
-        }
+        CallerContext.Enqueue(Outer, _scheduler, () => Run(d, state));
     }
 
-    public override void Send(SendOrPostCallback d, object? state)
-    {
-        if (_outer is not null)
-        {
-            _outer.Send(d, state);
-        }
-        else
-        {
-            d(state);
-        }
-    }
+#pragma warning disable VSTHRD001 // A context has to pass callbacks on to the one that it wraps.
+    public override void Send(SendOrPostCallback d, object? state) =>
+        (Outer ?? new SynchronizationContext()).Send(d, state);
 #pragma warning restore VSTHRD001
 
     public override SynchronizationContext CreateCopy() => this;
-
-    private Task<T> CallAsync<T>(Func<Task<T>> function)
-    {
-        SynchronizationContext? before = Current;
-        SetSynchronizationContext(this);
-        try
-        {
-            return function();
-        }
-        finally
-        {
-            SetSynchronizationContext(before);
-        }
-    }
 
     private async Task WaitUntilIdleAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
@@ -116,8 +86,7 @@ internal sealed class FunctionContext : SynchronizationContext
     /// <summary>An async void method throws its exception in such a callback.</summary>
     private void Run(SendOrPostCallback callback, object? state)
     {
-        SynchronizationContext? before = Current;
-        SetSynchronizationContext(_isOver ? before : this);
+        using var entered = new CallerContext.Scope(_isOver ? Current : this);
         try
         {
             callback(state);
@@ -132,7 +101,6 @@ internal sealed class FunctionContext : SynchronizationContext
         }
         finally
         {
-            SetSynchronizationContext(before);
             OperationCompleted();
         }
     }

@@ -19,6 +19,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     /// <summary>Later runs take range intents at once: see <see cref="CommitTurn.NeedsIntents"/>.</summary>
     private const int OneRoundRunsMax = 2;
 
+    private readonly CallerContext _caller = new();
     private readonly Instant _begun = Instant.Now(client.Options.Clock);
     private readonly long _budgetMs = (long)client.Options.OperationTimeout.TotalMilliseconds;
 
@@ -55,8 +56,10 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 T result;
                 try
                 {
-                    result = await TransactionFunction.RunAsync(work, state, client.Options, cancellationToken)
-                        .ConfigureAwait(false);
+                    Task<T> StartAsync() =>
+                        TransactionFunction.RunAsync(work, state, client.Options, cancellationToken);
+                    Task<T> running = await _caller.CallAsync(StartAsync).ConfigureAwait(false);
+                    result = await running.ConfigureAwait(false);
                 }
                 catch (Exception e)
                 {
