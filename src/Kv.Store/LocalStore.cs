@@ -80,7 +80,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         });
         _reads.SetRaft(_raft.TryPostRead);
         var staging = new Transactions.Staging(
-            context.Clock, context.Protocol, _credits, context.Options.StagingAfterViewMs);
+            context.Clock, context.Protocol, _credits, Parts.Links, context.Options.StagingAfterViewMs);
         _viewDoor = new ViewDoor(context, _table, _raft, _views, _stores, _credits, staging);
         var proposer = new Proposer(context, _raft, _reads, _credits, pace);
         var writes = new WriteDoor(context, _table, _raft, proposer, _stores, _credits, clock, _memories, staging);

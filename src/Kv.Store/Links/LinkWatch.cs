@@ -32,6 +32,9 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
 
     public IEnumerable<KeyValuePair<StoreId, Link>> Heard => _links.Where(one => contacts.IsAlive(one.Key));
 
+    /// <summary>The longest round trip to a store that is heard. Any thread may read it.</summary>
+    public int FarthestMs { get; private set; }
+
     /// <summary>Any thread may call it.</summary>
     public void OnAppendBytes(StoreId from) =>
         Interlocked.Increment(ref _arrivals.GetOrAdd(from, static _ => new StrongBox<ulong>()).Value);
@@ -90,6 +93,7 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
         _silent.Clear();
         _congested.Clear();
         _blockedFromHere.Clear();
+        long farthest = 0;
         foreach ((StoreId store, StoreContact contact) in contacts.All)
         {
             if (contact.Silent)
@@ -103,6 +107,7 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
                 continue;
             }
 
+            farthest = Math.Max(farthest, link.Delay.WithoutOwnQueue);
             Probe(store, link, now);
             NoteBlocked(store, link);
             if (_blocked.Contains(store))
@@ -114,6 +119,8 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
                 _congested.Add(store);
             }
         }
+
+        FarthestMs = (int)(farthest / 1_000);
     }
 
     /// <summary>Whether appends from this store's or another store's voter would reach a quorum.</summary>

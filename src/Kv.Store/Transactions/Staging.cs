@@ -2,20 +2,26 @@
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Store.Links;
 
 namespace Kv.Store.Transactions;
 
 /// <summary>Safe from any thread.</summary>
-internal sealed class Staging(TimeProvider clock, ProtocolInForce protocol, ProposalCredits credits, long afterViewMs)
+internal sealed class Staging(
+    TimeProvider clock, ProtocolInForce protocol, ProposalCredits credits, LinkWatch links, long afterViewMs)
 {
     /// <summary>A parallel commit saves a round, but has one step more. So a busy store does not offer it.</summary>
     private const int WaitingBytesMax = 8 * 1024;
 
+    /// <summary>Writes that wait for the network are no load.</summary>
+    private const long WaitingBytesPerRoundTripMs = 4 * 1024;
+
     private long _resumesAt;
 
     /// <summary>See <see cref="Response.AllowsStaging"/>.</summary>
-    public bool IsOffered =>
-        protocol.Current >= ProtocolVersion.ParallelCommits && credits.Bytes <= WaitingBytesMax && !AwaitsView;
+    public bool IsOffered => protocol.Current >= ProtocolVersion.ParallelCommits && !IsBusy && !AwaitsView;
+
+    private bool IsBusy => credits.Bytes > Math.Max(WaitingBytesMax, WaitingBytesPerRoundTripMs * links.FarthestMs);
 
     private bool AwaitsView => Instant.Now(clock).Nanoseconds < Volatile.Read(ref _resumesAt);
 
