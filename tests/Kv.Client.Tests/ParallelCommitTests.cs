@@ -76,6 +76,42 @@ public sealed class ParallelCommitTests
         Assert.Equal(commit.Committed, commit.IsCompleted);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Owner_ThatGetsNoResponseToAHold_AbortsWithoutThatRegion(bool cancels)
+    {
+        (CommitOperation commit, _, Request primary) = Stage();
+        Reply(2, primary);
+
+        if (cancels)
+        {
+            commit.Cancel();
+        }
+
+        _rig.AdvanceMs(cancels ? 1 : 1_000);
+        Assert.False(Expect(2, StepKind.Conclude).Step.Committed);
+    }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(160, true)]
+    public void ManyCallers_CommitInParallel_OnlyIfTheyWaitForTheNetwork(int writeMs, bool isParallel)
+    {
+        for (int i = 0; i < 10; i++)
+        {
+            (_, Request other, Request primary) = Stage();
+            _rig.AdvanceMs(writeMs);
+            Reply(1, other);
+            Reply(2, primary);
+            Reply(2, Expect(2, StepKind.Conclude));
+        }
+
+        CommitOperation[] commits = [.. Enumerable.Range(0, 64).Select(_ => Submit())];
+
+        Assert.Equal(isParallel ? 64 : 8, commits.Count(static one => one.Path == CommitPath.Parallel));
+    }
+
     [Fact]
     public void AttemptInDoubt_WhoseOutcomeIsForgotten_IsUndetermined()
     {
@@ -185,11 +221,13 @@ public sealed class ParallelCommitTests
         // With a range, both regions hold their keys before the Decide.
         var range = new Mutation { Kind = MutationKind.CheckRange, Key = Key("a"), EndKey = Key("x") };
         CommitOperation commit = isParallel ? Submit() : _rig.Submit(new CommitOperation([range]));
-        _rig.ReplyError(1, Expect(1, StepKind.Hold), new RegionError { NotReady = new(), Message = "recovered" });
+        (Request other, Request last) = (Expect(1, StepKind.Hold), Expect(2, StepKind.Hold));
+        _rig.ReplyError(1, other, new RegionError { EpochNotMatch = new(), Message = "recovered" });
+        Reply(1, _rig.ExpectSoon(storeId: 1));
+        var stuck = new RegionError { NotReady = new(), Message = "stuck", MaybeApplied = true };
+        _rig.ReplyError(2, last, stuck);
 
-        ReplyUntilCompleted(commit, static request => request.Step.Mutations.Any(one => one.Key == Key("a"))
-            ? null
-            : new RegionError { NotReady = new(), Message = "stuck", MaybeApplied = true });
+        ReplyUntilCompleted(commit, request => request.RegionId == 20 ? stuck : null);
 
         KvException error = Assert.IsAssignableFrom<KvException>(commit.Error);
         Assert.Equal(isParallel, error.MaybeApplied);
@@ -203,7 +241,7 @@ public sealed class ParallelCommitTests
         var range = new Mutation { Kind = MutationKind.CheckRange, Key = Key("a"), EndKey = Key("x") };
         CommitOperation commit = _rig.Submit(new CommitOperation([range]));
 
-        ReplyUntilCompleted(commit, static request => request.Step.Kind == StepKind.Hold
+        ReplyUntilCompleted(commit, static request => request.Step?.Kind == StepKind.Hold
             ? new RegionError { Undetermined = new(), Message = "forgotten" }
             : null);
 

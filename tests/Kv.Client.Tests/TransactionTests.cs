@@ -43,10 +43,10 @@ public sealed class TransactionTests
     public void Hold_NamesPatience_ByTheDistanceOfTheStores(int roundTripMs, uint patienceMs)
     {
         var rig = new Rig();
-        rig.Get("a");
-        Request get = rig.Expect(storeId: 1);
+        rig.Get("z");
+        Request get = rig.Expect(storeId: 2);
         rig.AdvanceMs(roundTripMs);
-        rig.ReplyGet(1, get, "1");
+        rig.ReplyGet(2, get, "1");
 
         rig.Submit(TwoPuts());
 

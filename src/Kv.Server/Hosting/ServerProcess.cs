@@ -220,6 +220,7 @@ internal sealed class ServerProcess : IDisposable
             new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End, _admissions.Shares)
             {
                 Log = _loggers.CreateLogger("access"),
+                DescribeWait = _client.DescribeWait,
             },
             certificate => StoreTls.WhyNotStore(certificate, StoreNames()) is null);
         var observer = new RequestObserver(

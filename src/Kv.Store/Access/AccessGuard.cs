@@ -38,6 +38,9 @@ public sealed record AccessGuard(
     /// <summary>For range deletes, in every access mode.</summary>
     public ILogger Log { get; init; } = NullLogger.Instance;
 
+    /// <summary>Names the region that a transaction waits for, to a caller who cannot ask for it itself.</summary>
+    public Func<KeyHeld, string?>? DescribeWait { get; init; }
+
     /// <summary>Null = the user has none. A changed rate begins with a full bucket.</summary>
     internal UserLimits? LimitsOf(Identity who) =>
         who.Policy.Mode != AccessMode.On || who.User is { RequestsPerSecond: 0, BytesPerSecond: 0 }

@@ -174,7 +174,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         if (response is { Error.KeyHeld: not null } or { View: not null })
         {
             bool maySee = Identity is { Policy.Mode: not AccessMode.On } or { Rights.IsAdmin: true };
-            SessionSecrets.Hide(response, maySee, guard.EndTransaction);
+            SessionSecrets.Hide(response, maySee, guard);
         }
     }
 

@@ -7,7 +7,7 @@ namespace Kv.Store.Access;
 
 internal static class SessionSecrets
 {
-    public static void Hide(Response response, bool maySee, Action<KeyHeld> endTransaction)
+    public static void Hide(Response response, bool maySee, AccessGuard guard)
     {
         if (response.View is { } opened && opened.Holds.Count + opened.Verdicts.Count > 0)
         {
@@ -18,7 +18,8 @@ internal static class SessionSecrets
             response.Error = new RegionError(response.Error) { KeyHeld = new KeyHeld { Key = held.Key } };
             if (held.IsLate)
             {
-                endTransaction(held);
+                response.Error.Message += guard.DescribeWait?.Invoke(held);
+                guard.EndTransaction(held);
             }
         }
     }

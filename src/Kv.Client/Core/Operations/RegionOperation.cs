@@ -38,6 +38,9 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>How long a store may keep a request that it has no response to yet.</summary>
     internal virtual int ParkMs => 0;
 
+    /// <summary>Shortens the client's timeout for an attempt.</summary>
+    internal virtual int AttemptMsMax => int.MaxValue;
+
     /// <summary>Null = responses may have any size.</summary>
     internal IResponseBudget? Budget { get; set; }
 
@@ -45,10 +48,10 @@ public abstract class RegionOperation : ClientOperation
     internal virtual bool KeepsResults => true;
 
     /// <summary>The region to ask; null = not known.</summary>
-    internal abstract CachedRegion? Find(RegionCache cache, RegionCall call);
+    internal virtual CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(LookupKey(call).Span);
 
     /// <summary>A key that a lookup must cover so that <see cref="Find"/> succeeds.</summary>
-    internal abstract ReadOnlyMemory<byte> LookupKey(RegionCall call);
+    internal virtual ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
 
     /// <summary>The call goes to <paramref name="region"/> now: cut it to the region's range.</summary>
     internal virtual void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)

@@ -78,7 +78,8 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public override Instant Deadline => Operation.Deadline;
 
-    public override int AttemptTimeoutMs(KvClientOptions options) => (int)options.AttemptTimeout.TotalMilliseconds;
+    public override int AttemptTimeoutMs(KvClientOptions options) =>
+        Math.Min((int)options.AttemptTimeout.TotalMilliseconds, Operation.AttemptMsMax);
 
     public override void Dispatch() => pump.Regions.Dispatch(this);
 

@@ -59,6 +59,11 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         }
     }
 
+    /// <summary>Whether the region's leader is known, and its store was reachable and heard within the time.</summary>
+    public bool HasLeader(CachedRegion region, long heardWithinMs = long.MaxValue) =>
+        stores.LaneOf(region.LeaderStoreId) is { IsDown: false } lane
+        && pump.Now.MsSince(lane.LastHeardAt) <= heardWithinMs;
+
     /// <summary>
     /// An attempt was not sent, or not answered: another peer is asked; it knows the leader or becomes it.
     /// </summary>
@@ -127,6 +132,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         {
             case RegionError.KindOneofCase.KeyHeld:
                 call.HasQueued = true;
+                call.LastError += pump.Abandoned.DescribeWait(error.KeyHeld);
                 pump.Abandoned.OnHeld(error.KeyHeld);
                 Wait(call, BackoffKind.KeyHeld);
                 break;

@@ -16,7 +16,6 @@ internal sealed class AskOperation : RegionOperation
     private readonly List<RegionCall> _probes = [];
     private RegionCall? _call;
     private IReadOnlyList<StagedHold> _staged = [];
-    private int _unprobed;
 
     // Null = the call is an Ask.
     private bool? _conclusion;
@@ -42,6 +41,9 @@ internal sealed class AskOperation : RegionOperation
     /// <summary>How the owner of a parallel commit concludes it, without probes; null = it is asked for.</summary>
     public bool? Wanted { get; init; }
 
+    /// <summary>The request that the outcome waits for; null = none. Any thread may read it.</summary>
+    public RegionCall? Awaited { get; private set; }
+
     internal override string Kind => "ask";
 
     internal override bool IsWrite => false;
@@ -49,10 +51,6 @@ internal sealed class AskOperation : RegionOperation
     internal override KvInvalidRequestException? Check(Limits limits) => null;
 
     internal override void Begin(ClientPump pump) => Send(pump, conclusion: Wanted);
-
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(call.Key.Span);
-
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
 
     internal override void Fill(RegionCall call, Request request)
     {
@@ -79,12 +77,14 @@ internal sealed class AskOperation : RegionOperation
             return false;
         }
 
+        _probes.Remove(call);
+        Awaited = call == _call ? null : _probes.FirstOrDefault();
         bool isApplied = result.Outcome == WriteOutcome.Applied;
         if (call == _call)
         {
             End(pump, isApplied, result);
         }
-        else if (!isApplied || --_unprobed == 0)
+        else if (!isApplied || _probes.Count == 0)
         {
             Send(pump, conclusion: isApplied);
         }
@@ -124,7 +124,7 @@ internal sealed class AskOperation : RegionOperation
     private void Send(ClientPump pump, bool? conclusion)
     {
         _conclusion = conclusion;
-        _call = new RegionCall(pump, this, _held.Anchor.Length) { Key = _held.Anchor };
+        Awaited = _call = new RegionCall(pump, this, _held.Anchor.Length) { Key = _held.Anchor };
         pump.DispatchSoon(_call);
     }
 
@@ -132,13 +132,13 @@ internal sealed class AskOperation : RegionOperation
     {
         _call = null;
         _staged = staged;
-        _unprobed = staged.Count;
         for (int i = 0; i < staged.Count; i++)
         {
             ByteString key = staged[i].StartKey;
             _probes.Add(new RegionCall(pump, this, key.Length) { Key = key, First = i });
         }
 
+        Awaited = _probes[0];
         _probes.ForEach(pump.DispatchSoon);
     }
 

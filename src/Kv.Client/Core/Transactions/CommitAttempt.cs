@@ -13,6 +13,9 @@ internal enum CommitPhase
 {
     /// <summary>Finds the region of the last key, which decides.</summary>
     Routing,
+
+    /// <summary>Holds nothing, and reads a key of each region to see that it has a quorum (Outage law).</summary>
+    AwaitingRegions,
     Holding,
     Rescanning,
     Deciding,
@@ -44,6 +47,8 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
     /// <summary>How long others wait for its keys.</summary>
     public int PatienceMs { get; private set; }
 
+    public Instant BeganAt { get; private set; }
+
     public int HoldCount => _holds.Count;
 
     public RangeRescan? Rescan { get; private set; }
@@ -65,6 +70,14 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
     /// <summary>A call that is routed, and never sent.</summary>
     public RegionCall NewStart() => Await(NewCall(mutations.LastKey));
 
+    public void AwaitRegions(IEnumerable<ByteString> keys)
+    {
+        Detach();
+        Enter(CommitPhase.AwaitingRegions);
+        _awaited.AddRange(keys.Distinct().Select(key => NewCall(key)));
+        _awaited.ForEach(pump.DispatchSoon);
+    }
+
     /// <param name="path">One that sends mutations.</param>
     /// <param name="last">The region of the last key.</param>
     /// <param name="parts">All regions, for a parallel commit.</param>
@@ -73,13 +86,14 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
     {
         Invariant.Require(Phase == CommitPhase.Routing && path >= CommitPath.OneRegion);
         Detach();
-        (Path, PatienceMs) = (path, patienceMs);
+        (Path, PatienceMs, BeganAt) = (path, patienceMs, pump.Now);
         Enter(CommitPhase.Holding);
         foreach (CommitPart part in IsParallel ? parts : [])
         {
             RegionCall hold = NewHold(part.First, part.Count);
             Identify(hold, part.Region);
             pump.DispatchSoon(hold);
+            pump.Parallel.InProgress.Add(this);
         }
 
         int first = mutations.Arrange(path, last);
@@ -123,6 +137,9 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
     {
         switch (Phase)
         {
+            case CommitPhase.AwaitingRegions:
+                request.MultiGet = new MultiGetRequest { Keys = { call.Key }, ExistsOnly = true };
+                break;
             case CommitPhase.Holding:
                 request.Step = StepOf(StepKind.Hold, call);
                 request.Step.Transaction = _transaction;
@@ -216,7 +233,7 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
         }
         else if (_holds.Count > 0)
         {
-            StartAsk(conclusion: null, mutations.SpansOf(_holds), isDelayed: false);
+            StartAsk(conclusion: IsParallel ? false : null, mutations.SpansOf(_holds), isDelayed: false);
         }
     }
 

@@ -33,6 +33,7 @@ public sealed class CommitOperation : RegionOperation
 
     // Null only for a commit without mutations.
     private CommitAttempt _attempt = null!;
+    private RegionOutages _outages = null!;
     private bool _isRetry;
     private int _abortCount;
     private int _regionCount;
@@ -85,6 +86,8 @@ public sealed class CommitOperation : RegionOperation
 
     internal override long WaitedBeforeMs => Turn.WaitedMs;
 
+    internal override int AttemptMsMax => _attempt.IsParallel ? _attempt.PatienceMs : int.MaxValue;
+
     /// <summary>
     /// At first all regions are asked at once. After a collision one after the other, in the order of keys, so that
     /// nobody waits in a circle.
@@ -105,31 +108,30 @@ public sealed class CommitOperation : RegionOperation
         // A client that commits one transaction after another will soon send requests that the cleanup can join.
         _delaysSettling = pump.Abandoned.SettlingCount > 0 && Turn.Reservation == 0;
         _needsIntents = Turn.NeedsIntents || pump.Now < pump.NeedsIntentsUntil;
+        _outages = new RegionOutages(pump);
         pump.DispatchSoon(NewAttempt(pump));
     }
 
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(call.Key.Span);
-
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
-
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {
-        if (_attempt.Phase == CommitPhase.Routing)
+        switch (_attempt.Phase)
         {
-            BeginAttempt(pump, region);
-        }
-        else if (_attempt.Phase == CommitPhase.Asking || _attempt.Fits(call, region))
-        {
-            return;
-        }
-        else if (_attempt is { Phase: CommitPhase.Holding, IsParallel: false })
-        {
-            _attempt.Split(call, region, IsInOrder);
-        }
-        else
-        {
-            _lastError = $"{region} does not hold all keys any more";
-            GiveUp(pump);
+            case CommitPhase.Routing:
+                BeginAttempt(pump, region);
+                break;
+            case CommitPhase.AwaitingRegions or CommitPhase.Asking:
+                break;
+            case var _ when _outages.TryNoteStall(_attempt, call):
+                _lastError = call.LastError ?? $"{region} has no reachable leader";
+                GiveUp(pump);
+                break;
+            case CommitPhase.Holding when !_attempt.IsParallel && !_attempt.Fits(call, region):
+                _attempt.Split(call, region, IsInOrder);
+                break;
+            case CommitPhase.Holding or CommitPhase.Deciding when !_attempt.Fits(call, region):
+                _lastError = $"{region} does not hold all keys any more";
+                GiveUp(pump);
+                break;
         }
     }
 
@@ -144,6 +146,9 @@ public sealed class CommitOperation : RegionOperation
     {
         switch (_attempt.Phase, response)
         {
+            case (CommitPhase.AwaitingRegions, _):
+                OnRegionResponded(pump, call);
+                return true;
             case (CommitPhase.Rescanning, { Scan: { } page }):
                 OnPage(pump, call, page);
                 return true;
@@ -162,34 +167,33 @@ public sealed class CommitOperation : RegionOperation
     {
         _lastError = call.LastError;
         bool isForgotten = error is { StampTooOld: not null } or { Undetermined: not null };
-        if (_attempt.Phase == CommitPhase.Asking)
+        bool endsAttempt;
+        switch (_attempt.Phase)
         {
-            if (isForgotten)
-            {
+            case CommitPhase.AwaitingRegions when error is { KeyHeld: not null } or { InvalidRequest: not null }
+                or { NotReady.DataDamaged: not null }:
+                OnRegionResponded(pump, call);
+                return true;
+            case CommitPhase.Asking when isForgotten:
                 // It may have taken effect, and all may be settled since. If not, nothing of it ever will be.
                 _attempt.OnRejected();
                 Fail(pump, Definite(InDoubt(_lastError)));
-            }
-
-            return isForgotten;
-        }
-
-        bool endsAttempt;
-        if (_attempt.IsParallel)
-        {
-            // The two-phase commit that follows deals with the cause.
-            endsAttempt = error is
-            { NotLeader: null, EpochNotMatch: null, RegionNotFound: null, KeyNotInRegion: null, NotReady: null };
-        }
-        else if (isForgotten)
-        {
-            // Only a Hold that was surely not executed can get a new stamp.
-            pump.Session.OnRegionTime(error.StampTooOld?.RegionTime ?? 0);
-            endsAttempt = _attempt.Phase == CommitPhase.Deciding || call.MaybeExecuted || error.StampTooOld is null;
-        }
-        else
-        {
-            endsAttempt = TryNoteCollision(pump, error) || TryNoteDeclinedRanges(pump, error);
+                return true;
+            case CommitPhase.AwaitingRegions or CommitPhase.Asking:
+                return false;
+            case CommitPhase.Holding when _attempt.IsParallel:
+                // The two-phase commit that follows deals with all but routing.
+                endsAttempt = error is
+                { NotLeader: null, EpochNotMatch: null, RegionNotFound: null, KeyNotInRegion: null, NotReady: null };
+                break;
+            case var phase when isForgotten:
+                // Only a Hold that was surely not executed can get a new stamp.
+                pump.Session.OnRegionTime(error.StampTooOld?.RegionTime ?? 0);
+                endsAttempt = phase == CommitPhase.Deciding || call.MaybeExecuted || error.StampTooOld is null;
+                break;
+            default:
+                endsAttempt = TryNoteCollision(pump, error) || TryNoteDeclinedRanges(pump, error);
+                break;
         }
 
         if (endsAttempt)
@@ -228,7 +232,7 @@ public sealed class CommitOperation : RegionOperation
         RegionCall stalled = _attempt.Stalled;
         string tried = stalled.LastError is null && _lastError is not null
             ? $"tried {_retryCount + 1} times; last error: {_lastError}"
-            : stalled.Describe();
+            : $"waited for {stalled.Region?.ToString() ?? "a route"}; {stalled.Describe()}";
         Exception error = Definite(DescribeWriteEnd($"{Describe()} {what}", _attempt.MayHaveCommitted, tried, cause));
         _attempt.Abandon();
         return cause is OperationCanceledException && error is not KvException { MaybeApplied: true } ? cause : error;
@@ -265,11 +269,25 @@ public sealed class CommitOperation : RegionOperation
             IsRetry = _isRetry || Turn.Reservation != 0,
             IsBusy = !pump.Parallel.IsWorthwhile(pump.Now, pump.OutstandingCount - pump.Abandoned.SettlingCount),
         });
-        Path = path;
-        _attempt.Begin(path, last, parts, ChoosePatienceMs(pump.FarthestMs));
-        if (_attempt.IsParallel)
+        int patienceMs = ChoosePatienceMs(Math.Max(pump.FarthestMs, pump.Parallel.WriteMs / 2));
+        if (path == CommitPath.OneRegion || _outages.MayBegin(last, parts, patienceMs))
         {
-            pump.Parallel.InProgress.Add(_attempt);
+            Path = path;
+            _attempt.Begin(path, last, parts, patienceMs);
+            return;
+        }
+
+        IEnumerable<ByteString> others = parts.SkipLast(1).Select(part => _mutations[part.First].Key);
+        _attempt.AwaitRegions([_outages.StalledKey ?? LastKey, .. others, LastKey]);
+    }
+
+    private void OnRegionResponded(ClientPump pump, RegionCall read)
+    {
+        read.Region!.LeaderStoreId = read.Region.LeaderStoreId == 0 ? read.Lane!.StoreId : read.Region.LeaderStoreId;
+        if (_attempt.OnSuccess(read))
+        {
+            _outages.OnResponded();
+            pump.DispatchSoon(NewAttempt(pump));
         }
     }
 
@@ -286,7 +304,7 @@ public sealed class CommitOperation : RegionOperation
         _delaysSettling &= response.WaitedMs == 0;
         if (_attempt.Phase == CommitPhase.Holding)
         {
-            pump.Parallel.IsOffered = response.AllowsStaging && (pump.Parallel.IsOffered || !_attempt.IsParallel);
+            pump.Parallel.OnHeld(response, _attempt.IsParallel, pump.Now.MsSince(call.SentAt));
         }
 
         if (_attempt.OnSuccess(call))

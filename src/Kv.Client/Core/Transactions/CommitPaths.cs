@@ -34,7 +34,7 @@ internal enum CommitPath
 /// <param name="EndsWithRange">A range begins above all its keys.</param>
 /// <param name="LeaderDeclinesRanges">A leader has declined to check its ranges, or it runs a third time.</param>
 /// <param name="IsRetry">An earlier attempt or run of it has failed.</param>
-/// <param name="IsBusy">The client or a store is busy, or keys are contended: see <see cref="ParallelCommits"/>.</param>
+/// <param name="IsBusy">Client or stores are busy, or keys are contended: see <see cref="ParallelCommits"/>.</param>
 internal readonly record struct CommitFacts(
     bool Writes, int RangeCount = 0, bool IsOneRead = false, bool ReadAbsentKey = false, bool IsSentAsChecks = false,
     int RegionCount = 0, int MutationCount = 0, bool HasIdempotencyKey = false, bool EndsWithRange = false,

@@ -12,9 +12,16 @@ internal sealed class ParallelCommits
     /// <summary>A parallel commit counts twice.</summary>
     private const int OperationsMax = 16;
 
+    /// <summary>Callers who wait for the network are no load: this allows about 2,000 commits per second.</summary>
+    private const int OperationsPerWriteMs = 4;
+
     private const int PauseMs = 500;
 
     private Instant _resumesAt;
+    private double _writeMs;
+
+    /// <summary>About how long the quickest recent Holds took.</summary>
+    public int WriteMs => (int)_writeMs;
 
     /// <summary>What the last response to a Hold has said.</summary>
     public bool IsOffered { get; set; }
@@ -25,8 +32,15 @@ internal sealed class ParallelCommits
     /// <param name="operationCount">In progress, without the cleanup of earlier commits.</param>
     public bool IsWorthwhile(Instant now, int operationCount)
     {
-        bool isLight = operationCount + InProgress.Count <= OperationsMax;
+        bool isLight = operationCount + InProgress.Count <= Math.Max(OperationsMax, OperationsPerWriteMs * WriteMs);
         return IsOffered && ((isLight && now >= _resumesAt) || Buggify.At("client.commit.parallel"));
+    }
+
+    public void OnHeld(Response response, bool isParallel, long afterMs)
+    {
+        IsOffered = response.AllowsStaging && (IsOffered || !isParallel);
+        double ms = Math.Max(0, afterMs - response.WaitedMs);
+        _writeMs = Math.Min(ms, _writeMs + ((ms - _writeMs) / 32));
     }
 
     public void OnResponse(Response response, Instant now)

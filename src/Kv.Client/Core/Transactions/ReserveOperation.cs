@@ -37,8 +37,6 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
 
     internal override void Begin(ClientPump pump) => Continue(pump, 0);
 
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(LookupKey(call).Span);
-
     internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => _keys[call.First].Key.Memory;
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)

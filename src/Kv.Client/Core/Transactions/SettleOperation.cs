@@ -50,10 +50,6 @@ internal sealed class SettleOperation : RegionOperation
 
     internal override void Begin(ClientPump pump) => _calls.ForEach(pump.DispatchSoon);
 
-    internal override CachedRegion? Find(RegionCache cache, RegionCall call) => cache.Find(KeyOf(call).Span);
-
-    internal override ReadOnlyMemory<byte> LookupKey(RegionCall call) => KeyOf(call).Memory;
-
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {
         if (call == _forget || region.End.IsEmpty)
@@ -74,7 +70,7 @@ internal sealed class SettleOperation : RegionOperation
 
     internal override void Fill(RegionCall call, Request request)
     {
-        var step = new TransactionStep { Transaction = _transaction, Key = KeyOf(call), Committed = _committed };
+        var step = new TransactionStep { Transaction = _transaction, Key = call.Key, Committed = _committed };
         step.Kind = call == _forget ? StepKind.Forget : StepKind.Settle;
         if (call.IsIdentified)
         {
@@ -125,15 +121,13 @@ internal sealed class SettleOperation : RegionOperation
         }
 
         Invariant.Require(_calls.TrueForAll(static call => call.IsSettled));
-        _forget = new RegionCall(pump, this, _anchor.Length);
+        _forget = new RegionCall(pump, this, _anchor.Length) { Key = _anchor };
         pump.DispatchSoon(_forget);
     }
 
-    private ByteString KeyOf(RegionCall call) => call == _forget ? _anchor : _spans[call.First].StartKey;
-
     private RegionCall AddCall(ClientPump pump, KeySpan span)
     {
-        var call = new RegionCall(pump, this, span.StartKey.Length) { First = _spans.Count, MutationCount = 1 };
+        var call = new RegionCall(pump, this, span.StartKey.Length) { First = _spans.Count, Key = span.StartKey };
         _calls.Add(call);
         _spans.Add(span);
         _unsettled++;

@@ -1,0 +1,36 @@
+// Owns when one commit suspects that a region has no quorum, so that it waits without holding keys (Outage law).
+using Google.Protobuf;
+using Kv.Base;
+
+namespace Kv.Client.Core;
+
+internal sealed class RegionOutages(ClientPump pump)
+{
+    // Each time that the regions have responded, they are trusted for so much longer. So a slow commit ends too.
+    private const int TrustMs = 3_000;
+
+    private Instant _trustedUntil;
+    private int _responseCount;
+
+    /// <summary>A key of the region at which the last attempt has stalled; null = none.</summary>
+    public ByteString? StalledKey { get; private set; }
+
+    /// <summary>A decision that is sent to a silent store stays in doubt, so that store must have been heard.</summary>
+    public bool MayBegin(CachedRegion last, IEnumerable<CommitPart> parts, int patienceMs) => StalledKey is null
+        && (pump.Now < _trustedUntil
+            || (pump.Regions.HasLeader(last, patienceMs) && parts.All(part => pump.Regions.HasLeader(part.Region))));
+
+    /// <summary>Before a request is sent. Nobody else can abort a parallel commit, so it gets no trust.</summary>
+    public bool TryNoteStall(CommitAttempt attempt, RegionCall call)
+    {
+        bool isRetry = call.AttemptCount > 0;
+        bool hasLeader = pump.Regions.HasLeader(call.Region!, isRetry ? attempt.PatienceMs : long.MaxValue);
+        bool isStalled = attempt.IsParallel
+            ? (isRetry && !hasLeader) || pump.Now.MsSince(attempt.BeganAt) >= attempt.PatienceMs
+            : attempt is { HoldCount: > 0, MayHaveCommitted: false } && !hasLeader && pump.Now >= _trustedUntil;
+        StalledKey = isStalled ? call.Key : null;
+        return isStalled;
+    }
+
+    public void OnResponded() => (StalledKey, _trustedUntil) = (null, pump.Now.PlusMs(TrustMs * ++_responseCount));
+}
