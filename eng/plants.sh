@@ -183,7 +183,7 @@ while IFS='|' read -r symbol where what; do
   elif [ "$where" = sim ]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation)
-  elif [ "$where" = standby ] || [ "$where" = parallel ]; then
+  elif [ "$where" = standby ] || [ "$where" = parallel ] || [ "$where" = outage ]; then
     build Kv.Simulation "$symbol"
     found=$(find_by_simulation "--$where")
   else

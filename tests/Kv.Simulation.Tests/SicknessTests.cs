@@ -6,7 +6,8 @@ namespace Kv.Simulation.Tests;
 
 public sealed class SicknessTests
 {
-    public static TheoryData<Sickness> All => [.. Enum.GetValues<Sickness>().Skip(1)];
+    public static TheoryData<Sickness> All =>
+        [.. Enum.GetValues<Sickness>().Except([Sickness.None, Sickness.LostRegion])];
 
     [Theory]
     [MemberData(nameof(All))]
@@ -24,5 +25,24 @@ public sealed class SicknessTests
         };
 
         Assert.Empty(new SimCluster(world).Run().Problems);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Region_ThatNeverRegainsItsQuorum_LeavesOtherKeysAvailable(ulong seed, bool hasAccessControl)
+    {
+        var world = new SimOptions
+        {
+            Seed = seed,
+            FaultSeconds = 1,
+            ChangesPolicy = hasAccessControl,
+            Load = new LoadOptions { Clients = 1, ThreadsPerClient = 1 },
+        };
+
+        SimReport report = new SimCluster(world.WithOutage()).Run();
+
+        Assert.Empty(report.Problems);
+        Assert.Equal(1, report.ByKind["outages"]);
     }
 }

@@ -55,6 +55,7 @@ public sealed partial class SimCluster
     private FaultDriver? _driver;
     private RegionChurn? _churn;
     private long _judged;
+    private bool _hadOutage;
 
     public SimCluster(SimOptions options)
     {
@@ -163,11 +164,19 @@ public sealed partial class SimCluster
 
         _raft.ExpectQuiet(false);
         List<string> seeds = _stores.ConvertAll(static store => store.Info.ClientAddress);
-        var client = new LineClient(seeds, _clock, _events, _random, _network);
+        LineClient NewClient() => new(seeds, _clock, _events, _random, _network);
         void Fail(string problem) => AddProblem($"{_options.Sickness}: {problem}");
-        var run = new SickRun(client, _stores, _network, _events, _random, RunFor, Fail)
+        bool areClocksApart = _options.WallOffsetMinutes > 0 || _faults.Fired(FaultKind.WallJump) > 0;
+        if (_options.Sickness == Sickness.LostRegion)
         {
-            AreWallClocksApart = _options.WallOffsetMinutes > 0 || _faults.Fired(FaultKind.WallJump) > 0,
+            var outage = new OutageRun(NewClient, _raft, _random, RunFor, Fail) { AreWallClocksApart = areClocksApart };
+            _hadOutage = outage.TryRun(_stores);
+            return;
+        }
+
+        var run = new SickRun(NewClient(), _stores, _network, _events, _random, RunFor, Fail)
+        {
+            AreWallClocksApart = areClocksApart,
         };
         run.Run(_options.Sickness);
     }
@@ -516,6 +525,7 @@ public sealed partial class SimCluster
         }
 
         counts["parallel commits"] = _stores.Sum(static store => store.StagedCount);
+        counts["outages"] = _hadOutage ? 1 : 0;
         counts["probes"] = _stores.Sum(static store => store.ProbeCount);
         if (Access is not null)
         {

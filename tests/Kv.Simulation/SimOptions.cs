@@ -204,15 +204,26 @@ public sealed record SimOptions
         // Clocks that drift by percents measure no round trips.
         Sickness last = ClockDrift == 0 ? Sickness.AllLinksSlow : Sickness.NarrowRepair;
         var sickness = (Sickness)(1 + new DeterministicRandom(Seed ^ 0x5349_434b_5349_434b).Next((int)last));
+        bool mayLoseRegion = this is { Stores: > 3, PeersPerRegion: 3, Regions: > 2, UpdatedWithinMs: 0 };
         return this with
         {
-            Sickness = sickness,
+            Sickness = mayLoseRegion && Seed % 4 < 2 ? Sickness.LostRegion : sickness,
             MinorityStaysBroken = false,
             LinkStaysCut = false,
             NetworkDelayMs = 0,
             Store = Store with { OutcomeBytesMax = StoreOptions.Default.OutcomeBytesMax },
         };
     }
+
+    /// <summary>The same world, healed completely, in which some regions then lose their quorum.</summary>
+    public SimOptions WithOutage() => WithSickness() with
+    {
+        Sickness = Sickness.LostRegion,
+        Stores = 5,
+        PeersPerRegion = 3,
+        Regions = Math.Max(Regions, 5),
+        UpdatedWithinMs = 0,
+    };
 
     /// <summary>The same world with transactions that scan. They need the newest protocol, and their rows.</summary>
     public SimOptions WithScans() => this with

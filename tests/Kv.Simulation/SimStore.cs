@@ -291,7 +291,10 @@ public sealed class SimStore
 
         _driver = new PlacementDriver(_options.Placement, Clock, listener, listener, _seed, _logger);
         _store = store;
-        _guard = new AccessGuard(store.Policy, Clock, static _ => { }, ender.Pump.EndTransaction, store.Shares);
+        _guard = new AccessGuard(store.Policy, Clock, static _ => { }, ender.Pump.EndTransaction, store.Shares)
+        {
+            DescribeWait = ender.Pump.Abandoned.DescribeWait,
+        };
         _callers.Clear();
         AddPumps(store, ender);
     }

@@ -18,6 +18,9 @@ public enum Sickness
     NarrowStore,
     AllDisksSlow,
     AllLinksSlow,
+
+    /// <summary>See <see cref="OutageRun"/>.</summary>
+    LostRegion,
 }
 
 /// <summary>

@@ -17,6 +17,7 @@ public static class SimCommand
           --scans         every world has transactions that scan (default: some have)
           --parallel      every world has parallel commits (default: some have)
           --sick          every world ends with a sick store or line (default: some do)
+          --outage        every world ends with a region without a quorum (default: some do)
           --standby       every world has a standby (default: none has)
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
@@ -75,6 +76,7 @@ public static class SimCommand
                 "--parallel" => settings with { Parallel = true },
                 "--scans" => settings with { Scans = true },
                 "--sick" => settings with { Sick = true },
+                "--outage" => settings with { Outage = true },
                 "--standby" => settings with { Standby = true },
                 "--twice" => settings with { Twice = true },
                 "--hashes" => settings with { PrintHashes = true },
@@ -123,6 +125,8 @@ public sealed record RunSettings
 
     public bool Sick { get; init; }
 
+    public bool Outage { get; init; }
+
     public bool Standby { get; init; }
 
     public bool Twice { get; init; }
@@ -143,6 +147,7 @@ public sealed record RunSettings
     {
         var world = SimOptions.Draw(seed, Stores, Regions, Math.Max(1, Ticks / 10));
         world = Sick ? world.WithSickness() : world;
+        world = Outage ? world.WithOutage() : world;
         world = Standby ? world.WithStandby() : world;
         world = Parallel ? world.WithParallelCommits() : world;
         return (Scans ? world.WithScans() : world) with

@@ -32,7 +32,8 @@ public static partial class PlantRule
             if (!Row().IsMatch(line) || !listed.Add(symbol))
             {
                 yield return list.At(
-                    i + 1, Name, "a line is 'symbol | sim, standby, parallel, raft or a test class | what is wrong'");
+                    i + 1, Name,
+                    "a line is 'symbol | sim, standby, parallel, outage, raft or a test class | what is wrong'");
             }
             else if (!patches.Contains($"{symbol}.patch"))
             {
@@ -76,7 +77,7 @@ public static partial class PlantRule
     }
 
     [GeneratedRegex(
-        @"^[A-Z][A-Z0-9_]* \| (sim|standby|parallel|raft|"
+        @"^[A-Z][A-Z0-9_]* \| (sim|standby|parallel|outage|raft|"
             + @"[A-Z]\w*\.\w+Tests|Kv\.[\w.]+\.Tests/(\w+\.)?\w+Tests) \| \S.*$")]
     private static partial Regex Row();
 
