@@ -13,6 +13,7 @@ import grpc
 from support import SEEDS, address_of, run_program
 
 import kvstore
+from kvstore._failure import Failure
 
 
 class LosingProxy(grpc.GenericRpcHandler):
@@ -187,6 +188,24 @@ class ClientTests(unittest.TestCase):
 
     def test_child_works_and_never_acts_for_its_parent(self):
         run_program("forks.py", "1")
+
+    def test_a_definite_error_is_not_followed_by_an_attempt_without_time(self):
+        now = 0.0
+
+        async def call(_seed, _method, _body, _headers, seconds, _left):
+            nonlocal now
+            now += seconds if seconds < 0.05 else 0.8 * seconds
+            if seconds < 0.05:
+                return Failure("in_doubt", "Deadline Exceeded")
+            return Failure("unavailable", "region 7 has no leader", {"kv-error": "unavailable"})
+
+        with (
+            mock.patch("kvstore._seed.Seed.call", call),
+            mock.patch("kvstore._connection.time", wraps=time, monotonic=lambda: now),
+            kvstore.Client(SEEDS, timeout=1) as kv,
+            self.assertRaisesRegex(kvstore.UnavailableError, "region 7"),
+        ):
+            kv.put("key", "value")
 
     def test_exits_while_a_daemon_thread_holds_the_lock_of_a_call(self):
         run_program("exits.py")

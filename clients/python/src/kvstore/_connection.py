@@ -28,6 +28,7 @@ R = TypeVar("R", bound=Message)
 _ATTEMPT_SECONDS = 2.5
 
 # Slow calls start a search for a nearer seed at most so often.
+_LAST_ATTEMPT_SECONDS = 0.5  # A shorter one could time out, and replace a store's definite error with doubt.
 _SEARCH_SECONDS = 60
 
 
@@ -106,6 +107,10 @@ class Connection:
                 identity = self._new_identity()
             in_doubt |= once and outcome.kind == "in_doubt"
             await retries.pause(outcome, retries.deadline)
+            left = retries.deadline - time.monotonic()
+            if outcome.trailers and left < min(_LAST_ATTEMPT_SECONDS, retries.timeout / 8):
+                await self.closed.wait(left)
+                break
         if in_doubt:
             raise InDoubtError(f"the write may have taken effect: {retries.reasons()}")
         raise retries.to_error(f"no store served the request within {retries.timeout:g} s")
