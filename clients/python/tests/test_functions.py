@@ -1,6 +1,7 @@
 """A transaction commits all of its function or nothing, whatever the function returns or leaves running."""
 
 import asyncio
+import contextvars
 import socket
 import sys
 import threading
@@ -93,7 +94,6 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         shapes = {
             "wait_for": lambda tx: loop.create_task(asyncio.wait_for(self.move_async(tx), PATIENCE)),
             "to_thread": lambda tx: loop.create_task(asyncio.to_thread(self.move, tx)),
-            "indirect": lambda tx: loop.create_task(asyncio.wait([loop.create_task(self.move_async(tx))])),
             "call_later": lambda tx: loop.call_later(PATIENCE, tx.put, self.prefix + "to", ""),
         }
         left = []
@@ -118,6 +118,31 @@ class Functions(unittest.IsolatedAsyncioTestCase):
             await self.aio.transact(start)
         tasks[0].cancel()
         self.assertEqual(0, self.written())
+
+    async def test_a_task_writes_nothing_however_it_was_started(self):
+        loop = asyncio.get_running_loop()
+        starters = {
+            "constructor": asyncio.Task,
+            "saved method": loop.create_task,
+            "empty context": lambda work: contextvars.Context().run(asyncio.create_task, work),
+            "thread-safe": lambda work: contextvars.Context().run(asyncio.run_coroutine_threadsafe, work, loop),
+        }
+        left = []
+
+        async def later(tx):
+            await asyncio.sleep(3600)
+
+        for name, start in starters.items():
+
+            async def function(tx, start=start):
+                tx.put(self.prefix, "")
+                left.append(start(later(tx)))
+                await tx.get(self.prefix + "other")
+
+            with self.subTest(name), self.assertRaisesRegex(kvstore.InvalidRequestError, "a task still"):
+                await self.aio.transact(function)
+        self.assertEqual(0, self.written())
+        self.assertNotIn("call_soon", vars(loop))
 
     async def test_a_callback_that_is_ready_writes_nothing(self):
         loop = asyncio.get_running_loop()

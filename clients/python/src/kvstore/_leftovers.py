@@ -21,29 +21,40 @@ _OBJECTS_MAX = 2_000
 # These refer to much that their holder does not use.
 _HUBS = (type, ModuleType, FrameType, threading.Thread, asyncio.Future, asyncio.AbstractEventLoop, Executor, Context)
 
-# Tasks and callbacks inherit it, which tells whose they are. Transactions may be nested.
-_current_runs = ContextVar[tuple["FunctionRun", ...]]("kvstore.transaction", default=())
-_observed_loops = weakref.WeakSet[asyncio.AbstractEventLoop]()
+# Tasks and callbacks inherit it, which tells whose they are.
+_current_run = ContextVar["FunctionRun | None"]("kvstore.transaction", default=None)
+
+# While functions run, their loop reports new tasks and timers: a search for them would visit all older ones too.
+_STARTERS = ("create_task", "call_soon", "call_at")
+_running: dict[object, tuple[dict[int, "FunctionRun"], dict[str, object]]] = {}
 
 
 class FunctionRun:
     """One call of a transaction's function. Create it before the call, and enter it for the call."""
 
-    def __init__(self, function: object) -> None:
+    def __init__(self, function: object, transaction: object) -> None:
         self._function = function
+        self._transaction_id = id(transaction)
         self._earlier_threads = threading.enumerate()
         self._loop = task.get_loop() if (task := current_task()) else None
-        self.started: list[weakref.ref[object]] = []  # Its tasks and timers.
-        self.is_active = True
+        self.started: list[weakref.ref[object]] = []
 
     def __enter__(self) -> None:
-        self._token = _current_runs.set((self, *(run for run in _current_runs.get() if run.is_active)))
-        if self._loop is not None:
-            _observe(self._loop)
+        self._token = _current_run.set(self)
+        if hasattr(loop := self._loop, "__dict__"):
+            runs, replaced = _running.setdefault(loop, ({}, {}))
+            for name in () if runs else _STARTERS:
+                replaced[name] = vars(loop).get(name)
+                setattr(loop, name, partial(_start, runs, getattr(loop, name)))
+            runs[self._transaction_id] = self
 
     def __exit__(self, *_: object) -> None:
-        self.is_active = False
-        _current_runs.reset(self._token)
+        runs, _replaced = _running.get(self._loop, ({}, {}))
+        if runs.pop(self._transaction_id, None) and not runs:
+            for name, method in _running.pop(self._loop)[1].items():
+                vars(self._loop).pop(name, None)
+                vars(self._loop).update({name: method} if method else {})
+        _current_run.reset(self._token)
 
     def running_work(self, transaction: object) -> str | None:
         """Names a thread or task that can still use the transaction."""
@@ -72,23 +83,21 @@ class FunctionRun:
 
         # Other loops than asyncio's own do not show their callbacks.
         ready = list(getattr(self._loop, "_ready", ()))
-        yield from (callback for callback in ready if self in callback._context.get(_current_runs, ()))
+        yield from (callback for callback in ready if callback._context.get(_current_run) is self)
 
 
-def _observe(loop: asyncio.AbstractEventLoop) -> None:
-    """Makes the loop report new tasks and timers to their runs. A search for them would visit all others too."""
-    if hasattr(loop, "__dict__") and loop not in _observed_loops:
-        _observed_loops.add(loop)
-        for name in ("create_task", "call_at"):
-            setattr(loop, name, partial(_start, getattr(loop, name)))
+def _start(runs: dict[int, FunctionRun], method: Callable[..., object], /, *args: object, **keywords: object) -> object:
+    """Work belongs to the run that starts it, and a task also to the runs whose transactions it takes."""
+    started = method(*args, **keywords)
 
-
-def _start(method: Callable[..., object], /, *args: object, **keywords: object) -> object:
-    work = method(*args, **keywords)
-    for run in _current_runs.get():
-        if run.is_active:
-            run.started.append(weakref.ref(work))
-    return work
+    # A task that was made without create_task shows itself by its first step.
+    work = getattr(args[0], "__self__", started) if len(args) == 1 else started
+    if isinstance(work, (asyncio.Task, asyncio.TimerHandle)):
+        taken = gc.get_referents(work.get_coro()) if isinstance(work, asyncio.Task) else ()
+        for run in (_current_run.get(), *map(runs.get, map(id, taken))):
+            if run is not None and runs.get(run._transaction_id) is run:
+                run.started.append(weakref.ref(work))
+    return started
 
 
 def returned_work(result: object, transaction: object, levels: int = _NESTING_MAX) -> Iterator[object]:
@@ -173,15 +182,11 @@ def _leads_to(call: object, transaction: object, avoiding: Iterable[object] = ()
         if any(part is transaction for part in parts):
             return True
         level = []
-        for part in parts:
-            if len(seen) < _OBJECTS_MAX and id(part) not in seen and gc.is_tracked(part) and not _is_hub(part):
+        for part in filter(gc.is_tracked, parts):
+            if len(seen) < _OBJECTS_MAX and id(part) not in seen and not issubclass(type(part), _HUBS):
                 seen.add(id(part))
                 level.append(part)
     return False
-
-
-def _is_hub(part: object) -> bool:
-    return issubclass(type(part), _HUBS)
 
 
 def _parts_of(holder: object) -> list[object]:

@@ -35,7 +35,7 @@ class BaseTransaction:
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._users = set[asyncio.Task[object]]()
         self._reads_to_await: list[Coroutine[object, None, object]] = []
-        self._run = FunctionRun(function)
+        self._run = FunctionRun(function, self)
         self._pid = os.getpid()
         self._has_ended = False
 
