@@ -128,7 +128,7 @@ public static class KvLocks
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
                 try
                 {
-                    Task leading = await caller.StartAsync(() => lead(leadership, ending.Token)).ConfigureAwait(false);
+                    Task leading = await caller.CallAsync(() => lead(leadership, ending.Token)).ConfigureAwait(false);
                     await TransactionFunction.WaitAsync(leading).ConfigureAwait(false);
                     if (!leadership.Lost.IsCancellationRequested)
                     {

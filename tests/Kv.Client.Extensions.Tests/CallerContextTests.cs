@@ -78,6 +78,51 @@ public sealed class CallerContextTests
         }
     }
 
+    [Fact]
+    public async Task SecondRun_WhoseCallerBlocksMeanwhile_Ends()
+    {
+        await using var fake = new KvFake();
+        using var context = new OneThread();
+        var (runsAgain, mayEnd) = (new TaskCompletionSource(), new TaskCompletionSource());
+        Task transaction = context.RunAsync(() => fake.Client.TransactAsync(WorkAsync, Token));
+        await runsAgain.Task;
+
+        await context.RunAsync(() => Block(Task.WhenAll(transaction, Task.Run(mayEnd.SetResult, Token))));
+
+        Assert.Equal("own", await fake.Client.GetTextAsync("key", Token));
+
+        async Task WorkAsync(KvTransaction tx)
+        {
+            bool isFirstRun = await tx.GetAsync("key") is null;
+            tx.Put("key", "own");
+            if (isFirstRun)
+            {
+                await fake.Client.PutAsync("key", "other", Token);
+                return;
+            }
+
+            runsAgain.SetResult();
+            await mayEnd.Task.WaitAsync(Token);
+        }
+    }
+
+    [Fact]
+    public async Task Function_ThatBlocksOnAnAsyncMethod_Ends()
+    {
+        await using var fake = new KvFake();
+        using var context = new OneThread();
+
+        await context.RunAsync(() => fake.Client.UpdateAsync("key", _ => ComputeAsync().Result, Token).AsTask());
+
+        Assert.Equal("1", await fake.Client.GetTextAsync("key", Token));
+
+        static async Task<byte[]> ComputeAsync()
+        {
+            await Task.Yield();
+            return "1"u8.ToArray();
+        }
+    }
+
     private static Task Block(Task task)
     {
         task.Wait(Token);

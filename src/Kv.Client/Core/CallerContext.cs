@@ -19,18 +19,20 @@ internal sealed class CallerContext : SynchronizationContext
 
     private readonly SynchronizationContext? _context = Unwrap(Current);
     private readonly TaskScheduler _scheduler = TaskScheduler.Current;
-    private readonly Thread _thread = Thread.CurrentThread;
+
+    // The thread that ran the context last.
+    private volatile Thread _thread = Thread.CurrentThread;
 
     private bool IsThreadPool => _context is null && _scheduler == TaskScheduler.Default;
 
     private object Target => (object?)_context ?? _scheduler;
 
-    /// <summary>Calls the function in the caller's context; at once if this thread is in it.</summary>
+    /// <summary>Calls the function in the caller's context. Its continuations follow the same rule.</summary>
     public ValueTask<T> CallAsync<T>(Func<T> function)
     {
         if (IsThreadPool || Target == ((object?)Unwrap(Current) ?? TaskScheduler.Current))
         {
-            return new ValueTask<T>(function());
+            return new ValueTask<T>(IsThreadPool ? function() : CallIn(this, function));
         }
 
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -38,7 +40,7 @@ internal sealed class CallerContext : SynchronizationContext
         {
             try
             {
-                result.SetResult(function());
+                result.SetResult(CallIn(this, function));
             }
             catch (Exception e)
             {
@@ -47,10 +49,6 @@ internal sealed class CallerContext : SynchronizationContext
         });
         return new ValueTask<T>(result.Task);
     }
-
-    /// <summary>The same for a long task, whose continuations must not deadlock if the caller blocks later.</summary>
-    public ValueTask<Task> StartAsync(Func<Task> function) =>
-        CallAsync(() => CallIn(IsThreadPool ? Current : this, function));
 
     public static T CallIn<T>(SynchronizationContext? context, Func<T> function)
     {
@@ -103,6 +101,7 @@ internal sealed class CallerContext : SynchronizationContext
         {
             Enqueue(_context, _scheduler, () =>
             {
+                _thread = Thread.CurrentThread;
                 arrived.SetResult();
                 RunOnce();
             });

@@ -28,13 +28,13 @@ internal enum CommitPath
 /// <param name="IsOneRead">It has made at most one get or read one page, and requires no lock.</param>
 /// <param name="ReadAbsentKey">A get outside its ranges has found nothing.</param>
 /// <param name="IsSentAsChecks">It comes through HTTP, gRPC or Python, or its range does not fit one page.</param>
-/// <param name="RegionCount">The regions of all its keys and ranges, read or written; 0 = not known.</param>
-/// <param name="MutationCount">Its ranges, keys read and writes in all.</param>
+/// <param name="RegionCount">The regions of all its keys and ranges, read or written; 0 = not cached.</param>
+/// <param name="MutationCount">Its ranges, keys and rows read, and writes in all.</param>
 /// <param name="HasIdempotencyKey">As every transaction of the Python client that writes.</param>
 /// <param name="EndsWithRange">A range begins above all its keys.</param>
 /// <param name="LeaderDeclinesRanges">A leader has declined to check its ranges, or it runs a third time.</param>
 /// <param name="IsRetry">An earlier attempt or run of it has failed.</param>
-/// <param name="IsBusy">Client or stores are busy, or keys are contended: see <see cref="ParallelCommits"/>.</param>
+/// <param name="IsBusy">Client or stores are busy, keys are contended, or the client has sent no Hold yet.</param>
 internal readonly record struct CommitFacts(
     bool Writes, int RangeCount = 0, bool IsOneRead = false, bool ReadAbsentKey = false, bool IsSentAsChecks = false,
     int RegionCount = 0, int MutationCount = 0, bool HasIdempotencyKey = false, bool EndsWithRange = false,
@@ -61,6 +61,7 @@ internal static class CommitPaths
             return CommitPath.OneRegion;
         }
 
+        // Also for a reader that could not validate its reads itself: its intents keep writers out.
         return MayBeParallel(facts) ? CommitPath.Parallel : CommitPath.TwoPhase;
     }
 

@@ -58,7 +58,8 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
                 {
                     Task<T> StartAsync() =>
                         TransactionFunction.RunAsync(work, state, client.Options, cancellationToken);
-                    Task<T> running = await _caller.CallAsync(StartAsync).ConfigureAwait(false);
+                    Task<T> running =
+                        run == 1 ? StartAsync() : await _caller.CallAsync(StartAsync).ConfigureAwait(false);
                     result = await running.ConfigureAwait(false);
                 }
                 catch (Exception e)
