@@ -129,7 +129,7 @@ class Functions(unittest.IsolatedAsyncioTestCase):
         }
         left = []
 
-        async def later(tx):
+        async def later(*arguments):
             await asyncio.sleep(3600)
 
         for name, start in starters.items():

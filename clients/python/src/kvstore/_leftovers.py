@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future
 from contextvars import Context, ContextVar
 from functools import partial
-from types import FrameType, FunctionType, MethodType, ModuleType
+from types import CellType, FrameType, FunctionType, MethodType, ModuleType
 
 _NESTING_MAX = 4
 _REFERENCES_MAX = 8
@@ -52,8 +52,9 @@ class FunctionRun:
         runs, _replaced = _running.get(self._loop, ({}, {}))
         if runs.pop(self._transaction_id, None) and not runs:
             for name, method in _running.pop(self._loop)[1].items():
-                vars(self._loop).pop(name, None)
-                vars(self._loop).update({name: method} if method else {})
+                if getattr(vars(self._loop).get(name), "func", None) is _start:
+                    delattr(self._loop, name)
+                    vars(self._loop).update({name: method} if method else {})
         _current_run.reset(self._token)
 
     def running_work(self, transaction: object) -> str | None:
@@ -93,7 +94,8 @@ def _start(runs: dict[int, FunctionRun], method: Callable[..., object], /, *args
     # A task that was made without create_task shows itself by its first step.
     work = getattr(args[0], "__self__", started) if len(args) == 1 else started
     if isinstance(work, (asyncio.Task, asyncio.TimerHandle)):
-        taken = gc.get_referents(work.get_coro()) if isinstance(work, asyncio.Task) else ()
+        taken = gc.get_referents(work.get_coro()) if isinstance(work, asyncio.Task) else []
+        taken += gc.get_referents(*(part for part in taken if type(part) in (CellType, tuple)))
         for run in (_current_run.get(), *map(runs.get, map(id, taken))):
             if run is not None and runs.get(run._transaction_id) is run:
                 run.started.append(weakref.ref(work))
@@ -141,17 +143,13 @@ def _calls_of_pools() -> Iterator[object]:
     }
 
     # The queues come first, so that a call which a worker takes meanwhile is not missed.
-    items = [item for frame in workers.values() for item in _items_of(frame.f_locals.get("work_queue"))]
+    items = gc.get_referents(*{frame.f_locals.get("work_queue") for frame in workers.values()})
+    items += gc.get_referents(*(part for part in items if isinstance(part, list)))
     items += [frame.f_locals.get("work_item") for thread, frame in workers.items() if thread != threading.get_ident()]
     for item in items:
         future = getattr(item, "future", None)
         if isinstance(future, Future) and not future.done():
             yield item
-
-
-def _items_of(queue: object) -> Iterator[object]:
-    for part in gc.get_referents(queue):
-        yield from list(part) if isinstance(part, list) else [part]
 
 
 def _owners_of(function: object, levels: int = _NESTING_MAX) -> list[object]:
