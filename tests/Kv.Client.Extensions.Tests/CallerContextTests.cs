@@ -59,6 +59,26 @@ public sealed class CallerContextTests
     }
 
     [Fact]
+    public async Task Function_ThatAwaitsAHelper_KeepsItsScheduler()
+    {
+        await using var fake = new KvFake();
+        TaskScheduler scheduler = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
+
+        TaskScheduler seen = await await Task.Factory.StartNew(
+            () => fake.Client.TransactAsync(WorkAsync, Token), Token, TaskCreationOptions.None, scheduler);
+
+        Assert.Same(scheduler, seen);
+
+        static async Task HelpAsync() => await Task.Yield();
+
+        static async Task<TaskScheduler> WorkAsync(KvTransaction tx)
+        {
+            await HelpAsync();
+            return TaskScheduler.Current;
+        }
+    }
+
+    [Fact]
     public async Task Leader_WhoseCallerBlocksAtShutdown_Ends()
     {
         await using var fake = new KvFake();

@@ -86,6 +86,7 @@ internal sealed class CallerContext : SynchronizationContext
     {
         CallerContext caller => caller._context,
         FunctionContext function => Unwrap(function.Outer),
+        Alias alias => Unwrap(alias.Inner),
         _ => context,
     };
 
@@ -142,8 +143,25 @@ internal sealed class CallerContext : SynchronizationContext
     {
         private readonly SynchronizationContext? _before = Current;
 
-        public Scope(SynchronizationContext? context) => SetSynchronizationContext(context);
+        public Scope(SynchronizationContext? context) => SetSynchronizationContext(
+            context is null || TaskScheduler.Current == TaskScheduler.Default ? context : new Alias(context));
 
         public void Dispose() => SetSynchronizationContext(_before);
+    }
+
+    /// <summary>An await continues inline in an identical context, and then loses its task scheduler.</summary>
+    private sealed class Alias(SynchronizationContext inner) : SynchronizationContext
+    {
+        public SynchronizationContext Inner => inner;
+
+#pragma warning disable VSTHRD001 // It only passes callbacks on.
+        public override void Post(SendOrPostCallback d, object? state) => inner.Post(d, state);
+
+        public override void Send(SendOrPostCallback d, object? state) => inner.Send(d, state);
+#pragma warning restore VSTHRD001
+
+        public override void OperationStarted() => inner.OperationStarted();
+
+        public override void OperationCompleted() => inner.OperationCompleted();
     }
 }
