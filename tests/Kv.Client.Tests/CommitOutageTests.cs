@@ -46,6 +46,16 @@ public sealed class CommitOutageTests
     }
 
     [Fact]
+    public void IdleClient_WhoseRegionFailsAfterItHasResponded_FreesTheOtherKeys()
+    {
+        _rig.AdvanceMs(5_000);
+        Submit();
+        _rig.Reply(2, new Response { Id = _rig.Expect(storeId: 2).Id, MultiGet = new() });
+
+        Assert.Equal([StepKind.Hold, StepKind.Settle], Serve(1_300, hasQuorum: false).Select(static step => step.Kind));
+    }
+
+    [Fact]
     public void Decide_InDoubt_KeepsTheOtherKeys()
     {
         CommitOperation commit = Submit();

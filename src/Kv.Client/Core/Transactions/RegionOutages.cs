@@ -6,11 +6,12 @@ namespace Kv.Client.Core;
 
 internal sealed class RegionOutages(ClientPump pump)
 {
-    // Each time that the regions have responded, they are trusted for so much longer. So a slow commit ends too.
-    private const int TrustMs = 3_000;
+    // Regions that have responded are trusted for a while, and longer after each stall. So a slow commit ends too.
+    private const int TrustMs = 1_000;
+    private const int TrustMsPerStall = 2_000;
 
     private Instant _trustedUntil;
-    private int _responseCount;
+    private int _stallCount;
 
     /// <summary>A key of the region at which the last attempt has stalled; null = none.</summary>
     public ByteString? StalledKey { get; private set; }
@@ -29,8 +30,13 @@ internal sealed class RegionOutages(ClientPump pump)
             ? (isRetry && !hasLeader) || pump.Now.MsSince(attempt.BeganAt) >= attempt.PatienceMs
             : attempt is { HoldCount: > 0, MayHaveCommitted: false } && !hasLeader && pump.Now >= _trustedUntil;
         StalledKey = isStalled ? call.Key : null;
+        _stallCount += isStalled ? 1 : 0;
         return isStalled;
     }
 
-    public void OnResponded() => (StalledKey, _trustedUntil) = (null, pump.Now.PlusMs(TrustMs * ++_responseCount));
+    public void OnResponded()
+    {
+        StalledKey = null;
+        _trustedUntil = pump.Now.PlusMs(TrustMs + (TrustMsPerStall * _stallCount));
+    }
 }
