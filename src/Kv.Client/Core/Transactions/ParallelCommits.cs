@@ -12,8 +12,8 @@ internal sealed class ParallelCommits
     /// <summary>A parallel commit counts twice.</summary>
     private const int OperationsMax = 16;
 
-    /// <summary>Callers who wait for the network are no load: this allows about 2,000 commits per second.</summary>
-    private const int OperationsPerWriteMs = 4;
+    /// <summary>Callers who wait for the network are no load: this allows about 1,000 commits per second.</summary>
+    private const int OperationsPerWriteMs = 2;
 
     private const int PauseMs = 500;
 
