@@ -28,9 +28,19 @@ internal sealed class StoreBook
     public List<StoreLane> Lanes => _lanes;
 
     /// <summary>About how long the farthest store that answers takes for a read; 0 = none has answered yet.</summary>
-    public int FarthestMs =>
-        (int)(_lanes.Where(static lane => !lane.IsDown).Max(static lane => (long?)lane.AnswerNanoseconds) / 1_000_000
-            ?? 0);
+    public int FarthestMs
+    {
+        get
+        {
+            long farthest = 0;
+            foreach (StoreLane lane in _lanes)
+            {
+                farthest = Math.Max(farthest, lane.IsDown ? 0 : lane.AnswerNanoseconds);
+            }
+
+            return (int)(farthest / 1_000_000);
+        }
+    }
 
     public StoreLane? LaneOf(ulong storeId) =>
         storeId != 0 && _byId.TryGetValue(storeId, out (StoreInfo Info, StoreLane Lane) entry) ? entry.Lane : null;

@@ -88,12 +88,12 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
         Detach();
         (Path, PatienceMs, BeganAt) = (path, patienceMs, pump.Now);
         Enter(CommitPhase.Holding);
+        pump.Parallel.InProgressCount += IsParallel ? 1 : 0;
         foreach (CommitPart part in IsParallel ? parts : [])
         {
             RegionCall hold = NewHold(part.First, part.Count);
             Identify(hold, part.Region);
             pump.DispatchSoon(hold);
-            pump.Parallel.InProgress.Add(this);
         }
 
         int first = mutations.Arrange(path, last);
@@ -145,7 +145,11 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
                 request.Step.Transaction = _transaction;
                 request.Step.Key = PrimaryKey;
                 request.Step.PatienceMs = (uint)PatienceMs;
-                request.Step.Staged.Add(IsParallel && call == _holds[^1] ? _holds.Select(ToStaged) : []);
+                if (IsParallel && call == _holds[^1])
+                {
+                    request.Step.Staged.Add(_holds.Select(ToStaged));
+                }
+
                 break;
             case CommitPhase.Rescanning:
                 request.Scan = Rescan!.RequestOf(call, _transaction!);
@@ -240,7 +244,7 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
     /// <summary>Until then a Hold keeps its identity, by which it can be discarded.</summary>
     public void Detach()
     {
-        pump.Parallel.InProgress.Remove(this);
+        pump.Parallel.InProgressCount -= IsParallel && _calls.Count > 0 ? 1 : 0;
         _calls.AddRange(Rescan?.Calls ?? []);
         foreach (RegionCall call in _calls)
         {

@@ -206,10 +206,12 @@ internal sealed class CommitMutations(IReadOnlyList<Mutation> given)
     }
 
     /// <summary>The spans of the calls, with one for all parts of a range: it may cover many regions.</summary>
-    public List<KeySpan> SpansOf(IEnumerable<RegionCall> calls)
+    public List<KeySpan> SpansOf(List<RegionCall> calls)
     {
         var spans = new List<KeySpan>();
-        foreach (KeySpan span in calls.Select(SpanOf).OrderBy(static one => one.StartKey.Memory, KeyOrder.Instance))
+        List<KeySpan> parts = calls.ConvertAll(SpanOf);
+        parts.Sort(static (one, other) => one.StartKey.Span.SequenceCompareTo(other.StartKey.Span));
+        foreach (KeySpan span in parts)
         {
             if (spans is [.., var last] && last.EndKey == span.StartKey)
             {

@@ -26,13 +26,13 @@ internal sealed class ParallelCommits
     /// <summary>What the last response to a Hold has said.</summary>
     public bool IsOffered { get; set; }
 
-    public HashSet<CommitAttempt> InProgress { get; } = [];
+    public int InProgressCount { get; set; }
 
     /// <param name="now">The pump's.</param>
     /// <param name="operationCount">In progress, without the cleanup of earlier commits.</param>
     public bool IsWorthwhile(Instant now, int operationCount)
     {
-        bool isLight = operationCount + InProgress.Count <= Math.Max(OperationsMax, OperationsPerWriteMs * WriteMs);
+        bool isLight = operationCount + InProgressCount <= Math.Max(OperationsMax, OperationsPerWriteMs * WriteMs);
         return IsOffered && ((isLight && now >= _resumesAt) || Buggify.At("client.commit.parallel"));
     }
 
