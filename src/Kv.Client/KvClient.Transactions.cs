@@ -2,11 +2,12 @@ using Kv.Client.Core;
 
 namespace Kv.Client;
 
-// Transactions: see TransactionRuns.
+// Transactions: see TransactionRuns. The internal methods are for a store, which ends abandoned transactions. The
+// stores in released packages call EndTransaction too, so it has to stay.
 public sealed partial class KvClient
 {
-    /// <summary>For a store, which ends the transactions that others have abandoned.</summary>
-    internal ClientPump Pump => _pump;
+    internal void EndTransaction(Protocol.V1.KeyHeld held) => _pump.EndTransaction(held);
+    internal string? DescribeWait(Protocol.V1.KeyHeld held) => _pump.Abandoned.DescribeWait(held);
 
     /// <inheritdoc/>
     public Task<T> TransactAsync<T>(
