@@ -27,8 +27,9 @@ R = TypeVar("R", bound=Message)
 # An attempt ends after so much silence. Each round through the seeds allows twice as long.
 _ATTEMPT_SECONDS = 2.5
 
-# Slow calls start a search for a nearer seed at most so often.
 _LAST_ATTEMPT_SECONDS = 0.5  # A shorter one could time out, and replace a store's definite error with doubt.
+
+# Slow calls start a search for a nearer seed at most so often.
 _SEARCH_SECONDS = 60
 
 
