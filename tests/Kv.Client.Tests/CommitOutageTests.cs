@@ -36,6 +36,19 @@ public sealed class CommitOutageTests
     }
 
     [Fact]
+    public void Timeout_AfterAnErrorOfAnotherRegion_NamesTheAwaitedOne()
+    {
+        CommitOperation commit = Submit();
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), new RegionError { ServerIsBusy = new() });
+        _rig.ReplyWrite(1, _rig.ExpectAnySoon().Request);
+        _rig.Expect(storeId: 2);
+
+        Exception error = commit.DescribeEnd("timed out", cause: null);
+
+        Assert.Contains("waited for region 20 ", error.Message);
+    }
+
+    [Fact]
     public void IdleClient_HoldsNoKey_UntilTheDecidingRegionHasResponded()
     {
         _rig.AdvanceMs(5_000);

@@ -246,7 +246,7 @@ public sealed class ParallelCommitTests
             : null);
 
         string message = Assert.IsType<KvTimeoutException>(commit.Error).Message;
-        Assert.Matches(@"ms: tried \d\d+ times; last error: .*: forgotten$", message);
+        Assert.Matches(@"ms: waited for .*; tried \d\d+ times; last error: .*: forgotten$", message);
     }
 
     private static ByteString Key(string key) => ByteString.CopyFromUtf8(key);

@@ -230,9 +230,10 @@ public sealed class CommitOperation : RegionOperation
     {
         // Each attempt has new requests, so their counters say nothing about the earlier ones.
         RegionCall stalled = _attempt.Stalled;
-        string tried = stalled.LastError is null && _lastError is not null
+        string attempts = stalled.LastError is null && _lastError is not null
             ? $"tried {_retryCount + 1} times; last error: {_lastError}"
-            : $"waited for {stalled.Region?.ToString() ?? "a route"}; {stalled.Describe()}";
+            : stalled.Describe();
+        string tried = $"waited for {stalled.Region?.ToString() ?? "a route"}; {attempts}";
         Exception error = Definite(DescribeWriteEnd($"{Describe()} {what}", _attempt.MayHaveCommitted, tried, cause));
         _attempt.Abandon();
         return cause is OperationCanceledException && error is not KvException { MaybeApplied: true } ? cause : error;

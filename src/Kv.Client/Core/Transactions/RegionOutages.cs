@@ -26,9 +26,11 @@ internal sealed class RegionOutages(ClientPump pump)
     {
         bool isRetry = call.AttemptCount > 0;
         bool hasLeader = pump.Regions.HasLeader(call.Region!, isRetry ? attempt.PatienceMs : long.MaxValue);
+        bool isOverdue = pump.Now.MsSince(attempt.BeganAt) >= attempt.PatienceMs;
+        bool isSuspected = !hasLeader && pump.Now >= _trustedUntil;
         bool isStalled = attempt.IsParallel
-            ? (isRetry && !hasLeader) || pump.Now.MsSince(attempt.BeganAt) >= attempt.PatienceMs
-            : attempt is { HoldCount: > 0, MayHaveCommitted: false } && !hasLeader && pump.Now >= _trustedUntil;
+            ? isOverdue || (isRetry && !hasLeader)
+            : isSuspected && attempt is { HoldCount: > 0, MayHaveCommitted: false };
         StalledKey = isStalled ? call.Key : null;
         _stallCount += isStalled ? 1 : 0;
         return isStalled;
