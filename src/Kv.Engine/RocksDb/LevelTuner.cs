@@ -35,6 +35,7 @@ internal sealed class LevelTuner : IDisposable
     private readonly ManualResetEventSlim _closed = new(initialState: false, spinCount: 0);
     private readonly Thread _thread;
     private readonly TwoLevelIndexes _indexes;
+    private readonly AuxLevels _auxLevels;
     private (string Family, LevelShape Shape) _applied;
     private (long Reads, long Writes) _counted;
     private long _looks;
@@ -54,6 +55,7 @@ internal sealed class LevelTuner : IDisposable
         _reclaimer = reclaimer;
         _backlog = backlog;
         _indexes = new TwoLevelIndexes(database.Options.CacheBytes);
+        _auxLevels = new AuxLevels(LevelShape.For(options, dataBytes: 0).Level0Files);
         _hasFailed = hasFailed;
         _dataBytes = database.Options.OpenedTableBytes;
         _applied = (database.NameOf(ColumnFamily.Data), database.Options.DataShape);
@@ -79,6 +81,7 @@ internal sealed class LevelTuner : IDisposable
     {
         Run("measure_backlog", use => _backlog.Measure(use, Shape));
         Run("shape_levels", use => ShapeLevels(use, freeBytes));
+        Run("shape_levels", _auxLevels.Step);
         Run("partition_indexes", _indexes.Step);
         Run("collect_blobs", use => _database.State.Blobs.Step(use, freeBytes, _reclaimer));
         Run("find_deleted_keys", use => _database.State.DeletedData.Step(use, _reclaimer));

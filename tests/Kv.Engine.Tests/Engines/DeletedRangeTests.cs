@@ -35,6 +35,27 @@ public sealed class DeletedRangeTests : IDisposable
         await Wait.UntilAsync(() => TableBytes < 10_000);
     }
 
+    [Fact]
+    public async Task TombstonesOfASmallAux_AreDropped_BeforeLevel0IsFull()
+    {
+        using RocksDbEngine engine = Open();
+        for (int flush = 0; flush < 2; flush++)
+        {
+            using IEngineBatch batch = engine.NewBatch();
+            for (int key = 0; key < 5_000; key++)
+            {
+                batch.Delete(ColumnFamily.Aux, Bytes.Of($"intent/{key}"));
+            }
+
+            engine.Write(batch, sync: false);
+            engine.Flush();
+        }
+
+        engine.Tuner.Step(freeBytes: 0);
+
+        await Wait.UntilAsync(() => TableBytes < 10_000);
+    }
+
     [Theory]
     [InlineData(10, false)]
     [InlineData(10, true)]
