@@ -43,4 +43,13 @@ public sealed partial class SimCluster
             AddProblem($"peer {_damagedPeer} was damaged and is not replaced: {newest}");
         }
     }
+
+    /// <summary>
+    /// A peer has to stop rather than merge with a corrupt neighbour (Damage law). Placement cannot replace it on a
+    /// store that stays broken.
+    /// </summary>
+    private bool IsMergeBeyondRepair(SimStore store, string reason) =>
+        store.WasHarmed
+        && _driver!.Broken.Contains(store.Id)
+        && reason.EndsWith("is not whole on this store", StringComparison.Ordinal);
 }

@@ -482,7 +482,7 @@ public sealed partial class SimCluster
             {
                 bool isReplaced = reason.Contains("corrupt", StringComparison.Ordinal)
                     || reason.Contains("older", StringComparison.Ordinal);
-                if (DoesPlacementHearOf(region) || !isReplaced)
+                if ((DoesPlacementHearOf(region) || !isReplaced) && !IsMergeBeyondRepair(store, reason))
                 {
                     AddProblem($"store {store.Id}, region {region} has stopped: {reason}");
                 }
