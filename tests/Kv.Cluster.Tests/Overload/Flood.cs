@@ -225,9 +225,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
             await body.ReadExactlyAsync(message, leaving);
             responses += load.IsPipeline ? CountPipelined(message) : 1;
 
-            // The unary responses of kv.v1.Kv have region_error as field 1.
-            if (load is { IsPipeline: false, IsEndless: false }
-                && load.Call.StartsWith("kv.v1.Kv/", StringComparison.Ordinal) && message is [0x0A, ..])
+            if (load.HasRegionErrors && message is [0x0A, ..])
             {
                 error = TransactResponse.Parser.ParseFrom(message).RegionError;
             }
@@ -238,6 +236,11 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         {
             string? kind = Header(response, "kv-error");
             End(kind ?? $"status_{status}", Header(response, "grpc-message") ?? "");
+        }
+        else if (load.IsEndless && error is not null)
+        {
+            // A watch of routes ends with an error when placement moves, however many pages it has sent.
+            End(RequestNames.Of(error), error.Message);
         }
         else if (responses != load.RequestCount)
         {

@@ -31,6 +31,10 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     /// <summary>Its responses never end, so a quick reader leaves after a while.</summary>
     public bool IsEndless => Call.Contains("watch", StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Field 1 of its responses is region_error.</summary>
+    public bool HasRegionErrors =>
+        Call.StartsWith("kv.v1.Kv/", StringComparison.Ordinal) && !IsPipeline && Call != "kv.v1.Kv/Watch";
+
     /// <summary>What follows the route's path in the URL.</summary>
     public string Suffix { get; init; } = "";
 
