@@ -1,5 +1,6 @@
 // Owns three stores with the smallest memory budget, and runs floods against them one after the other.
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Kv.Client;
 using Kv.Ctl.Playground;
@@ -117,6 +118,11 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         output.WriteLine(
             $"{name}: {seconds:0.00} s, {peakMiB} MiB, p99 {p99Ms:0} ms, {flood.Outcomes} {string.Join("; ", faults)}");
         _faults.AddRange(faults.Select(fault => $"{name}: {fault}"));
+        if (faults.Count > 0)
+        {
+            await PrintAbortsAsync();
+        }
+
         foreach (LocalStoreProcess ended in cluster.Stores.Where(static store => !store.IsRunning))
         {
             ended.Start();
@@ -125,6 +131,19 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         if (load.ReplacesValues)
         {
             await data.LoadAsync(Token);
+        }
+    }
+
+    /// <summary>A caller sees only a reset when a store aborts its call as stalled.</summary>
+    private async Task PrintAbortsAsync()
+    {
+        foreach (LocalStoreProcess store in cluster.Stores.Where(static store => store.IsRunning))
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{store.Addresses.Http}/metrics");
+            request.Headers.Authorization = _root is null ? null : new("Bearer", _root);
+            using HttpResponseMessage response = await _http.SendAsync(request, Token);
+            string metrics = await response.Content.ReadAsStringAsync(Token);
+            output.WriteLine($"{store.Name}: {Regex.Match(metrics, @"kv_slow_clients_aborted_total \d+")}");
         }
     }
 
