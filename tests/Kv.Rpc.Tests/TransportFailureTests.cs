@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Kv.Rpc.Client;
+using Kv.Rpc.Tests.Proto;
 
 namespace Kv.Rpc.Tests;
 
@@ -20,5 +21,30 @@ public sealed class TransportFailureTests
         Assert.Equal(
             $"store:7400: the connection failed: {words} (as when a server ends, or speaks TLS alone)",
             told.Status.Detail);
+    }
+
+    [Fact]
+    public async Task Write_WhileTheServerClosesTheConnection_IsUnavailable()
+    {
+        var inner = new AsyncDuplexStreamingCall<EchoRequest, EchoResponse>(
+            new AbortedWriter(), null!, null!, static () => default, static () => [], static () => { });
+        using var call = new GrpcDuplexCall<EchoRequest, EchoResponse>(
+            inner, static failure => TransportFailure.Describe(failure, new Uri("https://store:7400"), timeout: null));
+
+        RpcException told = await Assert.ThrowsAsync<RpcException>(() => call.WriteAsync(new EchoRequest()).AsTask());
+
+        Assert.Equal(StatusCode.Unavailable, told.StatusCode);
+        Assert.StartsWith("store:7400: the connection failed: closed", told.Status.Detail, StringComparison.Ordinal);
+    }
+
+    /// <summary>Throws what HttpClient does when GOAWAY overtakes a stream's first message.</summary>
+    private sealed class AbortedWriter : IClientStreamWriter<EchoRequest>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(EchoRequest message) =>
+            throw new HttpRequestException("The request was aborted.", new HttpProtocolException(0, "closed", null));
+
+        public Task CompleteAsync() => Task.CompletedTask;
     }
 }

@@ -80,10 +80,11 @@ public sealed class GrpcDuplexCall<TRequest, TResponse> : IDuplexCall<TRequest, 
     /// <summary>A call that has ended meanwhile is told by several exceptions.</summary>
     private static bool IsOfTheCall(Exception e) =>
         e is RpcException or ObjectDisposedException or OperationCanceledException or IOException
-            or InvalidOperationException;
+            or InvalidOperationException or HttpRequestException;
 
-    private RpcException Describe(Exception e) => e is RpcException rpc
-        ? _describe(rpc)
-        : _describe(new RpcException(new Status(
-            e is IOException ? StatusCode.Unavailable : StatusCode.Cancelled, "the call has ended", e)));
+    private RpcException Describe(Exception e)
+    {
+        StatusCode code = e is IOException or HttpRequestException ? StatusCode.Unavailable : StatusCode.Cancelled;
+        return _describe(e as RpcException ?? new RpcException(new Status(code, "the call has ended", e)));
+    }
 }
