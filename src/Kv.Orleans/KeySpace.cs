@@ -17,6 +17,8 @@ internal sealed class KeySpace(IKvClient client, string prefix, string serviceId
 
     public IKvClient Client => client;
 
+    public string ServiceId { get; } = serviceId;
+
     /// <exception cref="OrleansConfigurationException">The host has no such client.</exception>
     public static KeySpace Of(IServiceProvider services, KvProviderOptions options)
     {

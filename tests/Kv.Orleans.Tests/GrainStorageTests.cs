@@ -35,7 +35,9 @@ public sealed class GrainStorageTests : IAsyncDisposable
 
         async Task ConflictsAsync(GrainState<Cart> stale)
         {
-            await Assert.ThrowsAsync<InconsistentStateException>(() => WriteAsync(Ann, stale, "stale"));
+            Exception error =
+                await Assert.ThrowsAsync<InconsistentStateException>(() => WriteAsync(Ann, stale, "stale"));
+            Assert.Contains("ServiceId=shop ProviderName=Default", error.Message);
             await Assert.ThrowsAsync<InconsistentStateException>(() => _silo.Storage.ClearStateAsync("s", Ann, stale));
         }
     }
@@ -117,6 +119,19 @@ public sealed class GrainStorageTests : IAsyncDisposable
 
         Assert.Contains("[GenerateSerializer]", error.Message);
         Assert.Empty(await _fake.Client.ScanPrefixAsync("").ToListAsync());
+    }
+
+    [Fact]
+    public async Task UnreadableValue_OfATypeThatWasReadableBefore_IsNotWritten()
+    {
+        var state = new GrainState<Dictionary<Cart, int>>([]);
+        await _silo.Storage.WriteStateAsync("s", Ann, state);
+        state.State![new Cart()] = 1;
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _silo.Storage.WriteStateAsync("s", Ann, state));
+
+        await _silo.Storage.ReadStateAsync("s", Ann, state);
+        Assert.Empty(state.State!);
     }
 
     private async Task<GrainState<Cart>> ReadAsync(GrainId grain)

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Kv.Client;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -13,7 +12,6 @@ internal sealed class GrainStorage(
     string name, KeySpace keys, IGrainStorageSerializer serializer, IActivatorProvider activators) : IGrainStorage
 {
     private readonly string _prefix = keys.KeyOf($"state/{KeySpace.Escape(name)}/");
-    private readonly ConcurrentDictionary<Type, bool> _readableTypes = new();
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -45,12 +43,9 @@ internal sealed class GrainStorage(
     {
         string key = KeyOf(stateName, grainId);
         ReadOnlyMemory<byte> value = serializer.Serialize(grainState.State).ToMemory();
-        if (!_readableTypes.ContainsKey(typeof(T)))
-        {
-            // Orleans's serializer writes types that it refuses to read, which would show only after a restart.
-            Deserialize<T>(key, value);
-            _readableTypes[typeof(T)] = true;
-        }
+
+        // Orleans's serializer writes values that it refuses to read, which would show only at the next activation.
+        Deserialize<T>(key, value);
 
         KvExpectation expected = ExpectationOf(key, grainState.ETag);
         ConditionalReceipt receipt = await keys.Client.CompareAndPutAsync(key, expected, value, cancellationToken);
@@ -84,12 +79,13 @@ internal sealed class GrainStorage(
     }
 
     /// <summary>Without an ETag the key must be absent, or two activations would overwrite each other.</summary>
-    private static KvExpectation ExpectationOf(string key, string? eTag) => string.IsNullOrEmpty(eTag)
+    private KvExpectation ExpectationOf(string key, string? eTag) => string.IsNullOrEmpty(eTag)
         ? KvExpectation.Absent
         : ETags.Expect(eTag) ?? throw Conflict(key, eTag, stored: null);
 
-    private static InconsistentStateException Conflict(string key, string? eTag, ValueWithRevision? stored) => new(
-        $"the grain state in the key {key} has changed since this activation read it",
+    private InconsistentStateException Conflict(string key, string? eTag, ValueWithRevision? stored) => new(
+        $"the grain state in the key {key} has changed since this activation read it "
+            + $"(ServiceId={keys.ServiceId} ProviderName={name})",
         storedEtag: stored is { } found ? ETags.Of(found.Revision) : null,
         currentEtag: eTag);
 
