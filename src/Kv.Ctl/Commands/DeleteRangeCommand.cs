@@ -50,7 +50,7 @@ internal static class DeleteRangeCommand
         });
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            ScanRange wanted = ReadRange(range, context.Parsed, context.Parsed.GetValue(all));
+            ScanRange wanted = ReadRange(range, context, context.Parsed.GetValue(all));
             string? folder = context.Parsed.GetValue(save);
             if (folder is not null)
             {
@@ -75,19 +75,19 @@ internal static class DeleteRangeCommand
         return command;
     }
 
-    /// <summary>Rejects a range that an empty argument has widened.</summary>
-    private static ScanRange ReadRange(RangeOptions range, ParseResult parsed, bool isAllMeant)
+    /// <summary>Rejects a range that empty arguments have widened to all keys, and warns of one empty bound.</summary>
+    private static ScanRange ReadRange(RangeOptions range, CommandContext context, bool isAllMeant)
     {
-        ScanRange wanted = range.Range(parsed);
+        ScanRange wanted = range.Range(context.Parsed);
         if (wanted is { Start.Length: 0, End: null } && !isAllMeant)
         {
             throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
         }
 
-        if (range.FindBlankBound(parsed) is { } bound)
+        if (range.FindBlankBound(context.Parsed) is { } bound)
         {
-            throw CtlException.Usage(
-                $"{bound} is empty, as after a variable that is not set; for an open range, leave it out or write "
+            context.Warn(
+                $"{bound} is empty, so the range is open on that side; to avoid this warning, leave it out or write "
                     + $"{bound} {Text.ByteText.TextPrefix}");
         }
 

@@ -140,8 +140,6 @@ public sealed class GuardedCommandTests
         (await _ctl.RunAsync("delete-range", "--start", "c", "--end", "a", "--yes")).FailedWith(2, "swap");
         (await _ctl.RunAsync("delete-range", "--prefix", "", "--yes")).FailedWith(2, "every key", "--all");
         (await _ctl.RunAsync("delete-range", "--start", "", "--end", "", "--yes")).FailedWith(2, "every key", "--all");
-        (await _ctl.RunAsync("delete-range", "--start", "b", "--end", "", "--yes")).FailedWith(2, "--end is empty");
-        (await _ctl.RunAsync("delete-range", "--start", "", "--end", "c", "--yes")).FailedWith(2, "--start is empty");
         (await _ctl.RunAsync("delete-range", "--yes", "--prefix=")).FailedWith(2, "'--prefix=' has no value");
         (await _ctl.RunAsync("delete-range", "--yes", "--start=", "c")).FailedWith(2, "'--start=' has no value");
         (await _ctl.RunAsync("delete-range", "--yes", "--start")).FailedWith(2, "--start");
@@ -153,6 +151,23 @@ public sealed class GuardedCommandTests
         Assert.Equal(2, _ctl.Data.Count);
         Assert.Equal(0, (await _ctl.RunAsync("delete-range", "--all")).ExitCode);
         Assert.Equal(0, _ctl.Data.Count);
+    }
+
+    [Theory]
+    [InlineData("b", "", "--end is empty", 1)]
+    [InlineData("", "b", "--start is empty", 2)]
+    public async Task DeleteRange_WithOneEmptyBound_IsOpenThere_AndWarns(
+        string start, string end, string warning, int keptCount)
+    {
+        foreach (string key in (string[])["a", "b", "c"])
+        {
+            _ctl.Data[key] = [];
+        }
+
+        CtlResult result = await _ctl.RunAsync("delete-range", "--start", start, "--end", end, "--yes");
+
+        Assert.Equal((0, keptCount), (result.ExitCode, _ctl.Data.Count));
+        Assert.Contains(warning, result.Error, StringComparison.Ordinal);
     }
 
     [Theory]
