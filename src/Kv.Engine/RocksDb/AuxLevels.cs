@@ -1,12 +1,15 @@
-// Owns when level 0 of aux is compacted. Each resolved intent leaves a tombstone there, which passes the table's filter
-// at the key's next write. So aux is compacted after every flush while that is cheap. The tuner's thread steps it.
+// Owns when level 0 of aux is compacted. Each resolved intent leaves a tombstone there, which the key's next write has
+// to read from a table. So aux is compacted after every flush while that is cheap. The tuner's thread steps it.
 namespace Kv.Engine.RocksDb;
 
 internal sealed class AuxLevels(int usualLevel0Files)
 {
     private const long SmallBytesMax = 2 << 20;
 
-    /// <summary>A family that TableDrop has re-created has another name, and the options of the start.</summary>
+    /// <summary>
+    /// The name of the family whose trigger is lowered; null = none. A family that TableDrop has re-created has another
+    /// name, and the usual trigger.
+    /// </summary>
     private string? _smallFamily;
 
     public void Step(DatabaseHandle.Use use)
