@@ -1,5 +1,7 @@
-// Overloads that reject a null array as a value or as a bound of a delete; see ArrayBytes.
+// Overloads for arrays; see ArrayBytes. A mock cannot override them, so the compiler chooses only those of
+// DeleteRangeAsync, where null arrays could delete all keys. The others serve programs compiled against 0.5.0.
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Kv.Client.Core;
 
 namespace Kv.Client;
@@ -8,6 +10,7 @@ public partial interface IKvClient
 {
     /// <inheritdoc cref="PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<WriteReceipt> PutAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? value, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -15,6 +18,7 @@ public partial interface IKvClient
 
     /// <inheritdoc cref="PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<WriteReceipt> PutAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? value, PutOptions options, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -22,6 +26,7 @@ public partial interface IKvClient
 
     /// <inheritdoc cref="PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<ConditionalReceipt> PutIfAbsentAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? value, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -29,6 +34,7 @@ public partial interface IKvClient
 
     /// <inheritdoc cref="PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<ConditionalReceipt> PutIfAbsentAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? value, PutOptions options, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -37,6 +43,7 @@ public partial interface IKvClient
     /// <inheritdoc
     ///     cref="CompareAndPutAsync(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<ConditionalReceipt> CompareAndPutAsync<TByte>(
         ReadOnlyMemory<byte> key, KvExpectation expected, TByte[]? value,
         CancellationToken cancellationToken = default)
@@ -45,6 +52,7 @@ public partial interface IKvClient
 
     /// <inheritdoc cref="GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<ValueWithRevision?> GetAndPutAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? value, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -52,6 +60,7 @@ public partial interface IKvClient
 
     /// <inheritdoc cref="AppendAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
     sealed ValueTask<long> AppendAsync<TByte>(
         ReadOnlyMemory<byte> key, TByte[]? more, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
@@ -63,19 +72,19 @@ public partial interface IKvClient
         TStart[]? start, TEnd[]? end, CancellationToken cancellationToken = default)
         where TStart : unmanaged, IEquatable<byte>
         where TEnd : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(ArrayBytes.Of(start), ArrayBytes.Of(end), cancellationToken);
+        NullBound.DeleteRangeAsync(this, ArrayBytes.OfBound(start), ArrayBytes.OfBound(end), cancellationToken);
 
     /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     sealed ValueTask<DeleteRangeResult> DeleteRangeAsync<TByte>(
         TByte[]? start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(ArrayBytes.Of(start), end, cancellationToken);
+        NullBound.DeleteRangeAsync(this, ArrayBytes.OfBound(start), end, cancellationToken);
 
     /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     sealed ValueTask<DeleteRangeResult> DeleteRangeAsync<TByte>(
         ReadOnlyMemory<byte> start, TByte[]? end, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(start, ArrayBytes.Of(end), cancellationToken);
+        NullBound.DeleteRangeAsync(this, start, ArrayBytes.OfBound(end), cancellationToken);
 }

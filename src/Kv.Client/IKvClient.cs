@@ -349,10 +349,11 @@ public partial interface IKvClient
     /// Deletes all keys of a range, region by region. The delete is atomic within a region, but not across regions, and
     /// the timeout applies to each region. Sequences are kept.
     /// </summary>
-    /// <param name="start">The first key, inclusive; empty = no lower bound.</param>
-    /// <param name="end">The end key, exclusive; empty = no upper bound.</param>
+    /// <param name="start">The first key, inclusive; empty or null = no lower bound.</param>
+    /// <param name="end">The end key, exclusive; empty or null = no upper bound.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The number of regions in which the range was deleted.</returns>
+    /// <exception cref="ArgumentNullException">A null bound would widen the range to all keys.</exception>
     /// <exception cref="KvDeleteRangeException">
     /// Only a part of the range was deleted; the exception says how much.
     /// </exception>
@@ -364,7 +365,8 @@ public partial interface IKvClient
     /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     ValueTask<DeleteRangeResult> DeleteRangeAsync(
         string start, string end, CancellationToken cancellationToken = default) =>
-        DeleteRangeAsync(TextBytes.Of(start, nameof(start)), TextBytes.Of(end, nameof(end)), cancellationToken);
+        NullBound.DeleteRangeAsync(
+            this, TextBytes.OfBound(start, nameof(start)), TextBytes.OfBound(end, nameof(end)), cancellationToken);
 
     /// <summary>
     /// Allocates the next numbers of a sequence. A sequence starts at 0 and is independent of the key's value. No
@@ -424,12 +426,12 @@ public partial interface IKvClient
         ScanOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Scans all keys that begin with a prefix, in order.</summary>
-    /// <param name="prefix">The key prefix.</param>
+    /// <param name="prefix">The key prefix; empty or null = all keys.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The rows.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(string prefix, CancellationToken cancellationToken = default) =>
-        ScanAsync(ScanOptions.ForPrefix(prefix), cancellationToken);
+        ScanAsync(ScanOptions.ForPrefix(prefix ?? ""), cancellationToken);
 
     /// <summary>Lists the regions that overlap a key range, as placement knows them.</summary>
     /// <param name="start">The first key, inclusive; empty = no lower bound.</param>

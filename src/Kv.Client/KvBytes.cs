@@ -5,7 +5,7 @@ namespace Kv.Client;
 
 /// <summary>
 /// A key or value, given as bytes or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. Bytes are not copied.
-/// Null is rejected as a key, value or prefix. It is an open bound of a range that is read.
+/// Null is rejected as a key or value. It is an open bound of a range, and as a prefix it matches all keys.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
@@ -15,9 +15,15 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <param name="memory">The bytes, which must not change while they are in use.</param>
     public KvBytes(ReadOnlyMemory<byte> memory) => Memory = memory;
 
+    /// <summary>Wraps a part of an array without copying it.</summary>
+    /// <param name="array">The bytes, which must not change while they are in use.</param>
+    /// <param name="start">The index of the first byte.</param>
+    /// <param name="length">The number of bytes.</param>
+    public KvBytes(byte[]? array, int start, int length) => Memory = new ReadOnlyMemory<byte>(array, start, length);
+
     private KvBytes(ReadOnlyMemory<byte> memory, bool isNull)
     {
-        Memory = memory;
+        Memory = isNull ? NullBound.Memory : memory;
         _isNull = isNull;
     }
 
@@ -90,8 +96,6 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Decodes the bytes as UTF-8. Invalid bytes become U+FFFD.</summary>
     /// <returns>The text.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
-
-    internal bool IsNull => _isNull;
 
     internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => _isNull ? throw new ArgumentNullException(name) : Memory;
 }

@@ -1,4 +1,4 @@
-// Overloads that reject a null array as a value or as a bound of a delete; see ArrayBytes.
+// Overloads that reject a null array as a value, and null arrays that would delete all keys; see ArrayBytes.
 using System.ComponentModel;
 using Kv.Client.Core;
 
@@ -63,19 +63,19 @@ public sealed partial class KvClient
         TStart[]? start, TEnd[]? end, CancellationToken cancellationToken = default)
         where TStart : unmanaged, IEquatable<byte>
         where TEnd : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(ArrayBytes.Of(start), ArrayBytes.Of(end), cancellationToken);
+        NullBound.DeleteRangeAsync(this, ArrayBytes.OfBound(start), ArrayBytes.OfBound(end), cancellationToken);
 
     /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ValueTask<DeleteRangeResult> DeleteRangeAsync<TByte>(
         TByte[]? start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(ArrayBytes.Of(start), end, cancellationToken);
+        NullBound.DeleteRangeAsync(this, ArrayBytes.OfBound(start), end, cancellationToken);
 
     /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ValueTask<DeleteRangeResult> DeleteRangeAsync<TByte>(
         ReadOnlyMemory<byte> start, TByte[]? end, CancellationToken cancellationToken = default)
         where TByte : unmanaged, IEquatable<byte> =>
-        DeleteRangeAsync(start, ArrayBytes.Of(end), cancellationToken);
+        NullBound.DeleteRangeAsync(this, start, ArrayBytes.OfBound(end), cancellationToken);
 }

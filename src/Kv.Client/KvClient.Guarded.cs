@@ -110,6 +110,8 @@ public sealed partial class KvClient
     public async ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
     {
+        NullBound.CheckDelete(start, end);
+
         // The caller's bytes may change once this has returned its task.
         byte[] last = end.ToArray();
         ReadOnlyMemory<byte> next = start;

@@ -68,7 +68,8 @@ public sealed partial class KvClient
     /// <inheritdoc/>
     public ValueTask<DeleteRangeResult> DeleteRangeAsync(
         string start, string end, CancellationToken cancellationToken = default) =>
-        DeleteRangeAsync(TextBytes.Of(start, nameof(start)), TextBytes.Of(end, nameof(end)), cancellationToken);
+        NullBound.DeleteRangeAsync(
+            this, TextBytes.OfBound(start, nameof(start)), TextBytes.OfBound(end, nameof(end)), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<SequenceBlock> NextSequenceAsync(
@@ -89,7 +90,7 @@ public sealed partial class KvClient
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (KeyValueEntry entry in
-            ScanAsync(ScanOptions.ForPrefix(prefix), cancellationToken).ConfigureAwait(false))
+            ScanAsync(ScanOptions.ForPrefix(prefix ?? ""), cancellationToken).ConfigureAwait(false))
         {
             yield return entry;
         }

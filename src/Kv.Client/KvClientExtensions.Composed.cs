@@ -87,20 +87,20 @@ public static partial class KvClientExtensions
     /// <param name="range">The key range.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The number of regions in which the range was deleted.</returns>
-    /// <exception cref="ArgumentNullException">A bound of the range is null.</exception>
+    /// <exception cref="ArgumentNullException">A null bound would widen the range to all keys.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvRange range, CancellationToken cancellationToken = default) =>
         range.IsUnset
             ? throw new ArgumentException("the range is not set; to delete all keys, use KvRange.All", nameof(range))
-            : client.DeleteRangeAsync(range.Start.NotNull(), range.End.NotNull(), cancellationToken);
+            : NullBound.DeleteRangeAsync(client, range.Start, range.End, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
         this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default) =>
-        client.DeleteRangeAsync(start.NotNull(), end.NotNull(), cancellationToken);
+        NullBound.DeleteRangeAsync(client, start, end, cancellationToken);
 
     /// <summary>
     /// Reads one page of a scan: <see cref="ScanOptions.Limit"/> rows, or 100 without a limit. Any process can continue

@@ -160,7 +160,7 @@ public static partial class KvClientExtensions
     [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(
         this IKvClient client, KvBytes prefix, CancellationToken cancellationToken = default) =>
-        client.ScanAsync(new ScanOptions { Prefix = prefix.NotNull() }, cancellationToken);
+        client.ScanAsync(new ScanOptions { Prefix = prefix }, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.OpenViewAsync"/>
     [OverloadResolutionPriority(-1)]

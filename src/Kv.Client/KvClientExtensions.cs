@@ -1,5 +1,5 @@
-// A null array converts to empty memory. So the overloads with such a value or prefix have a lower priority than those
-// with KvBytes, which reject null.
+// A null array converts to empty memory. So the overloads with such a value have a lower priority than those with
+// KvBytes, which reject null.
 using System.Runtime.CompilerServices;
 using Kv.Client.Core;
 
@@ -96,7 +96,6 @@ public static partial class KvClientExtensions
         client.NextSequenceAsync(key, count: 1, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.ScanPrefixAsync"/>
-    [OverloadResolutionPriority(-2)]
     public static IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(
         this IKvClient client, ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken = default) =>
         client.ScanAsync(new ScanOptions { Prefix = prefix }, cancellationToken);

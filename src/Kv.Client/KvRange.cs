@@ -4,18 +4,12 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>A key range, given as bytes or text. Its bytes must not change while it is in use.</summary>
-/// <param name="Start">The first key, inclusive; empty = no lower bound.</param>
-/// <param name="End">The end key, exclusive; empty = no upper bound.</param>
-/// <exception cref="ArgumentNullException">Both bounds are null.</exception>
+/// <param name="Start">The first key, inclusive; empty or null = no lower bound.</param>
+/// <param name="End">The end key, exclusive; empty or null = no upper bound.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
     // False only in the default value.
     private readonly bool _wasCreated = true;
-
-    /// <summary>Gets the first key, inclusive; empty = no lower bound.</summary>
-    public KvBytes Start { get; init; } = Start.IsNull && End.IsNull
-        ? throw new ArgumentNullException(nameof(Start), "both bounds are null; for all keys, use KvRange.All")
-        : Start;
 
     /// <summary>Gets the range of all keys.</summary>
     public static KvRange All => new(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty);
@@ -24,10 +18,9 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     internal bool IsUnset => !_wasCreated && Start.IsEmpty && End.IsEmpty;
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
-    /// <param name="prefix">The key prefix.</param>
+    /// <param name="prefix">The key prefix; empty or null = all keys.</param>
     /// <returns>The range.</returns>
-    /// <exception cref="ArgumentNullException">The prefix is null.</exception>
-    public static KvRange Prefix(KvBytes prefix) => new(prefix.NotNull(), KeyOrder.PrefixEnd(prefix.Span) ?? []);
+    public static KvRange Prefix(KvBytes prefix) => new(prefix, KeyOrder.PrefixEnd(prefix.Span) ?? []);
 
     /// <summary>Creates the range of a single key.</summary>
     /// <param name="key">The key.</param>

@@ -7,7 +7,7 @@ public static class KvWatchExtensions
 {
     /// <summary>Copies the keys with a prefix into memory, and keeps following them. It requires protocol 7.</summary>
     /// <param name="client">The client.</param>
-    /// <param name="prefix">The key prefix.</param>
+    /// <param name="prefix">The key prefix; empty or null = all keys.</param>
     /// <param name="bytesMax">The mirror fails when its keys and values, plus 256 bytes per row, exceed this.</param>
     /// <param name="cancellationToken">Cancels the first copy.</param>
     /// <returns>The mirror, once it holds all rows.</returns>
@@ -16,8 +16,7 @@ public static class KvWatchExtensions
         this IKvClient client, KvBytes prefix, long bytesMax = 256 << 20, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return await KvMirror.OpenAsync(client, prefix.NotNull(), bytesMax, "mirror", cancellationToken)
-            .ConfigureAwait(false);
+        return await KvMirror.OpenAsync(client, prefix, bytesMax, "mirror", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

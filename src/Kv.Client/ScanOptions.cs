@@ -8,26 +8,25 @@ namespace Kv.Client;
 /// </summary>
 public sealed record ScanOptions : ScanOptionsBase
 {
-    /// <summary>Gets the first key, inclusive; empty = no lower bound.</summary>
+    /// <summary>Gets the first key, inclusive; empty or null = no lower bound.</summary>
     public new KvBytes Start
     {
         get => base.Start;
         init => base.Start = value;
     }
 
-    /// <summary>Gets the end key, exclusive; empty = no upper bound.</summary>
+    /// <summary>Gets the end key, exclusive; empty or null = no upper bound.</summary>
     public new KvBytes End
     {
         get => base.End;
         init => base.End = value;
     }
 
-    /// <summary>Gets the prefix of the keys to return; empty = all keys.</summary>
-    /// <exception cref="ArgumentNullException">The prefix is set to null.</exception>
+    /// <summary>Gets the prefix of the keys to return; empty or null = all keys.</summary>
     public new KvBytes Prefix
     {
         get => base.Prefix;
-        init => base.Prefix = value.ThrowIfNull(nameof(Prefix));
+        init => base.Prefix = value;
     }
 
     /// <summary>Gets the maximum number of rows, 0 or more; null = no limit.</summary>

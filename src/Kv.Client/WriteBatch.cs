@@ -42,7 +42,7 @@ public sealed class WriteBatch
         Add(MutationKind.Put, OfKey(key), OfValue(value));
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    [OverloadResolutionPriority(-3)]
+    [OverloadResolutionPriority(-4)]
     public WriteBatch Put(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.Put, OfKey(key), ByteString.CopyFrom(value.Span));
 
@@ -98,7 +98,7 @@ public sealed class WriteBatch
         Add(MutationKind.PutIfAbsent, OfKey(key), OfValue(value));
 
     /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-3)]
+    [OverloadResolutionPriority(-4)]
     public WriteBatch PutIfAbsent(string key, ReadOnlyMemory<byte> value) =>
         Add(MutationKind.PutIfAbsent, OfKey(key), ByteString.CopyFrom(value.Span));
 
@@ -128,7 +128,7 @@ public sealed class WriteBatch
             expected.ToMessage());
 
     /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-3)]
+    [OverloadResolutionPriority(-4)]
     public WriteBatch CompareAndPut(string key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
         Add(
             MutationKind.CompareAndPut,

@@ -16,4 +16,7 @@ internal static class ArrayBytes
         ArgumentNullException.ThrowIfNull(array, argument);
         return (byte[])(object)array;
     }
+
+    public static ReadOnlyMemory<byte> OfBound<TByte>(TByte[]? array)
+        where TByte : unmanaged, IEquatable<byte> => array is null ? NullBound.Memory : Of(array);
 }

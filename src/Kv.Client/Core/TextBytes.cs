@@ -33,6 +33,10 @@ internal static class TextBytes
         }
     }
 
+    /// <summary>The bytes of a bound or a prefix, which is open if it is null.</summary>
+    public static ReadOnlyMemory<byte> OfBound(string? text, string argument) =>
+        text is null ? NullBound.Memory : Of(text, argument);
+
     /// <summary>The bytes of a key or value, which the caller must not have given as null.</summary>
     public static ReadOnlyMemory<byte> NotNull(
         this KvBytes bytes, [CallerArgumentExpression(nameof(bytes))] string? argument = null) =>

@@ -161,12 +161,14 @@ public sealed class EveryCallTests
         Type type = parameter.ParameterType;
         bool mayBeNull = new NullabilityInfoContext().Create(parameter).WriteState == NullabilityState.Nullable
             && type != typeof(byte[]) && !type.IsAssignableTo(typeof(Delegate));
+        bool isBound = parameter.Name is "start" or "end"
+            || method.Name is "ScanPrefixAsync" or "MirrorAsync" or "Prefix" && parameter.Name == "prefix";
         if (method.Name == "Contains")
         {
             return ["1", row, "1"];
         }
 
-        if (asNullArray || (!type.IsValueType && !mayBeNull))
+        if (!isBound && (asNullArray || (!type.IsValueType && !mayBeNull)))
         {
             return null;
         }

@@ -212,32 +212,6 @@ public sealed class FunctionShapeTests : IDisposable
         Assert.Equal(1, await Kv.GetJsonAsync<int>("a"));
     }
 
-    /// <summary>Reflection cannot show which overload the compiler chooses for an array.</summary>
-    [Fact]
-    public async Task NullArrays_AreRejected_AndTheLiteralDefaultStaysEmpty()
-    {
-        byte[] key = "m"u8.ToArray();
-        byte[]? none = await Kv.GetAsync("absent");
-        await Kv.BatchAsync(new WriteBatch().Put("a", "1").Put("m", "1").Put("z", "1"));
-        Func<object>[] calls =
-        [
-            () => Kv.DeleteRangeAsync(none, none), () => _fake.Client.DeleteRangeAsync(key, none),
-            () => Kv.DeleteRangeAsync(none, key.AsMemory()), () => Kv.DeleteRangeAsync(new KvRange(key, none)),
-            () => Kv.PutAsync(key, none), () => Kv.PutAsync("m", none), () => Kv.GetAndPutAsync("m", none),
-            () => Kv.CompareAndPutAsync("m", KvExpectation.Value("1"), none), () => Kv.PutIfAbsentAsync("m", none),
-            () => new WriteBatch().Put(key, none), () => new WriteBatch().Put("m", none),
-            () => new WriteBatch().PutIfAbsent(key, none), () => KvExpectation.Value(none),
-            () => Kv.ScanPrefixAsync(none), () => new ScanOptions { Prefix = none }, () => new KvRange(none, none),
-        ];
-
-        Assert.All(calls, call => Assert.Throws<ArgumentNullException>(call));
-        Assert.Equal(["a", "m", "z"], await KeysAsync());
-        Assert.Equal(2, await Kv.TransactAsync(async tx => (await tx.ScanAsync(new KvRange(key, none))).Count));
-        await Kv.DeleteRangeAsync(key, default);
-        await Kv.PutAsync(key, default);
-        Assert.Equal(["a", "m"], await KeysAsync());
-    }
-
     private async Task<string[]> KeysAsync() => await Kv.ScanAsync().Select(row => row.KeyText).ToArrayAsync();
 
     private readonly struct Later(Task task)

@@ -96,6 +96,7 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     public override async ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
     {
+        NullBound.CheckDelete(start, end);
         KvRange range = prefix.Add(new KvRange(start, end));
         try
         {

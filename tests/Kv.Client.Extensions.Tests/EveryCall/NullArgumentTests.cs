@@ -1,0 +1,149 @@
+using Kv.Client.Testing;
+
+#pragma warning disable CA2012 // The calls are awaited by the test that takes them from the table.
+
+namespace Kv.Client.Extensions.Tests.EveryCall;
+
+/// <summary>Reflection cannot show which overload the compiler chooses for a null, so each call is written out.</summary>
+public sealed class NullArgumentTests : IDisposable
+{
+    private static readonly byte[]? NoBytes = null;
+    private static readonly string? NoText = null;
+    private static readonly byte[] Middle = "m"u8.ToArray();
+
+    private readonly KvFake _fake = new();
+
+    public static TheoryData<string> Prefixes => ["", "p/"];
+
+    public void Dispose() => _fake.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Prefixes))]
+    public async Task Read_WithNullBoundsOrPrefix_ReturnsEveryRow(string prefix)
+    {
+        IKvClient kv = await FillAsync(prefix);
+        await using KvMirror mirror = await kv.MirrorAsync(NoText);
+        await using KvView view = await kv.OpenViewAsync(new KvRange(NoBytes, NoBytes));
+
+        int[] counts =
+        [
+            await kv.ScanAsync(new ScanOptions { Start = NoText, End = NoBytes }).CountAsync(),
+            await kv.ScanAsync(new ScanOptions { Prefix = NoText }).CountAsync(),
+            await kv.ScanPrefixAsync(NoBytes).CountAsync(),
+            await kv.ScanPrefixAsync(NoText!).CountAsync(),
+            await kv.ScanPrefixAsync((KvBytes)NoText).CountAsync(),
+            (await kv.ScanPageAsync(new ScanOptions { Prefix = NoBytes })).Rows.Count,
+            await kv.TransactAsync(async tx => (await tx.ScanAsync(new KvRange(NoText, NoText))).Count),
+            await kv.TransactAsync(async tx => (await tx.ScanAsync(KvRange.Prefix(NoText))).Count),
+            await view.ScanAsync(KvRange.Prefix(NoBytes)).CountAsync(),
+            mirror.Rows.Count,
+        ];
+
+        Assert.All(counts, count => Assert.Equal(3, count));
+    }
+
+    [Theory]
+    [MemberData(nameof(Prefixes))]
+    public async Task Delete_WithOneNullBound_IsOpenAtThatEnd(string prefix)
+    {
+        (Func<IKvClient, ValueTask<DeleteRangeResult>> Call, string Left)[] deletes =
+        [
+            (kv => kv.DeleteRangeAsync(Middle, NoBytes), "a"),
+            (kv => kv.DeleteRangeAsync(Middle.AsMemory(), NoBytes), "a"),
+            (kv => kv.DeleteRangeAsync("m", NoText!), "a"),
+            (kv => kv.DeleteRangeAsync("m", NoBytes), "a"),
+            (kv => kv.DeleteRangeAsync(new KvRange(Middle, NoBytes)), "a"),
+            (kv => kv.DeleteRangeAsync(Middle, default), "a"),
+            (kv => kv.DeleteRangeAsync(NoBytes, Middle), "mz"),
+            (kv => kv.DeleteRangeAsync(NoText!, "m"), "mz"),
+            (kv => kv.DeleteRangeAsync(new KvRange(NoText, "m")), "mz"),
+            (kv => kv.DeleteRangeAsync(KvRange.All), ""),
+            (kv => kv.DeleteRangeAsync(KvRange.Prefix("")), ""),
+            (kv => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, default), ""),
+        ];
+
+        foreach ((Func<IKvClient, ValueTask<DeleteRangeResult>> call, string left) in deletes)
+        {
+            IKvClient kv = await FillAsync(prefix);
+            await call(kv);
+            Assert.Equal(left, await KeysAsync(kv));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Prefixes))]
+    public async Task Delete_ThatNullsWidenToAllKeys_IsRejected(string prefix)
+    {
+        IKvClient kv = await FillAsync(prefix);
+        var nulls = KvRange.Prefix(NoText);
+        var scan = new ScanOptions { Start = NoText, End = NoText };
+        Func<ValueTask<DeleteRangeResult>>[] deletes =
+        [
+            () => kv.DeleteRangeAsync(NoBytes, NoBytes),
+            () => kv.DeleteRangeAsync(NoBytes, ReadOnlyMemory<byte>.Empty),
+            () => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, NoBytes),
+            () => kv.DeleteRangeAsync(NoText!, NoText!),
+            () => kv.DeleteRangeAsync("", NoText!),
+            () => kv.DeleteRangeAsync(NoText, NoBytes),
+            () => kv.DeleteRangeAsync(new KvRange(NoText, NoText)),
+            () => kv.DeleteRangeAsync(new KvRange("", NoBytes)),
+            () => kv.DeleteRangeAsync(nulls),
+            () => kv.DeleteRangeAsync(nulls.Start, nulls.End),
+            () => kv.DeleteRangeAsync(scan.Start, scan.End),
+            () => _fake.Client.DeleteRangeAsync(NoBytes, NoBytes),
+            () => _fake.Client.DeleteRangeAsync(NoText!, NoText!),
+        ];
+
+        foreach (Func<ValueTask<DeleteRangeResult>> delete in deletes)
+        {
+            await Assert.ThrowsAsync<ArgumentNullException>(async () => await delete());
+        }
+
+        Assert.Equal("amz", await KeysAsync(kv));
+    }
+
+    [Fact]
+    public async Task Value_ThatIsANullArray_IsRejected_AndTheLiteralDefaultStaysEmpty()
+    {
+        IKvClient kv = await FillAsync(prefix: "");
+        Func<object>[] calls =
+        [
+            () => _fake.Client.PutAsync(Middle, NoBytes),
+            () => kv.PutAsync("m", NoBytes),
+            () => kv.GetAndPutAsync("m", NoBytes),
+            () => kv.CompareAndPutAsync("m", KvExpectation.Value("1"), NoBytes),
+            () => kv.PutIfAbsentAsync("m", NoBytes),
+            () => new WriteBatch().Put(Middle, NoBytes),
+            () => new WriteBatch().Put("m", NoBytes),
+            () => new WriteBatch().PutIfAbsent(Middle, NoBytes),
+            () => KvExpectation.Value(NoBytes),
+        ];
+
+        Assert.All(calls, call => Assert.Throws<ArgumentNullException>(call));
+        Assert.Equal("1", await kv.GetTextAsync("m"));
+        await kv.PutAsync(Middle, default);
+        Assert.Equal("", await kv.GetTextAsync("m"));
+    }
+
+    [Fact]
+    public async Task Value_ThatIsAPartOfAnArray_NeedsNoTypeName()
+    {
+        byte[] digits = "123"u8.ToArray();
+
+        await _fake.Client.PutAsync(Middle, new(digits, 0, 1));
+        await _fake.Client.BatchAsync(new WriteBatch().Put("z"u8.ToArray(), new(digits, 1, 2)));
+
+        Assert.Equal("1", await _fake.Client.GetTextAsync("m"));
+        Assert.Equal("23", await _fake.Client.GetTextAsync("z"));
+    }
+
+    private static async Task<string> KeysAsync(IKvClient kv) =>
+        string.Concat(await kv.ScanAsync().Select(row => row.KeyText).ToArrayAsync());
+
+    private async Task<IKvClient> FillAsync(string prefix)
+    {
+        IKvClient kv = prefix == "" ? _fake.Client : _fake.Client.WithPrefix(prefix);
+        await kv.BatchAsync(new WriteBatch().Put("a", "1").Put("m", "1").Put("z", "1"));
+        return kv;
+    }
+}
