@@ -9,8 +9,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/eng/environment.sh"
 
 eng/setup.sh --run-only
 
-# The analyzers have their say in every other build.
-build_release eng/run.slnf -p:RunAnalyzers=false
+say "building"
+build_release eng/run.slnf
 say "built after $SECONDS s"
 
 export KVSERVER_PATH="$PWD/src/Kv.Server/bin/Release/net10.0/kvserver"

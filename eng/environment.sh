@@ -15,26 +15,45 @@ export DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
 export DOTNET_CLI_USE_MSBUILD_SERVER=0
 export MSBUILDDISABLENODEREUSE=1
 
+# A program's launcher does not look for .NET in PATH, so it would miss an SDK that was only unpacked.
+if [ -z "${DOTNET_ROOT:-}" ] && command -v dotnet >/dev/null; then
+  DOTNET_ROOT=$(dotnet --list-sdks | sed -n '1s|.*\[\(.*\)/sdk\]$|\1|p')
+  export DOTNET_ROOT
+fi
+
 say() {
   printf '%s\n' "$*"
 }
 
-# Builds one project or solution as it ships; further arguments go to the build. Quiet when it goes well; otherwise each
-# error once, and where the rest is. One compiler process serves all projects, which takes a third of the time, and is
-# stopped afterwards.
+# Builds one project or solution as it ships; further arguments go to the build. It names each finished project. If it
+# fails, it prints each error once, and where the rest is. One compiler process serves all projects, which takes a third
+# of the time, and is stopped afterwards.
 build_release() {
-  local target=$1 log=artifacts/build.log compiler=kvstore-$$ result=0
+  local target=$1 log=artifacts/build.log compiler=kvstore-$$ result=0 nodes
   shift
   mkdir -p artifacts
-  # The compiler does not run long enough to gain from profiles of its own code, and need not map that code twice.
-  DOTNET_TieredPGO=0 DOTNET_GCgen0size=10000000 DOTNET_EnableWriteXorExecute=0 \
-    dotnet build "$target" -c Release --no-restore -v q --nologo \
-    -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler" "$@" >"$log" 2>&1 </dev/null || result=$?
+  # The compiler uses several cores by itself, and each further MSBuild process compiles its own code again.
+  nodes=$((($(getconf _NPROCESSORS_ONLN) + 1) / 2))
+  # The compiler runs too briefly to gain from profiles of its own code, or from optimizing what it calls fewer than
+  # 4,096 (0x1000) times. It need not map that code twice, or spin while it waits.
+  DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=1000 DOTNET_EnableWriteXorExecute=0 \
+    DOTNET_GCgen0size=10000000 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 \
+    dotnet build "$target" -c Release --no-restore -v m --nologo -m:"$nodes" \
+    -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler" "$@" 2>&1 </dev/null |
+    tee "$log" | show_progress || result=$?
   stop_compiler "$compiler" >>"$log" 2>&1 || true
   [ "$result" -eq 0 ] || {
     grep -E '(error|warning) [A-Z]+[0-9]+' "$log" | sort -u | head -n 40 >&2 || tail -n 40 "$log" >&2
     stop "$target does not build (whole output: $log)"
   }
+}
+
+# MSBuild reports each finished project as "NAME -> PATH".
+show_progress() {
+  local project arrow
+  while read -r project arrow _; do
+    [ "$arrow" != '->' ] || say "built $project ($SECONDS s)"
+  done
 }
 
 # Without this it would end by itself, after ten minutes.
@@ -57,6 +76,11 @@ releases() {
 
 released_versions() {
   releases | cut -d ' ' -f 1
+}
+
+# The last two releases, whose own tests and packages judge this build.
+judging_versions() {
+  released_versions | sed -n 1,2p
 }
 
 # Prints the commit of a released version, or the argument itself if it is another commit.

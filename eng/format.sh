@@ -11,7 +11,7 @@ changed=$(changed_files '*.cs')
 [ -n "$changed" ] || exit 0
 mapfile -t files <<<"$changed"
 
-# The build enforces the other style rules. Leaving them out here saves loading every project.
+# The build of eng/lint.sh enforces the other style rules. Leaving them out here saves loading every project.
 case "${1:-}" in
   "")
     # The one that leaves long code lines names them; they are yours to break.

@@ -2,7 +2,7 @@
 # Checks the files that changed since 0.2.0: C# with the formatter, scripts with shellcheck. Changes nothing.
 # The dashboard's scripts go through Biome and TypeScript's checker, Python through Ruff and mypy,
 # and the workflow through actionlint.
-# The compiler's analyzers run in every build.
+# Last, the solution is built with the compiler's analyzers, which other builds skip.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -20,4 +20,5 @@ actionlint
 for folder in clients/python bench/turns; do
   (cd "$folder" && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir ../../artifacts/mypy)
 done
+build_release KvStore.sln -p:KvLint=true
 say "the linters and formatters found nothing, after $SECONDS s"

@@ -32,7 +32,7 @@ while [ "$#" -gt 0 ]; do
 done
 
 pack() {
-  dotnet pack "$@" "${how[@]}" -c Release -o "$feed" -v q --nologo -p:RunAnalyzers=false >"$log" 2>&1 </dev/null || {
+  dotnet pack "$@" "${how[@]}" -c Release -o "$feed" -v q --nologo >"$log" 2>&1 </dev/null || {
     tail -n 20 "$log" >&2
     stop "'$1' cannot be packed (whole output: $log)"
   }

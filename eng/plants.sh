@@ -83,7 +83,7 @@ build() {
   [[ "$restored" == *" $project "* ]] || restore=()
   restored+="$project "
   dotnet build "$folder/tree/tests/$project" -c Release -v q --nologo "${restore[@]}" \
-    -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false >"$folder/build.log" 2>&1 </dev/null || {
+    >"$folder/build.log" 2>&1 </dev/null || {
     grep -E 'error [A-Z]+[0-9]+' "$folder/build.log" | sort -u | head -n 20 >&2 || tail -n 20 "$folder/build.log" >&2
     stop "$project does not build with ${symbol:-no bug} (whole output: $folder/build.log)"
   }

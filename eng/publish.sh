@@ -39,7 +39,7 @@ publish() {
   dotnet restore "$project" "${how[@]}" --artifacts-path "$build" -v q
   # Without the commit in the assemblies, only a change of the sources compiles them again.
   build_release "$project" "${how[@]}" --artifacts-path "$build" -t:Publish -p:_IsPublishing=true \
-    -p:PublishDir="$build/$program/" -p:RunAnalyzers=false -p:EnableSourceControlManagerQueries=false
+    -p:PublishDir="$build/$program/" -p:EnableSourceControlManagerQueries=false
   mkdir -p "$out"
   cp --remove-destination "$build/$program/$program$suffix" "$build/$program"/*rocksdb* "$out"
   say "$out/$program$suffix: $(du -h "$out/$program$suffix" | cut -f1), after $SECONDS s"
@@ -47,7 +47,7 @@ publish() {
 
 test_native() {
   dotnet restore tests/Kv.Ctl.Tests -v q --nologo
-  build_release tests/Kv.Ctl.Tests -p:RunAnalyzers=false
+  build_release tests/Kv.Ctl.Tests
   KV_TEST_KVCTL=$PWD/artifacts/native/kvctl KVSERVER_PATH=$PWD/artifacts/native/kvserver \
     tests/Kv.Ctl.Tests/bin/Release/net10.0/Kv.Ctl.Tests -noColor -noLogo -showLiveOutput -class Kv.Ctl.Tests.NativeProgramTests
 }

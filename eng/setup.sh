@@ -133,8 +133,9 @@ install_packages() {
 restore() {
   local attempt log=artifacts/restore.log
   mkdir -p artifacts
+  say "restoring the NuGet packages of $1"
   for attempt in 1 2 3; do
-    if dotnet restore "$1" -v q >"$log" 2>&1 </dev/null; then
+    if DOTNET_TieredPGO=0 dotnet restore "$1" -m:1 -v q >"$log" 2>&1 </dev/null; then
       return
     fi
     [ "$attempt" -eq 3 ] || sleep 2
@@ -199,6 +200,7 @@ case "$purpose" in
     install_node_modules tests/browser artifacts/browser
     install_programs lint ruff=0.16 mypy=2 types-protobuf
     install_programs workflows actionlint
+    restore KvStore.sln
     ;;
   run) restore eng/run.slnf ;;
   native) ;; # For another platform than a build's, so that publishing restores by itself.

@@ -30,7 +30,7 @@ if [ ! -s "$kept" ]; then
 fi
 
 eng/setup.sh --run-only
-build_release tests/Kv.Simulation -p:RunAnalyzers=false
+build_release tests/Kv.Simulation
 traces . >artifacts/traces/now.txt
 alike=$(comm -12 <(sort "$kept") <(sort artifacts/traces/now.txt) | wc -l)
 say "$alike of $count seeds leave the same trace as at $commit, after $SECONDS s"
