@@ -104,6 +104,8 @@ def _start(runs: dict[int, FunctionRun], method: Callable[..., object], /, *args
 
 def returned_work(result: object, transaction: object, levels: int = _NESTING_MAX) -> Iterator[object]:
     """Yields the parts of the result that stand for work which has not succeeded yet."""
+    if _is_mock(result):
+        return
     if isinstance(result, dict | list | tuple | set | frozenset | deque) and levels > 0:
         parts: Iterable[object] = result.values() if isinstance(result, dict) else result
         for part in parts:
@@ -121,6 +123,11 @@ def current_task() -> "asyncio.Task[object] | None":
 
 def is_running(task: "asyncio.Task[object]") -> bool:
     return not task.done() and not task.cancelling() and task is not current_task()
+
+
+def _is_mock(value: object) -> bool:
+    """A mock poses as an iterator or as its spec, and keeps the arguments of its calls without using them."""
+    return hasattr(type(value), "mock_calls")
 
 
 def _is_work(result: object, transaction: object) -> bool:
@@ -161,6 +168,8 @@ def _owners_of(function: object, levels: int = _NESTING_MAX) -> list[object]:
 
 def _used_by(function: object) -> list[object]:
     """The function's `self`, its closure and its globals."""
+    if _is_mock(function):
+        return []
     if isinstance(function, partial):
         return [*function.args, *function.keywords.values(), *_used_by(function.func)]
     if isinstance(function, MethodType):
@@ -190,7 +199,7 @@ def _leads_to(call: object, transaction: object, avoiding: Iterable[object] = ()
 def _parts_of(holder: object) -> list[object]:
     if type(holder) is FunctionType:  # Its globals are left out.
         return [holder.__closure__, holder.__defaults__, holder.__kwdefaults__]
-    return gc.get_referents(holder)
+    return [] if _is_mock(holder) else gc.get_referents(holder)
 
 
 def _frames() -> Iterator[tuple[int, FrameType]]:

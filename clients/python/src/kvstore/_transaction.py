@@ -4,8 +4,6 @@ import asyncio
 import inspect
 import os
 import time
-from collections.abc import Coroutine
-from typing import TypeVar
 
 from ._connection import Connection
 from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
@@ -15,10 +13,9 @@ from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._read_set import ReadSet
 from ._transaction_scan import TransactionScan
+from ._unawaited import Reads
 from ._values import Data, Duration, Entry, KeyRange, put_of, to_bytes, to_range
 from ._waiting import back_off, run_blocking
-
-T = TypeVar("T")
 
 # A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
 _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the right unknown")
@@ -27,14 +24,14 @@ _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the ri
 class BaseTransaction:
     """The reads and writes of one run of a transaction's function."""
 
-    def __init__(self, connection: Connection, function: object) -> None:
+    def __init__(self, connection: Connection, function: object = None) -> None:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._read_set = ReadSet()
         self._writes: dict[bytes, pb.Mutation] = {}
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._users = set[asyncio.Task[object]]()
-        self._reads_to_await: list[Coroutine[object, None, object]] = []
+        self._reads_to_await: Reads = []
         self._run = FunctionRun(function, self)
         self._pid = os.getpid()
         self._has_ended = False
@@ -84,10 +81,6 @@ class BaseTransaction:
             raise InvalidRequestError("the transaction has ended: use it only until its function returns")
         if (task := current_task()) is not None:
             self._users.add(task)
-
-    def _to_await(self, read: Coroutine[object, None, T]) -> Coroutine[object, None, T]:
-        self._reads_to_await.append(read)
-        return read
 
     def _end(self) -> None:
         self._has_ended = True

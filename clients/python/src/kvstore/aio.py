@@ -3,9 +3,10 @@
 import inspect
 import math
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
-from typing import Self, TypeVar
+from types import MethodType
+from typing import TYPE_CHECKING, Self, TypeVar
 
 from ._connection import Connection
 from ._credentials import Tls, TokenSource
@@ -13,6 +14,7 @@ from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import KEYS_PER_CALL, Scan
 from ._transaction import BaseTransaction, Conflicts, checked_lock
+from ._unawaited import noting
 from ._values import (
     Batch,
     Data,
@@ -38,11 +40,19 @@ T = TypeVar("T")
 class Transaction(BaseTransaction):
     """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` buffer a write."""
 
-    def get(self, key: Data) -> Coroutine[object, None, bytes | None]:
-        """Returns the value, with this transaction's own writes; None = the key is absent."""
-        return self._to_await(self._get(key))
+    if not TYPE_CHECKING:  # A type checker would accept every attribute name.
 
-    def scan(
+        def __getattribute__(self, name: str) -> object:
+            """An `async def` runs no code until it is awaited, so it cannot note its own call."""
+            found = super().__getattribute__(name)
+            is_read = name in ("get", "scan") and type(found) is MethodType
+            return noting(found, self._reads_to_await) if is_read else found
+
+    async def get(self, key: Data) -> bytes | None:
+        """Returns the value, with this transaction's own writes; None = the key is absent."""
+        return await self._get(key)
+
+    async def scan(
         self,
         prefix: Data | KeyRange = b"",
         *,
@@ -51,10 +61,9 @@ class Transaction(BaseTransaction):
         reverse: bool = False,
         limit: int | None = None,
         keys_only: bool = False,
-    ) -> Coroutine[object, None, list[Entry]]:
+    ) -> list[Entry]:
         """Returns the rows of a range, with this transaction's own writes. It commits only if they are still all."""
-        bounds = to_range(prefix, start, end)
-        return self._to_await(self._scan(bounds, reverse=reverse, limit=limit, keys_only=keys_only))
+        return await self._scan(to_range(prefix, start, end), reverse=reverse, limit=limit, keys_only=keys_only)
 
     def require(self, lock: Lock) -> Awaitable[None]:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
