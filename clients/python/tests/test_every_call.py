@@ -47,6 +47,7 @@ MAY_BE_NONE = {
     "keys_only",
     "from_now",
     "fair",
+    "prefix",
     "start",
     "end",
 }
@@ -193,8 +194,24 @@ class EveryCall(unittest.IsolatedAsyncioTestCase):
                     await (watch.aclose() if end == "aclose" else kv.close())
                     self.assertEqual("ended", await asyncio.wait_for(reader, PATIENCE))
 
-    def test_a_range_of_none_is_not_all_keys(self):
-        for arguments in ({"prefix": kvstore.KeyRange(None, None)}, {"start": None}, {"start": "a", "end": None}):
+    def test_none_is_open_as_a_prefix_and_in_a_key_range(self):
+        first, last = (self.prefix + "a").encode(), (self.prefix + "z").encode()
+        for prefix, expected in (
+            (None, {first, last}),
+            (kvstore.KeyRange(None, None), {first, last}),
+            (kvstore.KeyRange(None, last), {first}),
+            (kvstore.KeyRange(last, None), {last}),
+        ):
+            with self.subTest(prefix):
+                self.assertEqual(expected, {row.key for row in self.judge.scan(prefix, keys_only=True)} & {first, last})
+        rows = self.judge.transact(lambda tx: tx.scan(kvstore.KeyRange(last, None), limit=1))
+        self.assertEqual([last], [row.key for row in rows])
+        self.assertEqual(1, len(list(self.judge.scan(None, start=self.key, end=self.key + "0"))))
+
+    def test_none_is_rejected_as_start_or_end(self):
+        for arguments in ({"start": None}, {"start": "a", "end": None}):
             with self.subTest(arguments), self.assertRaises(TypeError):
                 next(self.judge.scan(**arguments))
-        self.assertEqual(1, len(list(self.judge.scan(None, start=self.key, end=self.key + "0"))))
+
+    def test_a_scan_with_a_negative_limit_is_empty(self):
+        self.assertEqual([], list(self.judge.scan(self.prefix, limit=-1)))

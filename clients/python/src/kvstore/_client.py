@@ -88,7 +88,7 @@ class Client:
 
     def scan(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",
@@ -142,7 +142,7 @@ class Client:
 
     def watch(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",

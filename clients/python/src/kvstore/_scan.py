@@ -3,7 +3,6 @@
 import math
 
 from ._connection import Connection
-from ._errors import InvalidRequestError
 from ._proto import kv_pb2 as pb
 from ._values import Entry, to_entry
 
@@ -14,8 +13,6 @@ class Scan:
     def __init__(
         self, connection: Connection, bounds: tuple[bytes, bytes], *, reverse: bool, limit: int | None, keys_only: bool
     ) -> None:
-        if limit is not None and limit < 0:
-            raise InvalidRequestError(f"a limit is 0 or more, not {limit}")
         self._connection = connection
         self._request = pb.ScanRequest(start_key=bounds[0], end_key=bounds[1], reverse=reverse, keys_only=keys_only)
         self._left = math.inf if limit is None else limit

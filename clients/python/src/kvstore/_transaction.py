@@ -153,7 +153,7 @@ class Transaction(BaseTransaction):
 
     def scan(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",

@@ -85,16 +85,13 @@ def to_ttl_ms(ttl: Duration | None) -> int:
     return 0 if ttl is None else math.ceil(to_seconds(ttl) * 1000)
 
 
-def to_range(prefix: Data | KeyRange, start: Data, end: Data) -> KeyRange:
-    """A prefix that is None by mistake must not stand for all keys."""
+def to_range(prefix: Data | KeyRange | None, start: Data, end: Data) -> KeyRange:
+    if not prefix:
+        return KeyRange(to_bytes(start), to_bytes(end))
     if start or end:
-        if prefix:
-            raise InvalidRequestError("give either prefix, or start and end")
-        return KeyRange(to_bytes(start), to_bytes(end))
+        raise InvalidRequestError("give either prefix, or start and end")
     if isinstance(prefix, KeyRange):
-        return KeyRange(to_bytes(prefix.start), to_bytes(prefix.end))
-    if not to_bytes(prefix):
-        return KeyRange(to_bytes(start), to_bytes(end))
+        return KeyRange(*(b"" if bound is None else to_bytes(bound) for bound in prefix))
     stem = to_bytes(prefix).rstrip(b"\xff")
     return KeyRange(to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1]))
 

@@ -54,7 +54,7 @@ class Transaction(BaseTransaction):
 
     async def scan(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",
@@ -183,7 +183,7 @@ class Client:
 
     async def scan(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",
@@ -239,7 +239,7 @@ class Client:
 
     def watch(
         self,
-        prefix: Data | KeyRange = b"",
+        prefix: Data | KeyRange | None = b"",
         *,
         start: Data = b"",
         end: Data = b"",
