@@ -95,6 +95,23 @@ public sealed class MembershipTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Cleanup_RemovesOldSilosOfEveryStatusButActive()
+    {
+        foreach (SiloStatus status in Enum.GetValues<SiloStatus>())
+        {
+            await InsertAsync(Silo((int)status, status, second: 9));
+        }
+
+        await InsertAsync(Silo(100, SiloStatus.Joining, second: 10));
+
+        await Table.CleanupDefunctSiloEntriesAsync(Time(10));
+
+        Assert.Equal(
+            [(SiloStatus.Joining, Time(10)), (SiloStatus.Active, Time(9))],
+            (await Table.ReadAllAsync()).Members.Select(row => (row.Item1.Status, row.Item1.IAmAliveTime)).Order());
+    }
+
+    [Fact]
     public async Task Heartbeat_ChangesOnlyTheTime_OfAListedSilo()
     {
         await InsertAsync(Silo(1, SiloStatus.Dead));

@@ -86,7 +86,7 @@ internal sealed class MembershipTable(KeySpace keys, string ownCluster, ILogger 
         await ChangeAsync(
             table =>
             {
-                kept = [.. table.Silos.Where(silo => !silo.WithHeartbeat(heartbeats).IsDeadSince(before))];
+                kept = [.. table.Silos.Where(silo => !silo.WithHeartbeat(heartbeats).IsDefunctSince(before))];
                 return kept.Length < table.Silos.Count ? table with { Silos = kept } : null;
             },
             cancellationToken);

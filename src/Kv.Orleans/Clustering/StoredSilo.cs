@@ -31,8 +31,9 @@ internal sealed record StoredSilo(
     public StoredSilo WithHeartbeat(IReadOnlyDictionary<string, DateTime> heartbeats) =>
         heartbeats.TryGetValue(Address, out DateTime time) && time > AliveTime ? this with { AliveTime = time } : this;
 
-    public bool IsDeadSince(DateTime time) =>
-        Status == SiloStatus.Dead && StartTime < time && AliveTime < time && Suspicions.All(one => one.At < time);
+    /// <summary>A silo that crashes while it joins or stops may never be declared dead.</summary>
+    public bool IsDefunctSince(DateTime time) =>
+        Status != SiloStatus.Active && StartTime < time && AliveTime < time && Suspicions.All(one => one.At < time);
 
     internal sealed record Suspicion(string By, DateTime At);
 }

@@ -94,10 +94,27 @@ internal sealed class RandomCaller(Providers providers, int seed)
                 await table.UpdateIAmAliveAsync(entry);
                 return $"heartbeat: {Describe(await table.ReadAllAsync())}";
             case 3:
-                await table.CleanupDefunctSiloEntriesAsync(Time(_second - _random.Next(30)));
+                DateTime before = Time(_second - _random.Next(30));
+                await DeclareOldSilosDeadAsync(before);
+                await table.CleanupDefunctSiloEntriesAsync(before);
                 return $"cleanup: {Describe(await table.ReadAllAsync())}";
             default:
                 return $"row: {Describe(await table.ReadRowAsync(entry.SiloAddress))}";
+        }
+    }
+
+    /// <summary>Our cleanup also removes old silos that are joining or stopping, which Redis keeps.</summary>
+    private async Task DeclareOldSilosDeadAsync(DateTime before)
+    {
+        foreach ((MembershipEntry silo, _) in (await providers.Table.ReadAllAsync()).Members)
+        {
+            if (silo.Status is SiloStatus.Joining or SiloStatus.Stopping && silo.IAmAliveTime < before
+                && (silo.SuspectTimes ?? []).All(suspicion => suspicion.Item2 < before))
+            {
+                MembershipTableData row = await providers.Table.ReadRowAsync(silo.SiloAddress);
+                silo.Status = SiloStatus.Dead;
+                Assert.True(await providers.Table.UpdateRowAsync(silo, row.Members[0].Item2, row.Version.Next()));
+            }
         }
     }
 
