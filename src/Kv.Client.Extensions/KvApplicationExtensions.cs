@@ -15,13 +15,29 @@ public static class KvApplicationExtensions
     /// <param name="client">The client, which must outlive the configuration.</param>
     /// <param name="prefix">The key prefix, such as <c>config/shop/</c>. A final letter or digit gets a slash.</param>
     /// <returns>The configuration.</returns>
-    public static IConfigurationBuilder AddKv(this IConfigurationBuilder builder, IKvClient client, string prefix)
+    public static IConfigurationBuilder AddKv(this IConfigurationBuilder builder, IKvClient client, string prefix) =>
+        builder.AddKv(client, prefix, optional: false);
+
+    /// <summary>
+    /// Adds the keys with a prefix as settings that reload when they change; <c>/</c> separates sections. After the
+    /// first load, an outage or a denial keeps the last values.
+    /// </summary>
+    /// <param name="builder">The configuration.</param>
+    /// <param name="client">The client, which must outlive the configuration.</param>
+    /// <param name="prefix">The key prefix, such as <c>config/shop/</c>. A final letter or digit gets a slash.</param>
+    /// <param name="optional">
+    /// Whether the application starts without these settings if the cluster is unavailable for the client's timeout.
+    /// They then load when the cluster returns. A denial fails the first load in either case.
+    /// </param>
+    /// <returns>The configuration.</returns>
+    public static IConfigurationBuilder AddKv(
+        this IConfigurationBuilder builder, IKvClient client, string prefix, bool optional)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(prefix);
         bool endsInName = prefix is [.., var last] && char.IsLetterOrDigit(last);
-        return builder.Add(new MirroredConfiguration.Source(client, endsInName ? prefix + "/" : prefix));
+        return builder.Add(new MirroredConfiguration.Source(client, endsInName ? prefix + "/" : prefix, optional));
     }
 
     /// <summary>

@@ -1,16 +1,18 @@
 using Kv.Client.Core;
-using Kv.Client.Extensions;
 using Microsoft.Extensions.Configuration;
 
 namespace Kv.Client;
 
 /// <summary>A mirror as configuration. Changes within 100 ms cause one reload.</summary>
-internal sealed class MirroredConfiguration(IKvClient client, string prefix) : ConfigurationProvider, IDisposable
+internal sealed class MirroredConfiguration(IKvClient client, string prefix, bool isOptional)
+    : ConfigurationProvider, IDisposable
 {
+    private const string Kind = "configuration";
+
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _loading = new();
-    private readonly BackgroundWork _reloads = new(client, "configuration", prefix);
+    private readonly BackgroundWork _reloads = new(client, Kind, prefix);
     private KvMirror? _mirror;
     private int _isScheduled;
 
@@ -20,8 +22,9 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
         {
             if (_mirror is null)
             {
-                _mirror = Blocking.Run(() => KvMirror.OpenAsync(
-                    client, prefix, KvMirror.BytesMaxDefault, "configuration", CancellationToken.None));
+#pragma warning disable VSTHRD002 // Load is synchronous. Only the first one waits, before the host serves requests.
+                _mirror = Task.Run(OpenAsync).GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
                 _mirror.Changed += (sender, change) => _ = ReloadSoonAsync();
             }
 
@@ -42,7 +45,20 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
     public void Dispose()
     {
         _reloads.Dispose();
-        Blocking.Run(() => _mirror?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+        _ = _mirror?.DisposeAsync().AsTask();
+    }
+
+    private async Task<KvMirror> OpenAsync()
+    {
+        try
+        {
+            return await KvMirror.OpenAsync(client, prefix, KvMirror.BytesMaxDefault, Kind, CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        catch (KvException cause) when (isOptional && BackgroundWork.IsOutage(cause))
+        {
+            return KvMirror.Start(client, prefix, KvMirror.BytesMaxDefault, Kind).Mirror;
+        }
     }
 
     /// <summary>Apart from the mirror's loop, so that a value which options reject does not stop it.</summary>
@@ -65,8 +81,9 @@ internal sealed class MirroredConfiguration(IKvClient client, string prefix) : C
         }
     }
 
-    internal sealed class Source(IKvClient client, string prefix) : IConfigurationSource
+    internal sealed class Source(IKvClient client, string prefix, bool isOptional) : IConfigurationSource
     {
-        public IConfigurationProvider Build(IConfigurationBuilder builder) => new MirroredConfiguration(client, prefix);
+        public IConfigurationProvider Build(IConfigurationBuilder builder) =>
+            new MirroredConfiguration(client, prefix, isOptional);
     }
 }
