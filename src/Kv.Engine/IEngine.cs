@@ -131,7 +131,7 @@ public interface IEngine : IEngineReader, IDisposable
     /// <summary>As Walk over data, for a caller that needs only keys: a large value may appear empty.</summary>
     IEngineIterator WalkKeys(byte[] start, byte[] end) => Walk(ColumnFamily.Data, start, end);
 
-    /// <summary>A consistent copy of the engine in a new folder (hard links where the file system allows).</summary>
+    /// <summary>For tests: a consistent copy of the engine in a new folder. RocksDB needs hard links for it.</summary>
     void Checkpoint(string folder);
 
     /// <summary>The list of the engine's files as the open found it; the default value where none is kept.</summary>
@@ -167,6 +167,12 @@ public interface IEngine : IEngineReader, IDisposable
     /// either can go.
     /// </summary>
     void DropTable(TableDamage table);
+
+    /// <summary>
+    /// The same, where <paramref name="rows"/> has been written and holds all that the table's family has to keep. An
+    /// engine that cannot keep the other tables replaces the family with these rows, atomically.
+    /// </summary>
+    void DropTable(TableDamage table, IEngineBatch rows) => DropTable(table);
 
     /// <summary>Free text about the engine's inside, for status pages.</summary>
     string Statistics();

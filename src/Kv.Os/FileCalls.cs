@@ -51,6 +51,9 @@ public abstract class FileCalls
     /// <summary>Replaces an existing target.</summary>
     public abstract SystemError? Rename(string from, string target);
 
+    /// <summary>Creates a hard link. File systems without hard links report various errors.</summary>
+    public abstract SystemError? Link(string existing, string created);
+
     /// <summary>On Windows, the name can stay taken while the file is open. So never reuse such a name.</summary>
     public abstract SystemError? Delete(string path);
 

@@ -12,15 +12,15 @@ internal static unsafe class BatchMove
     internal const byte Value = 0x05;
     internal const byte RangeDeletion = 0x0E;
 
-    /// <summary>A new native batch with the same writes, for the families of <paramref name="to"/>.</summary>
-    internal static nint Copy(nint batch, DatabaseHandle from, DatabaseHandle to)
+    /// <summary>A new native batch with the same writes, for the families that <paramref name="to"/> returns.</summary>
+    internal static nint Copy(nint batch, DatabaseHandle from, Func<ColumnFamily, nint> to)
     {
         nuint length;
         byte* data = Native.BatchData(batch, &length);
         var numbers = new Dictionary<uint, uint>();
         for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
         {
-            numbers[Native.FamilyId(from.Family(family))] = Native.FamilyId(to.Family(family));
+            numbers[Native.FamilyId(from.Family(family))] = Native.FamilyId(to(family));
         }
 
         byte[] moved = Renumber(new ReadOnlySpan<byte>(data, checked((int)length)), numbers);

@@ -8,7 +8,8 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Engine.RocksDb;
 
-internal sealed unsafe class DamageLog(string folder, BlobFiles blobs, Maintenance maintenance)
+internal sealed unsafe class DamageLog(
+    string folder, BlobFiles blobs, Predicate<ColumnFamily> canRelink, Maintenance maintenance)
 {
     /// <summary>The operation that every read names when it fails.</summary>
     internal const string Read = "read";
@@ -244,7 +245,7 @@ internal sealed unsafe class DamageLog(string folder, BlobFiles blobs, Maintenan
                 _tables.Add(file, table);
             }
 
-            return live.Level == 0 && family == ColumnFamily.Data && blobs.MayExist ? Widen(table) : table;
+            return live.Level == 0 && !canRelink(family) ? Widen(table) : table;
         }
     }
 }

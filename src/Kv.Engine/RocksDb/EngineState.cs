@@ -9,9 +9,12 @@ internal sealed class EngineState
         Blobs = new BlobFiles(options);
         DeletedData = new DeletedKeys(ColumnFamily.Data, options.ReclaimBytesMin);
         DeletedAux = new DeletedKeys(ColumnFamily.Aux, options.ReclaimBytesMin);
-        Damage = new DamageLog(options.Folder, Blobs, options.Maintenance);
+        UsesHardLinks = options.UsesHardLinks;
+        Damage = new DamageLog(options.Folder, Blobs, CanRelink, options.Maintenance);
         LongKeys = new LongKeys(options.Folder);
     }
+
+    public bool UsesHardLinks { get; }
 
     public BlobFiles Blobs { get; }
 
@@ -30,6 +33,9 @@ internal sealed class EngineState
     public FlushedPosition Flushed { get; } = new();
 
     public SkipCosts Skips { get; } = new();
+
+    /// <summary>Whether the family can be re-created from links to its tables (see <see cref="TableDrop"/>).</summary>
+    public bool CanRelink(ColumnFamily family) => UsesHardLinks && !(family == ColumnFamily.Data && Blobs.MayExist);
 
     public DeletedKeys DeletedIn(ColumnFamily family) => family == ColumnFamily.Data ? DeletedData : DeletedAux;
 }

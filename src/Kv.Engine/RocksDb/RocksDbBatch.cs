@@ -171,7 +171,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
 
             if (keepRecords)
             {
-                nint moved = BatchMove.Copy(handle, Database, database);
+                nint moved = BatchMove.Copy(handle, Database, database.Family);
                 Native.BatchDestroy(handle);
                 SetHandle(moved);
             }

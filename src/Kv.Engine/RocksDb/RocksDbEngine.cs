@@ -104,7 +104,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         DirectoryChecks.PrepareFolder(folder, options.CreateIfMissing);
         DirectoryChecks.RequireRoom(folder);
         EngineManifest found = ManifestFile.Find(folder);
-        options = options with { Folder = folder };
+        options = options with { Folder = folder, UsesHardLinks = options.UsesHardLinks && HardLinks.WorkIn(folder) };
         var state = new EngineState(options);
         return new RocksDbEngine(
             folder, DatabaseHandle.Open(folder, new DatabaseOptions(options, state), state), options)
@@ -401,7 +401,9 @@ public sealed unsafe class RocksDbEngine : IEngine
     /// A table of the youngest level, or one that shares a key with its neighbour, costs a new family (see
     /// <see cref="TableDrop"/>): writes wait for about a millisecond per table file then, any other for the drop alone.
     /// </remarks>
-    public void DropTable(TableDamage table)
+    public void DropTable(TableDamage table) => DropTable(table, rows: null);
+
+    public void DropTable(TableDamage table, IEngineBatch? rows)
     {
         ArgumentNullException.ThrowIfNull(table);
         SyncWal();
@@ -410,7 +412,7 @@ public sealed unsafe class RocksDbEngine : IEngine
             ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             DatabaseHandle before = use.Database;
-            Volatile.Write(ref _database, State.Gaps.ChangeTables(() => _drop.Run(before, table)));
+            Volatile.Write(ref _database, State.Gaps.ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows)));
         });
     }
 
@@ -554,7 +556,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
     }
 
-    /// <summary>One write. <see cref="DropTable"/> waits for all that are under way, and others for it.</summary>
+    /// <summary>One write. A table's drop waits for all that are under way, and others for it.</summary>
     private readonly ref struct WriteTurn
     {
         private readonly ReaderWriterLockSlim _gate;

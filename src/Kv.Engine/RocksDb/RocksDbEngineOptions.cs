@@ -24,6 +24,9 @@ public sealed record RocksDbEngineOptions
     /// </summary>
     public bool IsLogCut { get; init; }
 
+    /// <summary>The open clears it on a file system without hard links.</summary>
+    internal bool UsesHardLinks { get; init; } = true;
+
     /// <summary>
     /// Uncompressed blocks, indexes and filters of all column families. 0 follows the memory that the process may have
     /// (<see cref="MachineLimits.BlockCacheBytes"/>).

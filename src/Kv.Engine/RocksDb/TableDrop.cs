@@ -1,7 +1,8 @@
 // Takes a table file out of a database that is in use. RocksDB drops a file without reading it only below its youngest
 // level and where no neighbour shares its outer keys. For any other the family is made anew: its files are linked into
 // a family of the next name (FamilyNames), an empty table standing in for the damaged one, and then the old family is
-// dropped. RocksDB cannot link blob files into another family, so a family that may have some is re-created empty.
+// dropped. Blob files cannot be linked into another family, and some file systems have no links. The new family then
+// holds only the rows that the caller supplies.
 // Invariants: the drop of the old family is the one step that counts, before it the old one is whole and after it the
 // new one, whatever ends the process; nothing is written to either meanwhile (the engine sees to that).
 using Kv.Engine.Files;
@@ -27,7 +28,7 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
     internal Action<string>? Passed { get; set; }
 
     /// <summary>Returns the generation that holds the families from now on.</summary>
-    internal DatabaseHandle Run(DatabaseHandle database, TableDamage table)
+    internal DatabaseHandle Run(DatabaseHandle database, TableDamage table, RocksDbBatch? rows)
     {
         if (BlobDamage.IsValue(table))
         {
@@ -46,16 +47,19 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         {
             lock (database.State.Blobs.Beginning)
             {
-                bool keepsNothing = table.Family == ColumnFamily.Data && database.State.Blobs.MayExist;
-                if (keepsNothing && !table.LastKey.SequenceEqual(KeyBounds.AfterLast))
+                if (!database.State.CanRelink(table.Family) && rows is null
+                    && !table.LastKey.SequenceEqual(KeyBounds.AfterLast))
                 {
+                    string cause = database.State.UsesHardLinks
+                        ? "the engine has blob files"
+                        : "the file system has no hard links";
                     throw new EngineDamagedException(
-                        "the engine has blob files, so this table can be removed only with all data",
+                        $"{cause}, so this table can be removed only with all data",
                         database.Damage.Widen(table with { File = live[0].File }));
                 }
 
                 _givenUp.AddRange(live.Select(static file => file.File).Except(_givenUp));
-                database = MakeAnew(database, table.Family, keepsNothing);
+                database = MakeAnew(database, table.Family, rows);
             }
         }
 
@@ -107,11 +111,25 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         RocksDbError.Check(error, "table drop", file.File);
     }
 
-    private static nint CreateEmpty(DatabaseHandle database, ColumnFamily family, string name)
+    private nint Create(DatabaseHandle database, ColumnFamily family, string name, RocksDbBatch? rows)
     {
         byte* error = null;
         nint made = Native.CreateFamily(database.Pointer, database.Options.FamilyPointer((int)family), name, &error);
         RocksDbError.Check(error, "table drop", database.Folder);
+        if (rows is not null)
+        {
+            nint moved = BatchMove.Copy(
+                rows.For(database), database, one => one == family ? made : database.Family(one));
+            Native.Write(database.Pointer, database.Options.WriteSynced.Pointer, moved, &error);
+            Native.BatchDestroy(moved);
+            if (error is not null)
+            {
+                Native.ColumnFamilyHandleDestroy(made);
+            }
+
+            checkWrite(error, "table drop");
+        }
+
         return made;
     }
 
@@ -144,7 +162,7 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
             .Where(file => database.FamilyOf(file.FamilyName) == table.Family)];
     }
 
-    private DatabaseHandle MakeAnew(DatabaseHandle database, ColumnFamily family, bool keepsNothing)
+    private DatabaseHandle MakeAnew(DatabaseHandle database, ColumnFamily family, RocksDbBatch? rows)
     {
         string name = FamilyNames.Next(database.NameOf(family));
         List<LiveTable> before = TablesOf(database, database.NameOf(family));
@@ -152,9 +170,9 @@ internal sealed unsafe class TableDrop(WriteCheck checkWrite)
         {
             Clean(database.Folder);
             string folder = FindFreeFolder(database.Folder);
-            nint made = keepsNothing
-                ? CreateEmpty(database, family, name)
-                : Import(database, family, name, folder, before.Where(file => _givenUp.Contains(file.File)));
+            nint made = database.State.CanRelink(family)
+                ? Import(database, family, name, folder, before.Where(file => _givenUp.Contains(file.File)))
+                : Create(database, family, name, rows);
             byte* error = null;
             try
             {

@@ -15,12 +15,12 @@ internal static unsafe class TableIngest
     /// <exception cref="EngineFullException">The file has to be copied, and there is no space for that.</exception>
     public static string? Run(string path, string engineFolder, Func<nint, string?> attempt, Action flush)
     {
-        bool mayCopy = false;
+        bool mayLink = true;
         string? Attempt(bool mayFlush)
         {
             using var options = new NativeObject(Native.IngestOptionsCreate(), &Native.IngestOptionsDestroy);
-            Native.IngestOptionsSetLinkFiles(options.Pointer, 1);
-            Native.IngestOptionsAllowCopy(options.Pointer, mayCopy ? (byte)1 : (byte)0);
+            Native.IngestOptionsSetLinkFiles(options.Pointer, mayLink ? (byte)1 : (byte)0);
+            Native.IngestOptionsAllowCopy(options.Pointer, 0);
             Native.IngestOptionsAllowBlockingFlush(options.Pointer, mayFlush ? (byte)1 : (byte)0);
             return attempt(options.Pointer);
         }
@@ -31,14 +31,15 @@ internal static unsafe class TableIngest
             return null;
         }
 
-        // The C API gives statuses as text only.
-        if (error.StartsWith("Not implemented", StringComparison.Ordinal))
+        // The C API gives statuses as text only, and a failed link has either one. Any other cause fails the copy too.
+        if ((error.StartsWith("Not implemented", StringComparison.Ordinal)
+            || error.StartsWith("IO error", StringComparison.Ordinal)) && File.Exists(path))
         {
             TableRoom.Require(new PosixFileSystem(), engineFolder, path, new FileInfo(path).Length);
-            mayCopy = true;
+            mayLink = false;
         }
 
-        if (mayCopy || error.Contains("requires flush", StringComparison.Ordinal))
+        if (!mayLink || error.Contains("requires flush", StringComparison.Ordinal))
         {
             flush();
         }

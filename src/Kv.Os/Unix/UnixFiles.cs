@@ -72,6 +72,8 @@ internal abstract class UnixFiles : FileCalls
 
     public override SystemError? Rename(string from, string target) => Libc.Check(Libc.Rename(from, target));
 
+    public override SystemError? Link(string existing, string created) => Libc.Check(Libc.Link(existing, created));
+
     public override SystemError? Delete(string path) => Libc.Check(Libc.Unlink(path));
 
     public override SystemError? CreateDirectory(string path) =>

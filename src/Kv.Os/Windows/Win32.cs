@@ -92,6 +92,9 @@ internal static unsafe partial class Win32
     [LibraryImport(Kernel, SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
     public static partial int MoveFileExW(string from, string to, uint flags);
 
+    [LibraryImport(Kernel, SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
+    public static partial int CreateHardLinkW(string created, string existing, SecurityAttributes* security);
+
     // processenv.h
     [LibraryImport(Kernel)]
     public static partial nint GetStdHandle(int which);

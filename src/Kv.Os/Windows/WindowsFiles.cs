@@ -90,6 +90,9 @@ internal sealed unsafe class WindowsFiles : FileCalls
     public override SystemError? Rename(string from, string target) => Retry(() =>
         Win32.MoveFileExW(Long(from), Long(target), Win32.MoveReplaceExisting | Win32.MoveWriteThrough));
 
+    public override SystemError? Link(string existing, string created) =>
+        Win32.Check(Win32.CreateHardLinkW(Long(created), Long(existing), security: null));
+
     public override SystemError? Delete(string path)
     {
         try

@@ -33,6 +33,7 @@ internal sealed class SelfTestRun(IFileSystem files, TextWriter report, Cancella
             await CheckAsync("names", checks.CheckNames);
             await CheckAsync("sync", checks.TimeSyncs);
             await CheckAsync("lock", checks.CheckLock);
+            await CheckAsync("snapshot", () => SnapshotCheck.Run(files, folder));
             await CheckAsync("store", new StoreCheck(files, Path.Combine(folder, "données"), stop).RunAsync);
             await RunCheckAsync("cleanup", () => Task.FromResult(Remove(folder)));
         }

@@ -74,7 +74,7 @@ public static class MetaRescue
         }
 
         engine.Write(batch, sync: true);
-        DropCorruptTables(engine, suspicion);
+        DropCorruptTables(engine, batch, suspicion);
 
         // Once more: what lies between the keys of a table that went means nothing.
         batch.Delete(ColumnFamily.Meta, MetaKeys.Suspicion);
@@ -104,18 +104,18 @@ public static class MetaRescue
         engine.Write(batch, sync: true);
     }
 
-    private static void DropCorruptTables(IEngine engine, byte[]? suspicion)
+    private static void DropCorruptTables(IEngine engine, IEngineBatch rows, byte[]? suspicion)
     {
         foreach (TableDamage table in engine.DamagedTables.Where(static table => table.Family == ColumnFamily.Meta))
         {
-            engine.DropTable(table);
+            engine.DropTable(table, rows);
         }
 
         // No read meets a corrupt block whose rows are all overwritten, but the next compaction would.
         if (suspicion is { Length: > 0 })
         {
             string file = Encoding.UTF8.GetString(suspicion);
-            engine.DropTable(new TableDamage(ColumnFamily.Meta, file, [], [], "found corrupt before the start"));
+            engine.DropTable(new TableDamage(ColumnFamily.Meta, file, [], [], "found corrupt before the start"), rows);
         }
     }
 

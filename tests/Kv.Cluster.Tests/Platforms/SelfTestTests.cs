@@ -21,7 +21,7 @@ public sealed class SelfTestTests : IDisposable
 
         Assert.True(exitCode == 0, report);
         Assert.Matches("ok +store +100 acknowledged writes have survived a kill\n", report);
-        Assert.Contains("\n12 passed, 0 failed;", report);
+        Assert.Contains("\n13 passed, 0 failed;", report);
         Assert.Equal([_folder["mine"]], Directory.GetFileSystemEntries(_folder.Path));
     }
 
@@ -41,6 +41,22 @@ public sealed class SelfTestTests : IDisposable
         Assert.Matches("FAILED +sync .*EIO", report);
         Assert.Matches("FAILED +store +the store does not start: .*(EIO|Input/output)", report);
         Assert.Matches("ok +lock ", report);
+    }
+
+    [Fact]
+    public async Task FileSystemWithoutHardLinks_Passes_AndIsNamed()
+    {
+        OptionalTool.Require(SyscallFaults.Missing is null, SyscallFaults.Missing);
+
+        (int exitCode, string report) = await OwnProcess.RunAsync(new ProcessStartInfo(
+            "strace",
+            [
+                "-f", "--seccomp-bpf", "-qq", "-o", "/dev/null", "-e", "trace=?link,linkat", "-e",
+                "inject=?link,linkat:error=EPERM", Programs.KvServer, "--self-test", _folder.Path,
+            ]));
+
+        Assert.True(exitCode == 0, report);
+        Assert.Matches("ok +snapshot .*no hard links", report);
     }
 
     [Fact]

@@ -204,6 +204,53 @@ public sealed class RocksDbDamageTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(ColumnFamily.Data)]
+    [InlineData(ColumnFamily.Aux)]
+    public void DropTable_WithoutHardLinks_NamesAllKeysAndEmptiesTheFamily(ColumnFamily family)
+    {
+        using RocksDbEngine engine = OpenWithoutLinks(family);
+        TableDamage table = Assert.Throws<EngineDamagedException>(() => engine.Get(family, "d"u8)).Table!;
+        Assert.Empty(table.FirstKey);
+        Assert.Equal(KeyBounds.AfterLast, table.LastKey);
+        Assert.Contains("no hard links", Assert.Throws<EngineDamagedException>(
+            () => engine.DropTable(table with { FirstKey = Bytes.Of("d"), LastKey = Bytes.Of("d") })).Message);
+
+        engine.DropTable(table);
+
+        Put(engine, "k", "new", family);
+        Assert.Equal(["k=new"], engine.Walk(family: family));
+        Assert.Empty(engine.DamagedTables);
+    }
+
+    [Fact]
+    public void DropTable_WithoutHardLinks_KeepsTheGivenRowsThroughEveryCrash()
+    {
+        const ColumnFamily Meta = ColumnFamily.Meta;
+        var images = new List<string>();
+        using (RocksDbEngine engine = OpenWithoutLinks(Meta))
+        {
+            TableDamage table = Assert.Throws<EngineDamagedException>(() => engine.Get(Meta, "d"u8)).Table!;
+            using IEngineBatch rows = engine.NewBatch();
+            rows.DeleteRange(Meta, "a"u8, "z"u8);
+            rows.Put(Meta, "c"u8, "kept"u8);
+            engine.Write(rows, sync: true);
+            engine.DropPassed = step => images.Add(CopyFolder(step));
+
+            engine.DropTable(table, rows);
+
+            Assert.Equal(["c=kept"], engine.Walk(family: Meta));
+            Assert.Empty(engine.DamagedTables);
+        }
+
+        Assert.Equal(["made", "dropped"], images.Select(Path.GetFileName));
+        foreach (string folder in images.Append(Folder))
+        {
+            using RocksDbEngine again = Open(folder);
+            Assert.Equal("kept"u8.ToArray(), again.Get(Meta, "c"u8));
+        }
+    }
+
     /// <summary>RocksDB would replay what follows, and the applied index in it says that nothing is missing.</summary>
     [Theory]
     [InlineData(false)]
@@ -345,6 +392,26 @@ public sealed class RocksDbDamageTests : IDisposable
     /// <summary>Hardly a block is cached, so that damage shows when it is done before the first read.</summary>
     private static RocksDbEngine Open(string folder) =>
         RocksDbEngine.Open(new RocksDbEngineOptions { Folder = folder, CreateIfMissing = true, BlockCacheBytes = 1 });
+
+    /// <summary>The family has a sound table with the key c, and a corrupt one with d.</summary>
+    private RocksDbEngine OpenWithoutLinks(ColumnFamily family)
+    {
+        var engine = RocksDbEngine.Open(new RocksDbEngineOptions
+        {
+            Folder = Folder,
+            CreateIfMissing = true,
+            BlockCacheBytes = 1,
+            UsesHardLinks = false,
+        });
+        foreach (string key in (string[])["c", "d"])
+        {
+            Put(engine, key, "old", family);
+            engine.Flush();
+        }
+
+        Damage(engine, "d", stream => stream.Position = 3, family, last: "d");
+        return engine;
+    }
 
     private int TableCount() => Directory.GetFiles(Folder, "*.sst").Length;
 

@@ -56,6 +56,18 @@ public sealed class RocksDbSyncTests : IDisposable
             said, l => l.Contains("refused: engine rejects writes after a failure", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Ingest_WithoutHardLinks_SyncsACopy()
+    {
+        string trace = Path.Combine(_root, "trace");
+        Run(
+            nameof(ChildScenarios.MakeDurableInEveryWay), "strace", "-f", "--seccomp-bpf", "-y", "-o", trace, "-e",
+            "trace=fsync,fdatasync,write,?link,linkat", "-e", "inject=?link,linkat:error=EPERM");
+
+        Assert.Contains(Syncs(File.ReadAllLines(trace), "Ingest"), l => l.Contains(".sst>", StringComparison.Ordinal));
+        Assert.Empty(Directory.GetFiles(Path.Combine(_root, "engine"), "LINK*"));
+    }
+
     private static bool CanTrace()
     {
         try
