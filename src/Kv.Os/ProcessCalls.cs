@@ -56,7 +56,7 @@ public class ProcessCalls
     public virtual IDisposable OnStopRequest(Action stop) =>
         new SignalHandlers(stop, PosixSignal.SIGTERM, PosixSignal.SIGINT);
 
-    /// <summary>Handles SIGHUP. Null where that is no request to reload.</summary>
+    /// <summary>Handles SIGHUP, even if the parent ignored it. Null where that is no request to reload.</summary>
     public virtual IDisposable? OnReloadRequest(Action reload) => null;
 
     /// <summary>The bytes of the command line, each argument ended by a zero; null if they are not known.</summary>

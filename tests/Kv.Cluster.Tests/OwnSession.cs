@@ -10,7 +10,7 @@ internal static class OwnSession
 {
     /// <summary>
     /// setsid becomes the program, so the process id is the program's. Tests that a script runs in the background
-    /// inherit an ignored SIGINT, and the program must not.
+    /// inherit an ignored SIGINT, or SIGHUP under nohup, and the program must not.
     /// </summary>
     public static ProcessStartInfo Of(string program, IEnumerable<string> arguments) =>
         new("setsid", ["env", "--default-signal=INT,HUP", program, .. arguments]);

@@ -67,6 +67,13 @@ internal static partial class Libc
     [LibraryImport(Library, EntryPoint = "_exit")]
     public static partial void Exit(int code);
 
+    [LibraryImport(Library, EntryPoint = "signal")]
+    public static partial nint SetSignalHandler(int signal, nint handler);
+
+    /// <summary>Each struct sigaction begins with its handler. With no new action, the call only reads.</summary>
+    [LibraryImport(Library, EntryPoint = "sigaction")]
+    public static partial int SignalAction(int signal, nint newAction, Span<nint> oldAction);
+
     [LibraryImport(Library, EntryPoint = "clock_gettime")]
     private static partial int ClockGetTime(int clock, out TimeSpec time);
 

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Os;
 
-/// <summary>What Linux and macOS do alike. The numbers are those of both systems' poll.h.</summary>
+/// <summary>What Linux and macOS do alike. The numbers are those of both systems' poll.h and signal.h.</summary>
 internal class UnixProcesses : ProcessCalls
 {
     private const int Output = 1;
@@ -12,6 +12,10 @@ internal class UnixProcesses : ProcessCalls
     private const short PollWritable = 0x4;
     private const short PollError = 0x8;
     private const short PollHungUp = 0x10;
+
+    private const int HangUp = 1;
+    private const nint Ignored = 1;
+    private const int SignalActionWordsMax = 32;
 
     // The shell becomes the program, or setsid which becomes the program: the process id stays the same. macOS has no
     // setsid, so Ctrl-C reaches the child there too.
@@ -32,7 +36,18 @@ internal class UnixProcesses : ProcessCalls
         return () => Libc.GetParentProcessId() != parent;
     }
 
-    public override IDisposable OnReloadRequest(Action reload) => new SignalHandlers(reload, PosixSignal.SIGHUP);
+    public override IDisposable OnReloadRequest(Action reload)
+    {
+        // .NET does not handle a signal that the parent has ignored, as nohup does. Until the registration, the default
+        // action would end the process, so a function without effect becomes the handler.
+        Span<nint> action = stackalloc nint[SignalActionWordsMax];
+        if (Libc.SignalAction(HangUp, newAction: 0, action) == 0 && action[0] == Ignored)
+        {
+            _ = Libc.SetSignalHandler(HangUp, NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "getpid"));
+        }
+
+        return new SignalHandlers(reload, PosixSignal.SIGHUP);
+    }
 
     public override Stream OpenOutput() => OpenStandard(Output);
 

@@ -86,7 +86,8 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
 
     private async Task<string> ShellAsync(string script)
     {
-        var start = new ProcessStartInfo("bash", ["-c", script]) { WorkingDirectory = _folder };
+        ProcessStartInfo start = OwnSession.Of("bash", ["-c", script]);
+        start.WorkingDirectory = _folder;
         start.Environment["PATH"] = $"{Path.GetDirectoryName(Programs.KvCtl)}:{start.Environment["PATH"]}";
         start.Environment["KVCTL_SEEDS"] = string.Join(',', stores.Cluster.Seeds);
         return (await OwnProcess.RunAsync(start)).Output;

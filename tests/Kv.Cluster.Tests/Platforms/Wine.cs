@@ -71,11 +71,13 @@ internal sealed class Wine : IAsyncDisposable
     public Task<(int ExitCode, string Output)> RunAsync(params string[] arguments) =>
         OwnProcess.RunAsync(new ProcessStartInfo(DotnetScript, arguments) { WorkingDirectory = Workshop[""] });
 
-    public Process Start(params string[] arguments) => TestScope.Start(new ProcessStartInfo(DotnetScript, arguments)
+    public Process Start(params string[] arguments)
     {
-        WorkingDirectory = Workshop[""],
-        RedirectStandardOutput = true,
-    });
+        ProcessStartInfo start = OwnSession.Of(DotnetScript, arguments);
+        start.WorkingDirectory = Workshop[""];
+        start.RedirectStandardOutput = true;
+        return TestScope.Start(start);
+    }
 
     public async ValueTask DisposeAsync()
     {
