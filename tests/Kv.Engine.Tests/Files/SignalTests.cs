@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Kv.Os;
 
 namespace Kv.Engine.Tests.Files;
@@ -33,6 +34,27 @@ public sealed class SignalTests
         Assert.False(IsIn("SigIgn", HangUp));
         UnixSignal.Send(Environment.ProcessId, HangUp);
         await reloaded.Task.WaitAsync(TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>On Windows, removing a handler blocks while one runs.</summary>
+    [Fact]
+    public async Task DisposedHandler_StaysRegistered_AndDoesNothing()
+    {
+        // SIGURG, which has no effect by default.
+        const int Urgent = 23;
+        bool hasRun = false;
+        new SignalHandlers(() => hasRun = true, (PosixSignal)Urgent).Dispose();
+        Assert.True(IsIn("SigCgt", Urgent));
+
+        // Whichever order .NET calls them in, one of these follows the disposed handler.
+        using var both = new SemaphoreSlim(0);
+        using var before = new SignalHandlers(() => both.Release(), (PosixSignal)Urgent);
+        new SignalHandlers(() => hasRun = true, (PosixSignal)Urgent).Dispose();
+        using var after = new SignalHandlers(() => both.Release(), (PosixSignal)Urgent);
+        UnixSignal.Send(Environment.ProcessId, Urgent);
+        await both.WaitAsync(TestContext.Current.CancellationToken);
+        await both.WaitAsync(TestContext.Current.CancellationToken);
+        Assert.False(hasRun);
     }
 
     private static bool IsIn(string mask, int signal)
