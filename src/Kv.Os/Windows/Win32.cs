@@ -9,6 +9,7 @@ internal static unsafe partial class Win32
     // winnt.h
     public const uint GenericRead = 0x8000_0000;
     public const uint GenericWrite = 0x4000_0000;
+    public const uint Delete = 0x0001_0000;
     public const uint ShareReadWriteDelete = 1 | 2 | 4;
 
     // fileapi.h
@@ -18,6 +19,9 @@ internal static unsafe partial class Win32
 
     // winbase.h
     public const uint BackupSemantics = 0x0200_0000;
+    public const uint WriteThrough = 0x8000_0000;
+    public const uint RenameReplaceIfExists = 1;
+    public const uint RenamePosixSemantics = 2;
     public const uint MoveReplaceExisting = 1;
     public const uint MoveWriteThrough = 8;
     public const int StandardOutput = -11;
@@ -27,6 +31,7 @@ internal static unsafe partial class Win32
     public const uint LockFailImmediately = 1;
     public const uint LockExclusive = 2;
     public const int FileEndOfFileInfo = 6;
+    public const int FileRenameInfoEx = 22;
 
     // winerror.h
     public const int ErrorHandleEndOfFile = 38;
@@ -51,6 +56,19 @@ internal static unsafe partial class Win32
         ['\\', '\\', .. var share] => @"\\?\UNC\" + share,
         _ => @"\\?\" + fullPath,
     };
+
+    /// <summary>FILE_RENAME_INFO of winbase.h on 64-bit systems, for replacing a target that may be open.</summary>
+    public static byte[] DescribeReplacement(string target)
+    {
+        const int LengthOffset = 16;
+        const int NameOffset = 20;
+        ReadOnlySpan<byte> name = MemoryMarshal.AsBytes(target.AsSpan());
+        byte[] information = new byte[NameOffset + name.Length + sizeof(char)];
+        MemoryMarshal.Write(information, RenameReplaceIfExists | RenamePosixSemantics);
+        MemoryMarshal.Write(information.AsSpan(LengthOffset), name.Length);
+        name.CopyTo(information.AsSpan(NameOffset));
+        return information;
+    }
 
     // fileapi.h
     [LibraryImport(Kernel, SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]

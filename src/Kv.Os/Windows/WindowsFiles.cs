@@ -88,7 +88,11 @@ internal sealed unsafe class WindowsFiles : FileCalls
     }
 
     public override SystemError? Rename(string from, string target) => Retry(() =>
-        Win32.MoveFileExW(Long(from), Long(target), Win32.MoveReplaceExisting | Win32.MoveWriteThrough));
+    {
+        SystemError? error = Win32.Check(
+            Win32.MoveFileExW(Long(from), Long(target), Win32.MoveReplaceExisting | Win32.MoveWriteThrough));
+        return error is { Name: "EACCES" } && TryReplaceOpenFile(from, target) ? null : error;
+    });
 
     public override SystemError? Link(string existing, string created) =>
         Win32.Check(Win32.CreateHardLinkW(Long(created), Long(existing), security: null));
@@ -108,7 +112,7 @@ internal sealed unsafe class WindowsFiles : FileCalls
             // The deletion names the cause.
         }
 
-        return Retry(() => Win32.DeleteFileW(Long(path)));
+        return Retry(() => Win32.Check(Win32.DeleteFileW(Long(path))));
     }
 
     public override SystemError? CreateDirectory(string path)
@@ -150,13 +154,29 @@ internal sealed unsafe class WindowsFiles : FileCalls
 
     public override bool IsExecutable(string path) => true;
 
-    private static SystemError? Retry(Func<int> call)
+    /// <summary>
+    /// MoveFileEx denies an open target, whatever its share mode. NTFS allows this call from Windows 10 on.
+    /// </summary>
+    private static bool TryReplaceOpenFile(string from, string target)
     {
-        SystemError? error = Win32.Check(call());
+        using SafeFileHandle file = Win32.CreateFileW(
+            Long(from), Win32.Delete, Win32.ShareReadWriteDelete, security: null, Win32.OpenExisting,
+            Win32.WriteThrough, template: 0);
+        byte[] replacement = Win32.DescribeReplacement(Long(target));
+        fixed (byte* bytes = replacement)
+        {
+            return Environment.Is64BitProcess && !file.IsInvalid
+                && Win32.SetFileInformationByHandle(file, Win32.FileRenameInfoEx, bytes, (uint)replacement.Length) != 0;
+        }
+    }
+
+    private static SystemError? Retry(Func<SystemError?> call)
+    {
+        SystemError? error = call();
         for (int retry = 1; retry <= RetriesMax && error is { Name: "EACCES" or "EBUSY" }; retry++)
         {
             Thread.Sleep(RetryStepMs * retry);
-            error = Win32.Check(call());
+            error = call();
         }
 
         return error;

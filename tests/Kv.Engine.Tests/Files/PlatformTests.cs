@@ -35,6 +35,11 @@ public sealed class PlatformTests
     [InlineData(@"\\?\C:\data", @"\\?\C:\data")]
     public void WindowsPaths_MayBeLong(string path, string expected) => Assert.Equal(expected, Win32.LongPath(path));
 
+    [Fact]
+    public void WindowsReplacement_HasFlagsRootLengthAndATerminatedName() => Assert.Equal(
+        "03000000" + "00000000" + "0000000000000000" + "04000000" + "61007065" + "0000",
+        Convert.ToHexString(Win32.DescribeReplacement("a数")));
+
     [Theory]
     [InlineData("linux-musl-x64", true)]
     [InlineData("alpine.3.22-x64", true)]
