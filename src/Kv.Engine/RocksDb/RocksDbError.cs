@@ -17,14 +17,16 @@ internal static unsafe class RocksDbError
         }
     }
 
-    /// <summary>
-    /// The error's text, freed. RocksDB's messages are one line except when they quote a file; those are joined.
-    /// </summary>
+    /// <summary>RocksDB's messages are one line except when they quote a file; those are joined.</summary>
+    internal static string Read(byte* error) =>
+        (Marshal.PtrToStringUTF8((nint)error) ?? "unknown error").ReplaceLineEndings(" ");
+
+    /// <summary>The error's text, freed.</summary>
     internal static string Take(byte* error)
     {
-        string text = Marshal.PtrToStringUTF8((nint)error) ?? "unknown error";
+        string text = Read(error);
         Native.Free(error);
-        return text.ReplaceLineEndings(" ");
+        return text;
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 // Owns the calls of Windows. Each signature and number is that of the header that is named beside it.
 using System.Runtime.InteropServices;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Os;
@@ -11,6 +12,7 @@ internal static unsafe partial class Win32
     public const uint GenericWrite = 0x4000_0000;
     public const uint Delete = 0x0001_0000;
     public const uint ShareReadWriteDelete = 1 | 2 | 4;
+    public const uint UserDefaultLanguage = 0x400;
 
     // fileapi.h
     public const uint CreateNew = 1;
@@ -24,6 +26,7 @@ internal static unsafe partial class Win32
     public const uint RenamePosixSemantics = 2;
     public const uint MoveReplaceExisting = 1;
     public const uint MoveWriteThrough = 8;
+    public const uint FormatSystemMessage = 0x1000 | 0x200;
     public const int StandardOutput = -11;
     public const int StandardError = -12;
 
@@ -56,6 +59,12 @@ internal static unsafe partial class Win32
         ['\\', '\\', .. var share] => @"\\?\UNC\" + share,
         _ => @"\\?\" + fullPath,
     };
+
+    /// <summary>
+    /// A message in the ANSI code page as it appears in RocksDB's errors, which are read as UTF-8 and as one line.
+    /// </summary>
+    public static string AsQuoted(ReadOnlySpan<byte> message) =>
+        Encoding.UTF8.GetString(message).ReplaceLineEndings(" ").TrimEnd();
 
     /// <summary>FILE_RENAME_INFO of winbase.h on 64-bit systems, for replacing a target that may be open.</summary>
     public static byte[] DescribeReplacement(string target)
@@ -112,6 +121,10 @@ internal static unsafe partial class Win32
 
     [LibraryImport(Kernel, SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
     public static partial int CreateHardLinkW(string created, string existing, SecurityAttributes* security);
+
+    [LibraryImport(Kernel)]
+    public static partial int FormatMessageA(
+        uint flags, nint source, int number, uint language, Span<byte> text, int bytes, nint arguments);
 
     // processenv.h
     [LibraryImport(Kernel)]

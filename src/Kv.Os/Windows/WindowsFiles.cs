@@ -24,7 +24,8 @@ internal sealed unsafe class WindowsFiles : FileCalls
     /// <summary>RocksDB's WinDirectory::Fsync is empty.</summary>
     public override bool RocksDbSyncsDirectories => false;
 
-    public override IReadOnlyList<string> MediaErrorTexts => [.. MediaErrors.Select(Marshal.GetPInvokeErrorMessage)];
+    public override IReadOnlyList<string> MediaErrorTexts =>
+        [.. MediaErrors.Select(MessageOfRocksDb).Where(static text => text.Length > 0)];
 
     public override SystemError? Open(string path, OpenMode mode, out SafeFileHandle file)
     {
@@ -153,6 +154,15 @@ internal sealed unsafe class WindowsFiles : FileCalls
     public override bool HasModeForAllToRead(string path) => false;
 
     public override bool IsExecutable(string path) => true;
+
+    /// <summary>Asks for the message as RocksDB's GetWindowsErrSz does. Empty if the system has none.</summary>
+    private static string MessageOfRocksDb(int number)
+    {
+        Span<byte> text = stackalloc byte[1024];
+        int length = Win32.FormatMessageA(
+            Win32.FormatSystemMessage, source: 0, number, Win32.UserDefaultLanguage, text, text.Length, arguments: 0);
+        return Win32.AsQuoted(text[..length]);
+    }
 
     /// <summary>
     /// MoveFileEx denies an open target, whatever its share mode. NTFS allows this call from Windows 10 on.

@@ -55,6 +55,21 @@ public sealed class PlatformTests
         Assert.Equal(isDamage, TableErrors.IsDamage(text));
 
     [Theory]
+    [InlineData(1252, "Die Datei ist beschädigt.")]
+    [InlineData(1251, "Ошибка в данных.")]
+    [InlineData(932, "データ エラーです。")]
+    public unsafe void WindowsMessage_InAnyCodePage_IsFoundInRocksDbsError(int codePage, string message)
+    {
+        byte[] ansi = CodePagesEncodingProvider.Instance.GetEncoding(codePage)!.GetBytes(message + "\r\n");
+        byte[] error = [.. "IO error: ReadFile failed: C:\\Jürgen/000009.sst: "u8, .. ansi, 0];
+
+        fixed (byte* text = error)
+        {
+            Assert.EndsWith($": {Win32.AsQuoted(ansi)} ", RocksDbError.Read(text), StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
     [InlineData("win-x64")]
     [InlineData("osx-x64")]
     [InlineData("osx-arm64")]
