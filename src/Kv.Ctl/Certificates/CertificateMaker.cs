@@ -72,8 +72,10 @@ internal static class CertificateMaker
             request.CertificateExtensions.Add(names);
         }
 
+        // Apple's limit of 825 days counts from the start, and a certificate is valid during its last second too.
+        DateTimeOffset end = now - Before + life - TimeSpan.FromSeconds(1);
+
         // No certificate may outlive who signed it.
-        DateTimeOffset end = now + life;
         var last = new DateTimeOffset(authority.NotAfter);
         if (last <= now || authority.Extensions.OfType<X509BasicConstraintsExtension>().All(
             static constraints => !constraints.CertificateAuthority))

@@ -31,6 +31,7 @@ public sealed class CertCommandTests : IDisposable
             host => Assert.True(store.MatchesHostname(host), host));
         Assert.False(store.MatchesHostname("store2.example.com"));
         Assert.InRange(store.NotAfter, DateTime.Now.AddDays(824), DateTime.Now.AddDays(826));
+        Assert.True(store.NotAfter.ToUniversalTime() - store.NotBefore.ToUniversalTime() < TimeSpan.FromDays(825));
         string key = Path.Combine(_folder, "app.key");
         Assert.True(
             OperatingSystem.IsWindows()
