@@ -29,7 +29,11 @@ internal sealed unsafe class WindowsProcesses : ProcessCalls
     /// <summary>Otherwise a wait of 2 ms lasts 15.6 ms.</summary>
     public override void UsePreciseTimers() => _ = Win32.TimeBeginPeriod(1);
 
-    public override void ExitNow(int code) => _ = Win32.TerminateProcess(Win32.CurrentProcess, code);
+    public override void ExitNow(int code)
+    {
+        ImportedKeys.OfProcess.DeleteAll();
+        _ = Win32.TerminateProcess(Win32.CurrentProcess, code);
+    }
 
     public override Func<bool> WatchParent()
     {

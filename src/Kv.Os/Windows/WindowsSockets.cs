@@ -41,7 +41,7 @@ internal sealed class WindowsSockets : SocketCalls
     {
         using (certificate)
         {
-            return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+            return ImportedKeys.OfProcess.Import(certificate);
         }
     }
 }

@@ -2,6 +2,7 @@
 // needs no restart; files that cannot be read or used then change nothing.
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Os;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Rpc.Tls;
@@ -59,6 +60,16 @@ public sealed class CertificateFiles
         }
     }
 
+    /// <summary>A CA that changes its key may certify the new one under the same name. That is no root.</summary>
+    internal static bool IsRoot(X509Certificate2 certificate)
+    {
+        X509ExtensionCollection extensions = certificate.Extensions;
+        return certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData)
+            && (extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is not { } key
+                || extensions.OfType<X509SubjectKeyIdentifierExtension>()
+                    .All(own => own.SubjectKeyIdentifierBytes.Span.SequenceEqual(key.Span)));
+    }
+
     private Content Current()
     {
         if (_clock.GetElapsedTime(Volatile.Read(ref _lookedAt)) >= Period && _lock.TryEnter())
@@ -92,8 +103,12 @@ public sealed class CertificateFiles
             DateTime now = _clock.GetUtcNow().LocalDateTime;
             if (renewed.Certificate is { } own && (now < own.NotBefore || now > own.NotAfter))
             {
-                throw new InvalidDataException(
-                    $"the certificate in {_paths.Certificate} {CertificateCheck.Validity(own)}");
+                // On Windows, each attempt would otherwise leave a key file.
+                using (own)
+                {
+                    throw new InvalidDataException(
+                        $"the certificate in {_paths.Certificate} {CertificateCheck.Validity(own)}");
+                }
             }
 
             _content = renewed;
@@ -129,17 +144,25 @@ public sealed class CertificateFiles
         }
 
         X509Certificate2Collection all = PemReader.Certificates(own, files[1]);
-        X509Certificate2 certificate =
-            PemReader.WithKey(own, all, _paths.Key ?? own, _paths.Key is null ? files[1] : files[2]);
+        string keyPath = _paths.Key ?? own;
+        X509Certificate2 certificate = PemReader.ForTls(
+            PemReader.WithKey(own, all, keyPath, _paths.Key is null ? files[1] : files[2]),
+            keyPath,
+            ThisSystem.Sockets);
         X509Certificate2Collection between =
             [.. all.Where(other => !other.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span))];
 
-        // As with OpenSSL, the CA file may supply the intermediate certificates.
+        // As with OpenSSL, the CA file may supply the intermediate certificates. No root is needed, and Windows would
+        // add it to its store of intermediates.
         var context = SslStreamCertificateContext.Create(
-            certificate, [.. between, .. authorities ?? []], offline: true);
-        return _whyNotUsable?.Invoke(context, authorities) is { } whyNot
-            ? throw new InvalidDataException(whyNot)
-            : new Content(files, authorities, certificate, context);
+            certificate, [.. between.Concat(authorities ?? []).Where(static one => !IsRoot(one))], offline: true);
+        if (_whyNotUsable?.Invoke(context, authorities) is { } whyNot)
+        {
+            certificate.Dispose();
+            throw new InvalidDataException(whyNot);
+        }
+
+        return new Content(files, authorities, certificate, context);
     }
 
     private sealed record Content(

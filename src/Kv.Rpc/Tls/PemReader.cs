@@ -103,8 +103,7 @@ internal static class PemReader
         {
             try
             {
-                return ThisSystem.Sockets.ForTls(
-                    X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key));
+                return X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key);
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
             {
@@ -116,6 +115,21 @@ internal static class PemReader
             ? $"the certificate in {path} has an {algorithm} key, which .NET's TLS does not support: issue it with "
                 + "an RSA or ECDSA key"
             : $"the key in {keyPath} does not belong to the certificate in {path}");
+    }
+
+    /// <summary>Hands the certificate's key, which is from <paramref name="keyPath"/>, to the system's TLS.</summary>
+    public static X509Certificate2 ForTls(X509Certificate2 certificate, string keyPath, SocketCalls system)
+    {
+        try
+        {
+            return system.ForTls(certificate);
+        }
+        catch (CryptographicException e)
+        {
+            throw new InvalidDataException(
+                $"the key in {keyPath} cannot be imported into the system's key store ({e.Message}): run under an "
+                    + "account whose user profile is loaded", e);
+        }
     }
 
     private static bool IsDer(byte[] bytes) => bytes is [Sequence, ..] && bytes.AsSpan().IndexOf("-----BEGIN"u8) < 0;

@@ -1,8 +1,11 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kv.Engine.RocksDb;
 using Kv.Os;
+using OpenFlags = Kv.Os.OpenFlags;
 
 namespace Kv.Engine.Tests.Files;
 
@@ -34,6 +37,25 @@ public sealed class PlatformTests
     [InlineData(@"\\files\share\data", @"\\?\UNC\files\share\data")]
     [InlineData(@"\\?\C:\data", @"\\?\C:\data")]
     public void WindowsPaths_MayBeLong(string path, string expected) => Assert.Equal(expected, Win32.LongPath(path));
+
+    [Theory]
+    [InlineData(X509KeyStorageFlags.UserKeySet)]
+    [InlineData(X509KeyStorageFlags.MachineKeySet)]
+    [NeedsLinux("Wine cannot export keys")]
+    public void WindowsKey_GoesToTheStoreThatWorks_AndIsDeletedAtTheExit(X509KeyStorageFlags working)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 own = new CertificateRequest("CN=own", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddDays(1));
+        var keys = new ImportedKeys((bytes, flags) =>
+            flags == working ? X509CertificateLoader.LoadPkcs12(bytes, null) : throw new CryptographicException());
+
+        X509Certificate2 imported = keys.Import(own);
+        Assert.True(imported.HasPrivateKey);
+        keys.DeleteAll();
+
+        Assert.Equal(0, imported.Handle);
+    }
 
     [Fact]
     public void WindowsReplacement_HasFlagsRootLengthAndATerminatedName() => Assert.Equal(

@@ -37,6 +37,44 @@ public sealed class CertificateFilesTests : IDisposable
     }
 
     [Fact]
+    public void Key_ThatTheSystemCannotImport_IsRejectedWithThatCause() => Assert.Matches(
+        "own.key cannot be imported .*no profile",
+        Assert.Throws<InvalidDataException>(
+            () => PemReader.ForTls(_certificates.Server(), KeyPath, new WithoutKeyStore())).Message);
+
+    [Fact]
+    public void Root_IsToldFromIntermediates_AlsoFromOneOfTheSameName()
+    {
+        using X509Certificate2 root = Issuer.Ca("root");
+        using X509Certificate2 intermediate = Issuer.Ca("intermediate", root);
+        using X509Certificate2 newKey = Issuer.Ca(
+            "root",
+            root,
+            days: 30,
+            new X509SubjectKeyIdentifierExtension([2], critical: false),
+            X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier([1]));
+
+        Assert.Equal([true, false, false], new[] { root, intermediate, newKey }.Select(CertificateFiles.IsRoot));
+    }
+
+    [Fact]
+    public void RejectedCertificate_IsDisposed()
+    {
+        X509Certificate2 own = _certificates.Server();
+        File.WriteAllText(OwnPath, $"{own.ExportCertificatePem()}\n{TestCertificates.KeyPem(own)}");
+        X509Certificate2? seen = null;
+
+        Assert.Throws<InvalidDataException>(() => new CertificateFiles(
+            new CertificatePaths(null, OwnPath), _clock, log: null, (context, _) =>
+            {
+                seen = context.TargetCertificate;
+                return "rejected";
+            }));
+
+        Assert.Equal(0, seen!.Handle);
+    }
+
+    [Fact]
     public void Files_InEveryOrdinaryForm_AreRead()
     {
         X509Certificate2 own = _certificates.Server();
@@ -150,6 +188,12 @@ public sealed class CertificateFilesTests : IDisposable
     private static byte[] Text(string text) => Encoding.UTF8.GetBytes(text);
 
     private CertificateFiles Open() => new(new CertificatePaths(null, OwnPath, KeyPath), _clock);
+
+    private sealed class WithoutKeyStore : Os.SocketCalls
+    {
+        public override X509Certificate2 ForTls(X509Certificate2 certificate) =>
+            throw new CryptographicException("no profile");
+    }
 
     private sealed class StepClock : TimeProvider
     {

@@ -7,8 +7,9 @@ namespace Kv.Rpc.Tests.Tls;
 /// <summary>Makes certificates as a company's CA does: a root, intermediates, and leaves for 127.0.0.1.</summary>
 internal static class Issuer
 {
-    public static X509Certificate2 Ca(string name, X509Certificate2? parent = null, int days = 30) =>
-        Make(name, parent, days, new X509BasicConstraintsExtension(true, false, 0, true));
+    public static X509Certificate2 Ca(
+        string name, X509Certificate2? parent = null, int days = 30, params X509Extension[] more) =>
+        Make(name, parent, days, [new X509BasicConstraintsExtension(true, false, 0, true), .. more]);
 
     public static X509Certificate2 Leaf(X509Certificate2 parent, int days = 10, params X509Extension[] more)
     {
