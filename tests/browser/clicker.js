@@ -1,11 +1,11 @@
-// Plays the Orleans sample in Chromium, on the instances at the ports 5000 to 5002, and kills the first one.
+// Plays the Orleans sample in Chromium, on the instances at the ports 5100 to 5102, and kills the first one.
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const installed = require("node:module").createRequire(`${process.cwd()}/artifacts/browser/`);
 
 const [firstProcessId] = process.argv.slice(2);
 const name = "ann <b>/ö";
-const url = (instance) => `http://127.0.0.1:500${instance}`;
+const url = (instance) => `http://127.0.0.1:510${instance}`;
 let page;
 
 const submit = () => Promise.all([page.waitForNavigation(), page.click("button")]);

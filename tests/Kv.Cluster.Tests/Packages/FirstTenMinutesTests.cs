@@ -68,7 +68,7 @@ public sealed class FirstTenMinutesTests : IDisposable
     private async Task FollowStartAsync(TypedShell shell)
     {
         string port = $"{FreePorts.Choose(1)[0]}";
-        string[] commands = [.. Blocks("docs/start.md", "bash").Select(block => block.Replace("5000", port))];
+        string[] commands = [.. Blocks("docs/start.md", "bash").Select(block => block.Replace("5100", port))];
         string[] programs = Blocks("docs/start.md", "csharp");
         Assert.Equal((4, 1), (commands.Length, programs.Length));
 
