@@ -189,6 +189,9 @@ public static partial class EntryCodec
     /// <summary>Changes an encoded command.</summary>
     public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;
 
+    /// <summary>The same, as the store in the package KvStore.Testing 0.4.0 calls it.</summary>
+    public static void AddOptions(byte[] command, OutcomeOptions options) => AddOptions(command.AsSpan(), options);
+
     /// <summary>One entry of encoded commands, in order.</summary>
     public static byte[] EncodeEntry(ulong regionVersion, ulong regionTime, ReadOnlySpan<byte[]> commands)
     {

@@ -98,8 +98,15 @@ public sealed class GrpcChannel : IDisposable
         }
     }
 
+    /// <summary>Opens a stream without a first message. The stores in released packages call this.</summary>
+    public ValueTask<IDuplexCall<TRequest, TResponse>> OpenStreamAsync<TRequest, TResponse>(
+        GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken)
+        where TRequest : class, IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse> =>
+        OpenStreamAsync(method, prefersFraming, cancellationToken, first: null);
+
     /// <summary>
-    /// The same as a framed stream, if that is wanted and the server speaks it. A port has one method that it serves
+    /// Opens a framed stream if that is wanted and the server speaks it, or else gRPC. A port serves one method
     /// that way. A framed stream ends by its token or its own Dispose, not with the channel.
     /// </summary>
     /// <param name="method">The streaming method.</param>
@@ -108,7 +115,7 @@ public sealed class GrpcChannel : IDisposable
     /// <param name="first">Is sent before the server has responded, and may reach it twice; null = nothing is.</param>
     public async ValueTask<IDuplexCall<TRequest, TResponse>> OpenStreamAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken,
-        TRequest? first = null)
+        TRequest? first)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
