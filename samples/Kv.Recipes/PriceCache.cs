@@ -11,14 +11,23 @@ public sealed class PriceCache(IDistributedCache cache, Func<string, Task<string
 
     public async Task<string> GetAsync(string product, CancellationToken ct = default)
     {
-        string? price = await cache.GetStringAsync($"price/{product}", ct);
-        if (price is null)
+        string? price = null;
+        try
         {
-            price = await lookUp(product);
-            await cache.SetStringAsync($"price/{product}", price, TenMinutes, ct);
-        }
+            price = await cache.GetStringAsync($"price/{product}", ct);
+            if (price is null)
+            {
+                price = await lookUp(product);
+                await cache.SetStringAsync($"price/{product}", price, TenMinutes, ct);
+            }
 
-        return price;
+            return price;
+        }
+        catch (KvException) when (!ct.IsCancellationRequested)
+        {
+            // In an outage the cache fails quickly, and prices come from their source.
+            return price ?? await lookUp(product);
+        }
     }
 
     internal static async Task RunAsync(IKvClient kv, TextWriter output)

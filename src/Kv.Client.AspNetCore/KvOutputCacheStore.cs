@@ -4,6 +4,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Kv.Client.Core;
 using Microsoft.AspNetCore.OutputCaching;
 
 namespace Kv.Client.AspNetCore;
@@ -23,7 +24,7 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
     private static readonly TimeSpan ValidForMax = TimeSpan.FromDays(50 * 365);
 
     private readonly IKvClient _client;
-    private readonly CacheBreaker _breaker;
+    private readonly OutageBreaker _breaker;
 
     /// <summary>Creates an output cache store. It does not dispose the client.</summary>
     /// <param name="client">The client.</param>
@@ -31,7 +32,7 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
     public KvOutputCacheStore(IKvClient client, string prefix = DefaultPrefix)
     {
         _client = client.WithPrefix(prefix);
-        _breaker = new CacheBreaker(_client, prefix);
+        _breaker = new OutageBreaker(_client, "output cache", prefix);
     }
 
     /// <inheritdoc/>
@@ -39,7 +40,7 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
     {
         string stored = EntryKey(key);
         byte[]? response = null;
-        await _breaker.RunAsync(
+        await MaybeRunAsync(
             stored, async until => response = await ReadAsync(stored, until).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
         return response;
@@ -51,12 +52,32 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
     {
         ArgumentNullException.ThrowIfNull(value);
         string stored = EntryKey(key);
-        return _breaker.RunAsync(stored, until => WriteAsync(stored, value, tags, validFor, until), cancellationToken);
+        return MaybeRunAsync(stored, until => WriteAsync(stored, value, tags, validFor, until), cancellationToken);
     }
 
     /// <inheritdoc/>
     public async ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
         await _client.DeleteAsync(TagKey(HashOf(tag)), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>In an outage, or after a denial, pages are served uncached.</summary>
+    private async ValueTask MaybeRunAsync(
+        string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)
+    {
+        if (_breaker.IsOpen)
+        {
+            return;
+        }
+
+        try
+        {
+            await _breaker.RunBrieflyAsync(key, operation, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvException cause) when (!cancellationToken.IsCancellationRequested
+            && (OutageBreaker.IsOutage(cause) || cause is KvAccessDeniedException))
+        {
+            _breaker.Open(key, cause);
+        }
+    }
 
     private async ValueTask<byte[]?> ReadAsync(string key, CancellationToken cancellationToken)
     {
@@ -77,7 +98,7 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
         return isCurrent ? entry[start..] : null;
     }
 
-    private async ValueTask WriteAsync(
+    private async Task WriteAsync(
         string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
     {
         if (validFor <= TimeSpan.Zero)

@@ -1,8 +1,8 @@
 namespace Kv.Client.Extensions;
 
 /// <summary>
-/// For the methods of <see cref="Microsoft.Extensions.Caching.Distributed.IDistributedCache"/> that have to return a
-/// result. The work runs on the pool, where nothing of it waits for the caller's thread.
+/// For the synchronous start and end of a configuration provider. The work runs on the pool, where nothing of it waits
+/// for the caller's thread. Code that serves requests uses <see cref="Core.OutageBreaker"/> instead.
 /// </summary>
 internal static class Blocking
 {

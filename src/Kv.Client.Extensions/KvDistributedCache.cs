@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text.Unicode;
+using Kv.Client.Core;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 
@@ -11,6 +12,10 @@ namespace Kv.Client.Extensions;
 /// Implements <see cref="IDistributedCache"/> on a cluster. An expired entry is never returned, and its key has a TTL.
 /// Expiration follows the clocks of the client processes, which should agree. This type is thread-safe.
 /// </summary>
+/// <remarks>
+/// A read or a synchronous call throws a <see cref="KvException"/> after 2 s without a response. Until the cluster
+/// responds again, all calls but <see cref="RemoveAsync"/> then throw <see cref="KvUnavailableException"/> at once.
+/// </remarks>
 public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, IDisposable
 {
     private const int KeyBytesMax = 8 * 1024;
@@ -23,6 +28,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
 
     private readonly IKvClient _client;
     private readonly KvCacheOptions _options;
+    private readonly OutageBreaker _breaker;
     private readonly TimeProvider _clock;
     private readonly ILogger? _log;
     private readonly CancellationTokenSource _stop = new();
@@ -46,6 +52,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentException.ThrowIfNullOrEmpty(_options.Prefix, "Prefix");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.DefaultSlidingExpiration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.SweepInterval, TimeSpan.Zero);
+        _breaker = new OutageBreaker(client, "distributed cache", _options.Prefix);
         _clock = clock ?? TimeProvider.System;
         _log = loggers?.CreateLogger("Kv.Client.Cache");
     }
@@ -57,31 +64,10 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
     {
         string row = RowOf(key);
-        MaybeSweep();
-        ValueWithRevision? held = await _client.GetWithRevisionAsync(row, options: null, token).ConfigureAwait(false);
-        if (held is not { } found || CacheEntry.Read(found.Value) is not { } entry)
-        {
-            return null;
-        }
-
-        long now = NowTicks();
-        var revision = KvExpectation.Revision(found.Revision);
-        if (entry.IsOver(now))
-        {
-            await _client.CompareAndDeleteAsync(row, revision, token).ConfigureAwait(false);
-            return null;
-        }
-
-        byte[] value = found.Value[CacheEntry.HeaderBytes..];
-        if (entry.HasToBeRenewed(now))
-        {
-            // Whoever wrote meanwhile has used it too.
-            await WriteAsync(
-                entry.UsedAt(now), value, now,
-                (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
-                .ConfigureAwait(false);
-        }
-
+        byte[]? value = null;
+        await _breaker
+            .RunBrieflyAsync(row, async until => value = await UseAsync(row, until).ConfigureAwait(false), token)
+            .ConfigureAwait(false);
         return value;
     }
 
@@ -92,13 +78,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentNullException.ThrowIfNull(value);
         ArgumentNullException.ThrowIfNull(options);
         string row = RowOf(key);
-        MaybeSweep();
-        long now = NowTicks();
-        CacheEntry entry = NewEntry(options, now);
-        await (entry.IsOver(now)
-            ? RemoveAsync(key, token)
-            : WriteAsync(entry, value, now, (bytes, ttl) => _client.PutAsync(row, bytes, ttl, token)))
-            .ConfigureAwait(false);
+        await _breaker.RunAsync(row, until => StoreAsync(row, value, options, until), token).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -111,24 +91,36 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     /// <summary>Reads an entry, blocking the calling thread. Prefer <see cref="GetAsync"/>.</summary>
     /// <param name="key">The key.</param>
     /// <returns>The value, or null if the entry is missing or has expired.</returns>
-    public byte[]? Get(string key) => Blocking.Run(() => GetAsync(key));
+    public byte[]? Get(string key)
+    {
+        string row = RowOf(key);
+        byte[]? value = null;
+        _breaker.RunBriefly(
+            row, async until => value = await UseAsync(row, until).ConfigureAwait(false), isWrite: false);
+        return value;
+    }
 
     /// <summary>Writes an entry, blocking the calling thread. Prefer <see cref="SetAsync"/>.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <param name="options">The entry's expiration.</param>
-    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
-        Blocking.Run(() => SetAsync(key, value, options));
+    public void Set(string key, byte[] value, DistributedCacheEntryOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        ArgumentNullException.ThrowIfNull(options);
+        string row = RowOf(key);
+        _breaker.RunBriefly(row, until => StoreAsync(row, value, options, until), isWrite: true);
+    }
 
     /// <summary>
     /// Restarts an entry's sliding expiration, blocking the calling thread. Prefer <see cref="RefreshAsync"/>.
     /// </summary>
     /// <param name="key">The key.</param>
-    public void Refresh(string key) => Blocking.Run(() => RefreshAsync(key));
+    public void Refresh(string key) => Get(key);
 
     /// <summary>Removes an entry, blocking the calling thread. Prefer <see cref="RemoveAsync"/>.</summary>
     /// <param name="key">The key.</param>
-    public void Remove(string key) => Blocking.Run(() => RemoveAsync(key));
+    public void Remove(string key) => _breaker.RunBriefly(RowOf(key), until => RemoveAsync(key, until), isWrite: true);
 
     /// <summary>
     /// Deletes all expired entries now. Only entries without a TTL need this: those that version 0.2.0 wrote, or that
@@ -181,6 +173,47 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     }
 
     private long NowTicks() => _clock.GetUtcNow().UtcTicks;
+
+    /// <summary>Reads an entry, and restarts its sliding expiration.</summary>
+    private async Task<byte[]?> UseAsync(string row, CancellationToken token)
+    {
+        MaybeSweep();
+        ValueWithRevision? held = await _client.GetWithRevisionAsync(row, options: null, token).ConfigureAwait(false);
+        if (held is not { } found || CacheEntry.Read(found.Value) is not { } entry)
+        {
+            return null;
+        }
+
+        long now = NowTicks();
+        var revision = KvExpectation.Revision(found.Revision);
+        if (entry.IsOver(now))
+        {
+            await _client.CompareAndDeleteAsync(row, revision, token).ConfigureAwait(false);
+            return null;
+        }
+
+        byte[] value = found.Value[CacheEntry.HeaderBytes..];
+        if (entry.HasToBeRenewed(now))
+        {
+            // Whoever wrote meanwhile has used it too.
+            await WriteAsync(
+                entry.UsedAt(now), value, now,
+                (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
+                .ConfigureAwait(false);
+        }
+
+        return value;
+    }
+
+    private Task StoreAsync(string row, byte[] value, DistributedCacheEntryOptions options, CancellationToken token)
+    {
+        MaybeSweep();
+        long now = NowTicks();
+        CacheEntry entry = NewEntry(options, now);
+        return entry.IsOver(now)
+            ? _client.DeleteAsync(row, token).AsTask()
+            : WriteAsync(entry, value, now, (bytes, ttl) => _client.PutAsync(row, bytes, ttl, token));
+    }
 
     private CacheEntry NewEntry(DistributedCacheEntryOptions options, long now)
     {
