@@ -1,9 +1,11 @@
 using Kv.Client;
 using Kv.Client.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 // The namespace of the other PersistKeysTo methods.
 namespace Microsoft.AspNetCore.DataProtection;
@@ -26,23 +28,43 @@ public static class KvDataProtectionBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         IServiceCollection services = builder.Services;
-        services.Replace(ServiceDescriptor.Singleton(provider => new KeyRingRepository(ClientOf(provider), prefix)));
+        services.Replace(ServiceDescriptor.Singleton(provider => new KeyRingRepository(
+            ClientOf(provider), prefix,
+            provider.GetService<IHostApplicationLifetime>()?.ApplicationStarted ?? default)));
         services.AddOptions<KeyManagementOptions>()
             .Configure<KeyRingRepository>(static (options, repository) => options.XmlRepository = repository);
         services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>(IsolateByName);
 
         // An application's own key manager stays, and notices changes in its own way.
-        if (services.Any(static one => !one.IsKeyedService && one.ImplementationType == typeof(XmlKeyManager)))
+        if (TypeOf<IKeyManager>(services) == typeof(XmlKeyManager))
         {
-            services.AddSingleton(static provider =>
-                new WatchedKeys(ActivatorUtilities.CreateInstance<XmlKeyManager>(provider)));
             services.Replace(ServiceDescriptor.Singleton<IKeyManager>(
-                static provider => provider.GetRequiredService<WatchedKeys>()));
-            services.AddHostedService<KeyRingWatch>();
+                static provider => new DeletableKeys(ActivatorUtilities.CreateInstance<XmlKeyManager>(provider))));
+            MaybeAddWatch(services);
         }
 
         return builder;
     }
+
+    /// <summary>An application's own key ring provider stays too.</summary>
+    private static void MaybeAddWatch(IServiceCollection services)
+    {
+        if (TypeOf<IKeyRingProvider>(services) is not { } type || type.Assembly != typeof(XmlKeyManager).Assembly)
+        {
+            return;
+        }
+
+        services.AddSingleton(provider => new ReloadableKeyRing(
+            provider.GetRequiredService<IKeyManager>(),
+            provider.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository!,
+            keys => (IKeyRingProvider)ActivatorUtilities.CreateInstance(provider, type, keys)));
+        services.Replace(ServiceDescriptor.Singleton<IKeyRingProvider>(
+            static provider => provider.GetRequiredService<ReloadableKeyRing>()));
+        services.AddHostedService<KeyRingWatch>();
+    }
+
+    private static Type? TypeOf<TService>(IServiceCollection services) => services
+        .LastOrDefault(static one => !one.IsKeyedService && one.ServiceType == typeof(TService))?.ImplementationType;
 
     private static IKvClient ClientOf(IServiceProvider provider) => provider.GetService<IKvClient>()
         ?? throw new InvalidOperationException(

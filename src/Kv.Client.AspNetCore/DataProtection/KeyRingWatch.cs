@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Kv.Client.Core;
-using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Hosting;
 
 namespace Kv.Client.AspNetCore.DataProtection;
@@ -9,8 +8,7 @@ namespace Kv.Client.AspNetCore.DataProtection;
 /// Reloads the key ring when it changes. ASP.NET Core caches it for a day, and instances that start together each
 /// create a first key. Without the watch, one of them could reject the cookies of another for that day.
 /// </summary>
-internal sealed class KeyRingWatch(KeyRingRepository repository, WatchedKeys keys, IDataProtectionProvider protection)
-    : BackgroundService
+internal sealed class KeyRingWatch(KeyRingRepository repository, ReloadableKeyRing keyRing) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -36,13 +34,27 @@ internal sealed class KeyRingWatch(KeyRingRepository repository, WatchedKeys key
         {
             if (changes.Count > 0)
             {
-                keys.ExpireCache();
+                await repository.RefreshAsync(stop).ConfigureAwait(false);
 
-                // The first use of an expired key ring only starts the reload. It should not be a user's request.
-                protection.CreateProtector(nameof(KeyRingWatch)).Protect([]);
+                // The reload blocks, so it has a thread of its own.
+                await Task.Factory.StartNew(Reload, stop, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                    .WaitAsync(stop).ConfigureAwait(false);
             }
 
             work.Report(cause: null);
+        }
+    }
+
+    private void Reload()
+    {
+        try
+        {
+            keyRing.Reload();
+        }
+        catch (Exception cause) when (cause is not KvException)
+        {
+            // Key encryptors and resolvers are the application's, and may throw anything.
+            throw new CryptographicException($"the key ring could not be loaded: {cause.Message}", cause);
         }
     }
 }
