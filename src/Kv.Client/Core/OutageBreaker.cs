@@ -10,8 +10,6 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// <summary>Longer than a failover.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan ClockInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly TimeProvider _clock = KvLocks.ClockOf(client, KvLockOptions.Default);
     private readonly Task _storeStarted = KvClient.Inside(client)?.Options.StoreStarted ?? Task.CompletedTask;
 
@@ -69,13 +67,14 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
         using var ending = new CancellationTokenSource();
         long began = _clock.GetTimestamp();
         Task running = StartAsync(key, operation, ending.Token);
-        while (Task.WaitAny([running], ClockInterval) < 0)
+
+        // In one piece: the pool adds threads only for waits that last.
+        TimeSpan left = Patience;
+        while (Task.WaitAny([running], left) < 0)
         {
-            if (!_storeStarted.IsCompleted)
-            {
-                began = _clock.GetTimestamp();
-            }
-            else if (_clock.GetElapsedTime(began) >= Patience)
+            began = _storeStarted.IsCompleted ? began : _clock.GetTimestamp();
+            left = Patience - _clock.GetElapsedTime(began);
+            if (left <= TimeSpan.Zero)
             {
                 ending.Cancel();
                 _ = running.ContinueWith(static abandoned => abandoned.Exception, TaskScheduler.Default);

@@ -18,7 +18,7 @@ public sealed class CacheOutageTests : IAsyncDisposable
 
     public CacheOutageTests()
     {
-        _fake = new KvFake(options => (options.Clock, options.OperationTimeout) = (_clock, TimeSpan.FromMinutes(10)));
+        _fake = NewFake(_clock);
         _cache = new KvDistributedCache(_fake.Client);
     }
 
@@ -72,13 +72,14 @@ public sealed class CacheOutageTests : IAsyncDisposable
     {
         // As in a host whose pool has no free thread.
         var clock = new ClockWithoutTimers(_clock);
-        await using var fake = new KvFake(options => options.Clock = clock) { IsSilent = true };
+        await using var fake = NewFake(clock);
+        fake.IsSilent = true;
         using var reader = new KvDistributedCache(fake.Client);
         using var writer = new KvDistributedCache(fake.Client);
 
-        await _clock.PassUntilAsync(Task.Run(() => Assert.Throws<KvTimeoutException>(() => reader.Get("k")), Ct));
-        await _clock.PassUntilAsync(
-            Task.Run(() => Assert.Throws<KvUndeterminedException>(() => writer.Set("k", [1])), Ct));
+        await _clock.PassUntilAsync(Task.WhenAll(
+            Task.Run(() => Assert.Throws<KvTimeoutException>(() => reader.Get("k")), Ct),
+            Task.Run(() => Assert.Throws<KvUndeterminedException>(() => writer.Set("k", [1])), Ct)));
 
         Assert.Throws<KvUnavailableException>(() => reader.Get("k"));
     }
@@ -110,6 +111,9 @@ public sealed class CacheOutageTests : IAsyncDisposable
         Assert.Equal("page", await pages.GetAsync("page", Ct));
         Assert.Equal("price", await prices.GetAsync("price", Ct));
     }
+
+    private static KvFake NewFake(TimeProvider clock) =>
+        new(options => (options.Clock, options.OperationTimeout) = (clock, TimeSpan.FromMinutes(10)));
 
     private sealed class ClockWithoutTimers(TimeProvider time) : TimeProvider
     {
