@@ -10,8 +10,8 @@ namespace Kv.Client.AspNetCore.DataProtection;
 
 /// <param name="client">The host's client.</param>
 /// <param name="prefix">The key prefix of the key ring.</param>
-/// <param name="hostStarted">Until it is cancelled, as in a tool, calls wait for the client's own timeout.</param>
-internal sealed class KeyRingRepository(IKvClient client, string prefix, CancellationToken hostStarted)
+/// <param name="applicationStarted">Before that, as in a tool, calls wait for the client's own timeout.</param>
+internal sealed class KeyRingRepository(IKvClient client, string prefix, CancellationToken applicationStarted)
     : IDeletableXmlRepository
 {
     private readonly OutageBreaker _breaker = new(client, "key ring", prefix);
@@ -98,7 +98,7 @@ internal sealed class KeyRingRepository(IKvClient client, string prefix, Cancell
 
     private void Run(Func<CancellationToken, Task> operation, bool isWrite)
     {
-        if (hostStarted.IsCancellationRequested)
+        if (applicationStarted.IsCancellationRequested)
         {
             _breaker.RunBriefly(prefix, operation, isWrite);
         }

@@ -13,6 +13,7 @@ internal sealed class KeyRingWatch(KeyRingRepository repository, ReloadableKeyRi
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var work = new BackgroundWork(repository.Client, "key ring", repository.Prefix);
+        keyRing.IsWatched = true;
         try
         {
             await work.RetryAsync(() =>
@@ -21,6 +22,10 @@ internal sealed class KeyRingWatch(KeyRingRepository repository, ReloadableKeyRi
         catch (Exception e) when (e is KvException or NotSupportedException or InvalidOperationException)
         {
             // The cause is logged, and the application goes on with the daily reload.
+        }
+        finally
+        {
+            keyRing.IsWatched = false;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Kv.Client.Testing;
 using Microsoft.Extensions.Time.Testing;
 
@@ -29,6 +30,23 @@ public sealed class KeyRingOutageTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task AfterAStartInAnOutage_RequestsLeaveTheLoadToTheWatch()
+    {
+        var client = new HeldWatch(_fake.Client);
+        using var web = new KeyRingInstance(client);
+        _fake.IsSilent = true;
+        await _clock.PassUntilAsync(Task.Run(web.StartAsync));
+        _fake.IsSilent = false;
+        await _clock.PassUntilAsync(
+            Wait.UntilAsync(() => client.IsCalled && Record.Exception(web.Keys.GetAllKeys) is null));
+
+        Assert.Null(web.TryIssue());
+
+        client.Released.SetResult();
+        await Wait.UntilAsync(() => web.Accepts(web.TryIssue()));
+    }
+
+    [Fact]
     public async Task RunningInstance_InAnOutage_ReadsItsKeysFromMemory_AndRejectsARevocation()
     {
         using var web = new KeyRingInstance(_fake.Client);
@@ -54,5 +72,24 @@ public sealed class KeyRingOutageTests : IAsyncDisposable
         await Assert.ThrowsAsync<KvTimeoutException>(() => _clock.PassUntilAsync(Task.Run(tool.Keys.GetAllKeys)));
 
         Assert.True(_clock.GetUtcNow() - began >= _fake.Client.Options.OperationTimeout);
+    }
+
+    private sealed class HeldWatch(IKvClient inner) : DelegatingKvClient(inner)
+    {
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool IsCalled { get; private set; }
+
+        public override async IAsyncEnumerable<KvChanges> WatchAsync(
+            KvRange range, KvWatchOptions? options = null,
+            [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        {
+            IsCalled = true;
+            await Released.Task.WaitAsync(cancellationToken);
+            await foreach (KvChanges changes in base.WatchAsync(range, options, cancellationToken))
+            {
+                yield return changes;
+            }
+        }
     }
 }
