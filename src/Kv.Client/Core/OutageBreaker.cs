@@ -55,8 +55,12 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
 
 #pragma warning disable VSTHRD002 // For the interfaces of ASP.NET Core that are synchronous.
     /// <summary>Blocks for an operation, for as long as the client's own timeout allows.</summary>
-    public void Run(string key, Func<CancellationToken, Task> operation) =>
+    public void Run(string key, Func<CancellationToken, Task> operation)
+    {
+        CheckClosed();
+        using var spare = new SpareThread();
         StartAsync(key, operation, CancellationToken.None).GetAwaiter().GetResult();
+    }
 
     /// <summary>
     /// Blocks for an operation, for at most <see cref="Patience"/>. The caller's own thread keeps the time: the client
@@ -64,11 +68,11 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// </summary>
     public void RunBriefly(string key, Func<CancellationToken, Task> operation, bool isWrite)
     {
+        CheckClosed();
+        using var spare = new SpareThread();
         using var ending = new CancellationTokenSource();
         long began = _clock.GetTimestamp();
         Task running = StartAsync(key, operation, ending.Token);
-
-        // In one piece: the pool adds threads only for waits that last.
         TimeSpan left = Patience;
         while (Task.WaitAny([running], left) < 0)
         {
@@ -96,11 +100,8 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     }
 
     /// <summary>On the pool, so that no continuation waits for the caller's synchronization context.</summary>
-    private Task StartAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)
-    {
-        CheckClosed();
-        return Task.Run(() => RunAsync(key, operation, cancellationToken), cancellationToken);
-    }
+    private Task StartAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken) =>
+        Task.Run(() => RunAsync(key, operation, cancellationToken), cancellationToken);
 
     private void CheckClosed()
     {

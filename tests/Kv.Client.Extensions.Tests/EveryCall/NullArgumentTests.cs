@@ -4,7 +4,9 @@ using Kv.Client.Testing;
 
 namespace Kv.Client.Extensions.Tests.EveryCall;
 
-/// <summary>Reflection cannot show which overload the compiler chooses for a null, so each call is written out.</summary>
+/// <summary>
+/// Reflection cannot show which overload the compiler chooses for a null, so each call is written out.
+/// </summary>
 public sealed class NullArgumentTests : IDisposable
 {
     private static readonly byte[]? NoBytes = null;

@@ -1,0 +1,33 @@
+using Kv.Client.Testing;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Kv.Client.Extensions.Tests.Caching;
+
+[Collection(nameof(AloneCollection))]
+public sealed class BlockingCallTests
+{
+    private static int PoolMinimum
+    {
+        get
+        {
+            ThreadPool.GetMinThreads(out int workers, out _);
+            return workers;
+        }
+    }
+
+    [Fact]
+    public async Task CallsThatBlockPoolThreads_RaiseThePoolsMinimum_UntilTheyEnd()
+    {
+        const int Callers = 40;
+        var clock = new FakeTimeProvider();
+        await using var fake = new KvFake(options => options.Clock = clock) { IsSilent = true };
+        await using var cache = new KvDistributedCache(fake.Client);
+        int before = PoolMinimum;
+
+        Task[] calls = [.. Enumerable.Range(0, Callers).Select(_ => Task.Run(() => cache.Get("k")))];
+
+        await Wait.UntilAsync(() => PoolMinimum == before + Callers);
+        await Assert.ThrowsAnyAsync<KvException>(() => clock.PassUntilAsync(Task.WhenAll(calls)));
+        Assert.Equal(before, PoolMinimum);
+    }
+}
