@@ -202,8 +202,16 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 
     /// <summary>Makes a client over another transport.</summary>
     internal static KvClient Create(
-        KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
-        new(options, open);
+        KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open)
+    {
+        var client = new KvClient(options, open);
+        if (ReleasedFakes.IgnoresRanges(client._transport))
+        {
+            client._pump.NeedsIntentsUntil = Instant.Never;
+        }
+
+        return client;
+    }
 
     private Task CloseOnceAsync()
     {
