@@ -22,6 +22,9 @@ internal sealed partial class ProjectRun(string project, bool isLong, string res
         // Mapping compiled code twice costs them another twentieth.
         ["DOTNET_EnableWriteXorExecute"] = "0",
 
+        // The tests mostly wait, and idle pool threads would spin.
+        ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+
         // A killed one would leave the sockets for debuggers in the temporary directory.
         ["DOTNET_EnableDiagnostics"] = "0",
 
