@@ -47,6 +47,9 @@ if [ "$tier" = long ]; then
   for version in $(released_versions); do
     eng/release.sh "$version"
   done
+  for version in $(judging_versions); do
+    eng/released-tests.sh "$version"
+  done
   export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
   say "KV_TEST_SEED=$KV_TEST_SEED"
 fi

@@ -8,16 +8,17 @@ source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
 version=${1:?a version or a commit}
 target=$PWD/artifacts/releases/$version
-if [ -x "$target/kvctl" ]; then
+# The sources stay for eng/released-tests.sh.
+sources=$PWD/artifacts/releases/sources/$version
+if [ -x "$target/kvctl" ] && [ -d "$sources" ]; then
   exit 0
 fi
 
 commit=$(commit_of "$version")
 half=$target.half
-sources=$half/sources
 log=$PWD/artifacts/release.log
-rm -rf "$half"
-mkdir -p "$sources"
+rm -rf "$target" "$half" "$sources"
+mkdir -p "$half" "$sources"
 git archive "$commit" | tar -x -C "$sources"
 compiler=kvstore-$$
 trap 'stop_compiler "$compiler" >/dev/null 2>&1 || true' EXIT
@@ -27,6 +28,5 @@ for project in Kv.Server Kv.Ctl; do
     stop "$project does not build at $version (whole output: $log)"
   cp -r "$sources/src/$project/bin/Release/net10.0/." "$half/"
 done
-rm -rf "$sources"
 mv "$half" "$target"
 say "kvserver and kvctl of $version are in $target, after $SECONDS s"

@@ -7,6 +7,11 @@ internal static class Release
 {
     public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
 
+    /// <summary>The releases whose own tests judge this build.</summary>
+    public static IReadOnlyList<string> LastTwo => ["0.4.0", "0.5.0"];
+
+    public static TheoryData<string> Judges => [.. LastTwo];
+
     public static string Program(string version, string name)
     {
         string path = Path.Combine(Programs.RepositoryRoot, "artifacts", "releases", version, name);

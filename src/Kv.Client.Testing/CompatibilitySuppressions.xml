@@ -1,0 +1,29 @@
+<?xml version="1.0" encoding="utf-8"?>
+<!-- For package validation: the store's assemblies are in the package to be run, and are no API. -->
+<Suppressions>
+  <Suppression>
+    <Left>lib/net10.0/Kv.Engine.dll</Left>
+    <Right>lib/net10.0/Kv.Engine.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <Left>lib/net10.0/Kv.Placement.dll</Left>
+    <Right>lib/net10.0/Kv.Placement.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <Left>lib/net10.0/Kv.Raft.dll</Left>
+    <Right>lib/net10.0/Kv.Raft.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <Left>lib/net10.0/Kv.Store.dll</Left>
+    <Right>lib/net10.0/Kv.Store.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <Left>lib/net10.0/kvserver.dll</Left>
+    <Right>lib/net10.0/kvserver.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+</Suppressions>
