@@ -15,9 +15,9 @@ internal sealed partial class ProjectRun(string project, bool isLong, string res
     private static readonly Dictionary<string, string> ShortProcesses = new()
     {
         // Most processes of the tests live for seconds, and would spend half of that on profiles of their own code, and
-        // on compiling again what has run 30 times: only what runs 512 times (0x200) is worth it.
+        // on compiling again what has run 30 times: only what runs 2,048 times (0x800) is worth it.
         ["DOTNET_TieredPGO"] = "0",
-        ["DOTNET_TC_CallCountThreshold"] = "200",
+        ["DOTNET_TC_CallCountThreshold"] = "800",
 
         // Mapping compiled code twice costs them another twentieth.
         ["DOTNET_EnableWriteXorExecute"] = "0",
