@@ -42,7 +42,7 @@ public sealed class ReleasedPackageTests
     [MemberData(nameof(Release.Judges), MemberType = typeof(Release))]
     public void Companions_OnTodaysClient_FindEveryMemberThatTheyUse(string version)
     {
-        string folder = Mix(version, "Kv.Client.Extensions.Tests");
+        string folder = Mix(version, "Kv.Client.Extensions.Tests", "Loaded");
         var context = new FolderContext(folder);
         string[] companions =
         [
@@ -61,7 +61,7 @@ public sealed class ReleasedPackageTests
     [InlineData("0.5.0", "Kv.Client.Extensions.Tests")]
     [InlineData("0.5.0", "Kv.Orleans.Tests")]
     public Task Companions_OnTodaysClient_PassTheirOwnTests(string version, string project) =>
-        ReleasedTests.RequirePassAsync($"{version}-binary", Path.Combine(Mix(version, project), project));
+        ReleasedTests.RequirePassAsync($"{version}-binary", Path.Combine(Mix(version, project, "Run"), project));
 
     private static string PackagesOf(string version) => $"{ReleasedTests.Folder}/{version}/packages";
 
@@ -77,21 +77,26 @@ public sealed class ReleasedPackageTests
     }
 
     /// <summary>Copies a release's built tests beside themselves, and upgrades the client there.</summary>
-    private static string Mix(string version, string project)
+    private static string Mix(string version, string project, string configuration)
     {
         string sources = $"{ReleasedTests.Folder}/sources/{version}";
         string built = $"{sources}/tests/{project}/bin/Release/net10.0";
-        string mixed = $"{sources}/tests/{project}/bin/Mixed/net10.0";
+        string mixed = $"{sources}/tests/{project}/bin/{configuration}/net10.0";
         foreach (string file in Directory.GetFiles(built, "*", SearchOption.AllDirectories))
         {
-            bool isNative = Path.GetExtension(file) == ".so";
-            string copy = Path.Combine(mixed, isNative ? Path.GetFileName(file) : Path.GetRelativePath(built, file));
+            string copy = Path.Combine(mixed, Path.GetRelativePath(built, file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy, overwrite: true);
         }
 
         // Without this list the program loads whatever is in its directory, also an assembly that the release lacked.
-        File.Delete($"{mixed}/{project}.deps.json");
+        if (!ClientAssemblies.All(name => File.Exists($"{built}/{name}.dll")))
+        {
+            File.Delete($"{mixed}/{project}.deps.json");
+            string rocksDb = Directory.GetFiles(built, "librocksdb.so", SearchOption.AllDirectories)[0];
+            File.Copy(rocksDb, $"{mixed}/librocksdb.so", overwrite: true);
+        }
+
         File.Copy($"{sources}/src/Kv.Embedded/bin/Release/net10.0/Kv.Embedded.dll", $"{mixed}/Kv.Embedded.dll", true);
         foreach (string name in ClientAssemblies)
         {
