@@ -7,14 +7,20 @@ namespace Kv.Client.Core;
 /// <param name="name">The integration's prefix.</param>
 internal sealed class OutageBreaker(IKvClient client, string kind, string name)
 {
+    private const int BurstItemsMin = 32;
+
     /// <summary>Longer than a failover.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan BurstTimeMax = TimeSpan.FromSeconds(30);
 
     private readonly TimeProvider _clock = KvLocks.ClockOf(client, KvLockOptions.Default);
     private readonly Task _storeStarted = KvClient.Inside(client)?.Options.StoreStarted ?? Task.CompletedTask;
 
     // Null = closed.
     private Exception? _cause;
+
+    private long _burstSeenAt = long.MinValue;
 
     public bool IsOpen => Volatile.Read(ref _cause) is not null;
 
@@ -63,8 +69,8 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     }
 
     /// <summary>
-    /// Blocks for an operation, for at most <see cref="Patience"/>. The caller's own thread keeps the time: the client
-    /// and all timers need the thread pool, whose threads may all be blocked here.
+    /// Blocks for an operation, for at most <see cref="Patience"/> after a burst of callers. The caller's own thread
+    /// keeps the time: the client and all timers need the thread pool, whose threads may all be blocked here.
     /// </summary>
     public void RunBriefly(string key, Func<CancellationToken, Task> operation, bool isWrite)
     {
@@ -72,12 +78,17 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
         using var spare = new SpareThread();
         using var ending = new CancellationTokenSource();
         long began = _clock.GetTimestamp();
+        if (ThreadPool.PendingWorkItemCount >= BurstItemsMin)
+        {
+            Volatile.Write(ref _burstSeenAt, began);
+        }
+
         Task running = StartAsync(key, operation, ending.Token);
         TimeSpan left = Patience;
         while (Task.WaitAny([running], left) < 0)
         {
             began = _storeStarted.IsCompleted ? began : _clock.GetTimestamp();
-            left = Patience - _clock.GetElapsedTime(began);
+            left = TimeLeft(began);
             if (left <= TimeSpan.Zero)
             {
                 ending.Cancel();
@@ -102,6 +113,16 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// <summary>On the pool, so that no continuation waits for the caller's synchronization context.</summary>
     private Task StartAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken) =>
         Task.Run(() => RunAsync(key, operation, cancellationToken), cancellationToken);
+
+    /// <summary>
+    /// The client waits in the pool's queue behind a burst, and that time says nothing about the cluster.
+    /// </summary>
+    private TimeSpan TimeLeft(long began)
+    {
+        bool mayExtend = _clock.GetElapsedTime(began) < BurstTimeMax;
+        long since = mayExtend ? Math.Max(began, Volatile.Read(ref _burstSeenAt)) : began;
+        return Patience - _clock.GetElapsedTime(since);
+    }
 
     private void CheckClosed()
     {

@@ -30,4 +30,17 @@ public sealed class BlockingCallTests
         await Assert.ThrowsAnyAsync<KvException>(() => clock.PassUntilAsync(Task.WhenAll(calls)));
         Assert.Equal(before, PoolMinimum);
     }
+
+    [Long]
+    [Fact]
+    public async Task Burst_OnAHealthyCluster_Succeeds()
+    {
+        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMinutes(1));
+        await using var cache = new KvDistributedCache(fake.Client);
+        await cache.SetAsync("k", [1], new());
+
+        byte[]?[] values = await Task.WhenAll(Enumerable.Range(0, 3_000).Select(_ => Task.Run(() => cache.Get("k"))));
+
+        Assert.All(values, value => Assert.Equal([1], value));
+    }
 }
