@@ -40,7 +40,7 @@ public sealed class ReleasedPackageTests
 
     [Theory]
     [MemberData(nameof(Release.Judges), MemberType = typeof(Release))]
-    public void Companions_OnTodaysClient_FindEveryMemberThatTheyUse(string version)
+    public void Companions_OnTodaysClient_FindAllThatTheyCall(string version)
     {
         string folder = Mix(version, "Kv.Client.Extensions.Tests", "Loaded");
         var context = new FolderContext(folder);
@@ -51,7 +51,7 @@ public sealed class ReleasedPackageTests
         ];
 
         IEnumerable<Assembly> loaded = companions.Select(name => context.LoadFromAssemblyName(new AssemblyName(name)));
-        string[] missing = [.. loaded.SelectMany(MissingMembersOf).Distinct()];
+        string[] missing = [.. loaded.SelectMany(MissingReferencesOf).Distinct()];
 
         Assert.True(missing.Length == 0, string.Join('\n', missing));
     }
@@ -106,7 +106,7 @@ public sealed class ReleasedPackageTests
         return mixed;
     }
 
-    private static List<string> MissingMembersOf(Assembly assembly)
+    private static List<string> MissingReferencesOf(Assembly assembly)
     {
         // This fails for a type that lacks a new member of an interface.
         Assert.NotEmpty(assembly.GetTypes());
@@ -116,8 +116,8 @@ public sealed class ReleasedPackageTests
         List<string> missing = [];
         IEnumerable<EntityHandle> references = metadata.TypeReferences.Select(type => (EntityHandle)type)
             .Concat(metadata.MemberReferences
-                .Where(member => metadata.GetMemberReference(member).Parent.Kind == HandleKind.TypeReference)
-                .Select(member => (EntityHandle)member));
+                .Where(one => metadata.GetMemberReference(one).Parent.Kind == HandleKind.TypeReference)
+                .Select(one => (EntityHandle)one));
         foreach (EntityHandle reference in references)
         {
             if (Record.Exception(() => assembly.ManifestModule.ResolveMember(MetadataTokens.GetToken(reference)))

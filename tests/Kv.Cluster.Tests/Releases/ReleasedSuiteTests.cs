@@ -46,7 +46,10 @@ public sealed partial class ReleasedSuiteTests
 
         string printed = await Examples.RunAsync(
             "bash",
-            $"cd '{ReleasedTests.Folder}/suites/{version}'; $PYTHON -m unittest discover -v clients/python/tests || true",
+            $"""
+            cd '{ReleasedTests.Folder}/suites/{version}'
+            $PYTHON -m unittest discover -v clients/python/tests || true
+            """,
             cluster.Stores);
 
         TestScope.Current.OnFailure("the output of the released tests", () => printed);
