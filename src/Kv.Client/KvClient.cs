@@ -29,7 +29,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
     public KvClient(KvClientOptions options)
-        : this(options, OpenGrpc)
+        : this(options, GrpcClientTransport.Open)
     {
     }
 
@@ -53,6 +53,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         OwnedTransport transport = open(options, _pump);
         _transport = transport.Owner;
         _pump.SetTransport(transport.Transport);
+        ReleasedFakes.Adapt(_pump, transport.Transport);
         _host = new PumpHost(_pump, options.Clock, OnFault);
     }
 
@@ -77,7 +78,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     public static async Task<KvClient> ConnectAsync(
         KvClientOptions options, CancellationToken cancellationToken = default)
     {
-        var client = new KvClient(options, OpenGrpc);
+        var client = new KvClient(options, GrpcClientTransport.Open);
         if (client.Options.ConnectLazily)
         {
             return client;
@@ -202,16 +203,8 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 
     /// <summary>Makes a client over another transport.</summary>
     internal static KvClient Create(
-        KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open)
-    {
-        var client = new KvClient(options, open);
-        if (ReleasedFakes.IgnoresRanges(client._transport))
-        {
-            client._pump.NeedsIntentsUntil = Instant.Never;
-        }
-
-        return client;
-    }
+        KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
+        new(options, open);
 
     private Task CloseOnceAsync()
     {
@@ -235,13 +228,10 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         await TransactionRuns.SettleAsync(_pump).ConfigureAwait(false);
         _pump.Close(KvUnavailableException.Closed());
         await _host.DisposeAsync().ConfigureAwait(false);
-        await _transport.DisposeAsync().ConfigureAwait(false);
-    }
 
-    private static OwnedTransport OpenGrpc(KvClientOptions options, IClientTransportSink sink)
-    {
-        var transport = new GrpcClientTransport(options, sink) { ConnectsEagerly = true };
-        return new OwnedTransport(transport, transport);
+        // A caller that has found the client open may submit its operation after the last turn.
+        _pump.Abort(Fault ?? KvUnavailableException.Closed());
+        await _transport.DisposeAsync().ConfigureAwait(false);
     }
 
     private void OnFault(Exception fault) => _pump.Abort(

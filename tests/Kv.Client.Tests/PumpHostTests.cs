@@ -36,6 +36,24 @@ public sealed class PumpHostTests
     }
 
     [Fact]
+    public async Task Mail_ThatPrecedesTheStop_IsHandled_AlsoIfBothArriveAsATurnEnds()
+    {
+        var pump = new InterruptedPump();
+        var host = new PumpHost(pump, TimeProvider.System, e => Assert.Fail(e.ToString()));
+        var stopping = new TaskCompletionSource<Task>();
+        pump.AfterFirstTurn = () =>
+        {
+            pump.Mail.Post(2);
+            stopping.SetResult(host.DisposeAsync().AsTask());
+        };
+
+        pump.Mail.Post(1);
+        await await stopping.Task;
+
+        Assert.Equal([1, 2], pump.Handled);
+    }
+
+    [Fact]
     public async Task Fault_InATurn_IsToldOnceAndEndsTheDriver()
     {
         var pump = new CountingPump { ThrowsOnMail = true };
@@ -107,6 +125,36 @@ public sealed class PumpHostTests
 
             Interlocked.Decrement(ref _inside);
             return mail.Count > 0;
+        }
+    }
+
+    private sealed class InterruptedPump : Pump
+    {
+        public InterruptedPump() => Mail = new Mailbox<int>(this, capacityMax: 2);
+
+        public override string Name => "interrupted";
+
+        public Mailbox<int> Mail { get; }
+
+        public List<int> Handled { get; } = [];
+
+        public Action? AfterFirstTurn { get; set; }
+
+        /// <summary>The driver reads this after it has found no more work.</summary>
+        public override Instant NextDue
+        {
+            get
+            {
+                AfterFirstTurn?.Invoke();
+                AfterFirstTurn = null;
+                return Instant.Never;
+            }
+        }
+
+        public override bool RunOnce()
+        {
+            Handled.AddRange(Mail.Drain());
+            return false;
         }
     }
 }

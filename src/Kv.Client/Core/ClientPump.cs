@@ -38,7 +38,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     private Exception? _closed;
     private volatile string? _lastFailure;
 
-    // Set once by the driver after a turn has thrown; read by any thread.
+    // Set by the driver when no turn will follow; read by any thread.
     private volatile KvException? _aborted;
 
     // Written by any thread, with interlocked operations only: operations submitted and not completed.
@@ -178,8 +178,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     public void Close(KvException reason) => _mailbox.Post(new Mail(MailKind.Close, reason));
 
     /// <summary>
-    /// The driver's last act after a turn has thrown: nothing in here can be trusted any more, so whatever still waits
-    /// is completed with <paramref name="reason"/>, writes as undetermined.
+    /// The driver's last act, after its last turn or one that has thrown. Whatever still waits or is submitted later is
+    /// completed with <paramref name="reason"/>, writes in progress as undetermined.
     /// </summary>
     internal void Abort(KvException reason)
     {

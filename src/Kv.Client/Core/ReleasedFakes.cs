@@ -1,3 +1,5 @@
+using Kv.Base;
+
 namespace Kv.Client.Core;
 
 /// <summary>
@@ -8,6 +10,11 @@ internal static class ReleasedFakes
     /// <summary>
     /// A store of 0.4.0 rejects a commit that asks it to check ranges. The fake of that release commits it unchecked.
     /// </summary>
-    public static bool IgnoresRanges(object transport) =>
-        transport.GetType().Assembly.GetName() is { Name: "Kv.Client.Testing", Version: { Major: 0, Minor: < 5 } };
+    public static void Adapt(ClientPump pump, IClientTransport transport)
+    {
+        if (transport.GetType().Assembly.GetName() is { Name: "Kv.Client.Testing", Version: { Major: 0, Minor: < 5 } })
+        {
+            pump.NeedsIntentsUntil = Instant.Never;
+        }
+    }
 }

@@ -36,6 +36,13 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
     /// <summary>Whether the first message also connects to the other seeds, which will be needed next.</summary>
     public bool ConnectsEagerly { get; init; }
 
+    /// <summary>Creates the transport of an application's client.</summary>
+    public static KvClient.OwnedTransport Open(KvClientOptions options, IClientTransportSink sink)
+    {
+        var transport = new GrpcClientTransport(options, sink) { ConnectsEagerly = true };
+        return new KvClient.OwnedTransport(transport, transport);
+    }
+
     public void Send(string address, PipelineRequest message)
     {
         bool isFirst = _connections.Count == 0;

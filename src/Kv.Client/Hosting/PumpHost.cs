@@ -50,6 +50,9 @@ internal sealed class PumpHost : IThreadPoolWorkItem, IAsyncDisposable
         do
         {
             Interlocked.CompareExchange(ref _state, Running, WokenWhileRunning);
+
+            // Read before the turn, so that the last turn sees all mail that was posted before the stop.
+            bool isLast = Volatile.Read(ref _stopAsked) == 1;
             try
             {
                 while (_pump.RunOnce() && !_pump.Holds)
@@ -65,7 +68,7 @@ internal sealed class PumpHost : IThreadPoolWorkItem, IAsyncDisposable
                 return;
             }
 
-            if (Volatile.Read(ref _stopAsked) == 1)
+            if (isLast)
             {
                 Stop();
                 return;
