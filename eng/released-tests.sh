@@ -19,12 +19,12 @@ exceptions=tests/Kv.Cluster.Tests/Releases/exceptions.txt
 
 # Builds those of the projects that the release has, as one solution.
 build_projects() {
-  local solution=$1 project
+  local solution=$1 root=${1%/*} project
   shift
   {
     echo '<Solution>'
     for project in "$@"; do
-      [ ! -d "$(dirname "$solution")/$project" ] || echo "<Project Path=\"$project/$(basename "$project").csproj\" />"
+      [ ! -d "$root/$project" ] || echo "<Project Path=\"$project/$(basename "$project").csproj\" />"
     done
     echo '</Solution>'
   } >"$solution"
