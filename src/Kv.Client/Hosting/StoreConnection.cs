@@ -179,7 +179,7 @@ internal sealed class StoreConnection : IAsyncDisposable
             PipelineRequest early = WithToken(next is not null && IsHarmless(next) ? next : new PipelineRequest());
             early.ReportsProgress = true;
             using IDuplexCall<PipelineRequest, PipelineResponse> call = await channel.OpenStreamAsync(
-                GrpcClientTransport.Pipeline, prefersFraming: !_options.GrpcOnly, lost.Token, early)
+                GrpcClientTransport.Pipeline, prefersFraming: !_options.GrpcOnly, early, lost.Token)
                 .ConfigureAwait(false);
 
             // A store answers with its headers before it has read anything. Until then no write is sent, so that

@@ -103,7 +103,7 @@ public sealed class GrpcChannel : IDisposable
         GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
-        OpenStreamAsync(method, prefersFraming, cancellationToken, first: null);
+        OpenStreamAsync(method, prefersFraming, first: null, cancellationToken);
 
     /// <summary>
     /// Opens a framed stream if that is wanted and the server speaks it, or else gRPC. A port serves one method
@@ -111,11 +111,11 @@ public sealed class GrpcChannel : IDisposable
     /// </summary>
     /// <param name="method">The streaming method.</param>
     /// <param name="prefersFraming">False = always gRPC.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
     /// <param name="first">Is sent before the server has responded, and may reach it twice; null = nothing is.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
     public async ValueTask<IDuplexCall<TRequest, TResponse>> OpenStreamAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, bool prefersFraming, CancellationToken cancellationToken,
-        TRequest? first)
+        GrpcMethod<TRequest, TResponse> method, bool prefersFraming, TRequest? first,
+        CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
