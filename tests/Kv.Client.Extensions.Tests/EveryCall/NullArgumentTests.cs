@@ -9,13 +9,15 @@ namespace Kv.Client.Extensions.Tests.EveryCall;
 /// </summary>
 public sealed class NullArgumentTests : IDisposable
 {
-    private static readonly byte[]? NoBytes = null;
-    private static readonly string? NoText = null;
     private static readonly byte[] Middle = "m"u8.ToArray();
 
     private readonly KvFake _fake = new();
 
     public static TheoryData<string> Prefixes => ["", "p/"];
+
+    private static byte[]? NoBytes => null;
+
+    private static string? NoText => null;
 
     public void Dispose() => _fake.Dispose();
 
