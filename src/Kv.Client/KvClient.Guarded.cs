@@ -110,12 +110,11 @@ public sealed partial class KvClient
     public async ValueTask<DeleteRangeResult> DeleteRangeAsync(
         ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
     {
-        NullBound.CheckDelete(start, end);
-
         // The caller's bytes may change once this has returned its task.
         byte[] last = end.ToArray();
         ReadOnlyMemory<byte> next = start;
         int regions = 0;
+        NullBound.CheckDelete(start, end);
         while (true)
         {
             var slice = new DeleteRangeOperation(next.Span, last);

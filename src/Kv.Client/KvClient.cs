@@ -53,7 +53,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         OwnedTransport transport = open(options, _pump);
         _transport = transport.Owner;
         _pump.SetTransport(transport.Transport);
-        ReleasedFakes.Adapt(_pump, transport.Transport);
+        ReleasedFakes.Adapt(_pump, transport.Owner);
         _host = new PumpHost(_pump, options.Clock, OnFault);
     }
 
