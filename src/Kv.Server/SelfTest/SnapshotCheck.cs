@@ -1,6 +1,7 @@
 using Kv.Engine;
 using Kv.Engine.Files;
 using Kv.Engine.RocksDb;
+using Kv.Os;
 
 namespace Kv.Server.SelfTest;
 
@@ -9,6 +10,7 @@ internal static class SnapshotCheck
 {
     public static string Run(IFileSystem files, string folder)
     {
+        folder = CommonFiles.FullPath(folder);
         var options = new RocksDbEngineOptions { Folder = Path.Combine(folder, "engine"), CreateIfMissing = true };
         string table = Path.Combine(folder, "table");
         using (var engine = RocksDbEngine.Open(options))
