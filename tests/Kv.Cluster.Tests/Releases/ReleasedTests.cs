@@ -18,9 +18,13 @@ internal static class ReleasedTests
         string results = Path.Combine(Programs.ResultsFolder, $"{run}-{Path.GetFileName(program)}.xml");
         Directory.CreateDirectory(Programs.ResultsFolder);
         File.Delete(results);
-        string[] tier = ["-trait-", "Tier=Long", "-trait-", "Tier=Soak"];
-        ProcessStartInfo start = OwnSession.Of(
-            program, ["-noColor", "-xml", results, .. tier, .. classes.SelectMany(name => new[] { "-class", name })]);
+        string[] selection =
+        [
+            "-trait-", "Tier=Long", "-trait-", "Tier=Soak",
+            .. classes.SelectMany(name => new[] { "-class", name }),
+            .. Exceptions("skipped").SelectMany(name => new[] { "-method-", $"*.{name}" }),
+        ];
+        ProcessStartInfo start = OwnSession.Of(program, ["-noColor", "-xml", results, .. selection]);
         start.Environment.Remove("KV_TEST_SEED");
 
         (_, string output) = await OwnProcess.RunAsync(start);
