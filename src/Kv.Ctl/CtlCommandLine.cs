@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using Kv.Ctl.Commands;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl;
 
@@ -34,7 +35,7 @@ internal static class CtlCommandLine
         {
             // A validator has asked for an option whose value is missing or wrong.
             string what = ArgumentChecks.FindEmptyOption(args) ?? cause.Message.TrimEnd('.');
-            await environment.Error.WriteLineAsync($"kvctl: {CtlFailures.OneLine(what)}; see 'kvctl --help'");
+            await environment.Error.WriteLineAsync($"kvctl: {MessageText.OneLine(what)}; see 'kvctl --help'");
             return ExitCode.Usage;
         }
 
@@ -45,7 +46,7 @@ internal static class CtlCommandLine
             string what = parsed.UnmatchedTokens is [var unknown, ..]
                 ? $"'{unknown}' is not a command, option or argument of '{command}'"
                 : fault ?? parsed.Errors[0].Message.TrimEnd('.');
-            await environment.Error.WriteLineAsync($"kvctl: {CtlFailures.OneLine(what)}; see '{command} --help'");
+            await environment.Error.WriteLineAsync($"kvctl: {MessageText.OneLine(what)}; see '{command} --help'");
             return ExitCode.Usage;
         }
 
@@ -85,7 +86,7 @@ internal static class CtlCommandLine
         catch (IOException cause)
         {
             // What the command had to say did not get out, or not all of it.
-            await environment.Error.WriteLineAsync("kvctl: " + CtlFailures.OneLine(cause.Message));
+            await environment.Error.WriteLineAsync("kvctl: " + MessageText.OneLine(cause.Message));
             return ExitCode.Failure;
         }
     }

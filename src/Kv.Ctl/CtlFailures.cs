@@ -11,6 +11,8 @@ internal static class CtlFailures
     public static CtlException Explain(Exception cause) => cause switch
     {
         CtlException known => known,
+        RecoveryException failed => new CtlException(ExitCodeOf(failed.Cause), cause.Message, cause),
+        Backup.Schedule.ResticException restic => new CtlException(restic.Status, cause.Message, cause),
         KvInvalidRequestException => new CtlException(ExitCode.Usage, cause.Message, cause),
         KvUndeterminedException => new CtlException(
             ExitCode.Undetermined, With(cause.Message, "the write may or may not have taken effect: read the key "
@@ -72,15 +74,12 @@ internal static class CtlFailures
             cause);
     }
 
-    /// <summary>The text with line ends and other control characters turned into blanks.</summary>
-    public static string OneLine(string text) =>
-        string.Create(text.Length, text, static (line, source) =>
-        {
-            for (int i = 0; i < source.Length; i++)
-            {
-                line[i] = char.IsControl(source[i]) ? ' ' : source[i];
-            }
-        });
+    private static int ExitCodeOf(RecoveryCause cause) => cause switch
+    {
+        RecoveryCause.Invalid => ExitCode.Usage,
+        RecoveryCause.Corrupt => ExitCode.Damaged,
+        _ => ExitCode.Failure,
+    };
 
     private static string With(string message, string advice) => $"{message.TrimEnd('.')}; {advice}";
 }

@@ -157,7 +157,8 @@ public sealed class StandbyRuleTests : IPrimary
         return Task.FromResult(new PrimaryView(reader, () => ValueTask.CompletedTask));
     }
 
-    private static string FailureOf(Task ended) => Assert.IsType<CtlException>(ended.Exception?.InnerException).Message;
+    private static string FailureOf(Task ended) =>
+        Assert.IsType<RecoveryException>(ended.Exception?.InnerException).Message;
 
     private Task Send() => new Sender(this, _standby, _options).RunAsync(CancellationToken.None);
 

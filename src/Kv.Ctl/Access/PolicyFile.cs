@@ -1,17 +1,15 @@
-using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization;
-using Google.Protobuf;
 using Kv.Base;
 using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using static Kv.Ctl.Access.PolicyJson;
 
 namespace Kv.Ctl.Access;
 
 /// <summary>Users and roles as JSON, without tokens and the mode. Keys are written as on the command line.</summary>
-internal static partial class PolicyFile
+internal static class PolicyFile
 {
     /// <summary>A backup's manifest is the largest.</summary>
     private const int BytesMax = 64 << 20;
@@ -19,13 +17,7 @@ internal static partial class PolicyFile
     private static readonly JsonDocumentOptions Lenient =
         new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
-    public static string Write(AccessPolicy policy) => JsonSerializer.Serialize(
-        new Content(
-            policy.Roles.ToDictionary(
-                static role => role.Name, static Role? (role) => new([.. role.Grants.Select(Of)], role.Audit)),
-            policy.Users.ToDictionary(static user => user.Name, static User? (user) => new(
-                [.. user.Roles], [.. user.Certificates], user.RequestsPerSecond, user.BytesPerSecond, user.Watches))),
-        new Json(new(Json.Default.Options) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }).Content);
+    public static string Write(AccessPolicy policy) => PolicyJson.Write(policy);
 
     public static AccessPolicy Read(string path, Action<string>? warn = null)
     {
@@ -202,30 +194,4 @@ internal static partial class PolicyFile
         : RoleCommands.GrantOf(right, grant.Prefix is { } prefix
             ? ScanRange.OfPrefix(ByteText.Parse(prefix))
             : new ScanRange(ByteText.Parse(grant.Start ?? ""), ByteText.Parse(grant.End ?? "")));
-
-    private static Grant Of(AccessGrant grant) => !Need.IsOnKeys(grant.Right) ? new Grant(Need.NameOf(grant.Right))
-        : grant.Equals(RoleCommands.GrantOf(grant.Right, ScanRange.OfPrefix(grant.StartKey.ToByteArray())))
-            ? new Grant(Need.NameOf(grant.Right), Text(grant.StartKey))
-        : new Grant(Need.NameOf(grant.Right), Prefix: null, Text(grant.StartKey), Text(grant.EndKey));
-
-    private static string Text(ByteString key) => key.IsEmpty ? "" : ByteText.Format(key.Span, TextCarrier.Json);
-
-    internal sealed record Content(Dictionary<string, Role?> Roles, Dictionary<string, User?> Users);
-
-    internal sealed record Role(Grant?[] Grants, bool Audit = false);
-
-    internal sealed record Grant(string Right, string? Prefix = null, string? Start = null, string? End = null);
-
-    internal sealed record User(
-        string[]? Roles = null, string[]? Certificates = null, ulong RequestsPerSecond = 0, ulong BytesPerSecond = 0,
-        uint Watches = 0);
-
-    [JsonSourceGenerationOptions(
-        WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-        PropertyNameCaseInsensitive = true, AllowDuplicateProperties = false, AllowTrailingCommas = true,
-        ReadCommentHandling = JsonCommentHandling.Skip, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
-    [JsonSerializable(typeof(Content))]
-    internal sealed partial class Json : JsonSerializerContext;
 }

@@ -237,10 +237,10 @@ internal sealed class BackupRotateCommand
             await bucket.UploadAsync(_directory.Folder, name, baseName, backup.Manifest.ClusterId, cancellationToken);
             return true;
         }
-        catch (CtlException e)
+        catch (ResticException e)
         {
             _failures.ForEach(_context.Warn);
-            throw new CtlException(e.ExitCode, $"the backup {name} is good, but not uploaded: {e.Message}", e);
+            throw new CtlException(e.Status, $"the backup {name} is good, but not uploaded: {e.Message}", e);
         }
     }
 
@@ -296,7 +296,8 @@ internal sealed class BackupRotateCommand
         {
             await step();
         }
-        catch (Exception e) when (e is CtlException or StorageException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is CtlException or RecoveryException or ResticException or StorageException
+            or IOException or UnauthorizedAccessException)
         {
             _failures.Add($"{what} has failed: {CtlFailures.Explain(e).Message.TrimEnd('.')}");
         }

@@ -3,6 +3,7 @@ using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -38,7 +39,7 @@ internal sealed record CommandContext(
             return await store.UnsafeSurveyAsync(cancellationToken);
         });
 
-    public void Warn(string text) => Environment.Error.WriteLine($"kvctl: warning: {CtlFailures.OneLine(text)}");
+    public void Warn(string text) => Environment.Error.WriteLine($"kvctl: warning: {MessageText.OneLine(text)}");
 
     public void Print(Report report) =>
         ReportPrinter.Print(report, Format, Environment.Output, Environment.IsOutputTerminal);

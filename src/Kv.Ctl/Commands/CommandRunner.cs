@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
 using Kv.Ctl.Data;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -47,7 +48,7 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
             CtlException failure = await ExplainAsync(cause, parsed);
             await environment.Output.FlushAsync(CancellationToken.None);
             await environment.Error.WriteLineAsync(
-                "kvctl: " + CtlFailures.OneLine(FileFailures.Correct(failure.Message)));
+                "kvctl: " + MessageText.OneLine(FileFailures.Correct(failure.Message)));
             return failure.ExitCode;
         }
     }

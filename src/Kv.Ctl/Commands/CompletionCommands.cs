@@ -2,6 +2,7 @@ using System.CommandLine;
 using Kv.Client.Admin;
 using Kv.Ctl.Completion;
 using Kv.Ctl.Data;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -71,7 +72,7 @@ internal static class CompletionCommands
             foreach (Suggestion suggestion in found)
             {
                 await context.Environment.Output.WriteLineAsync(
-                    $"{place.Before}{suggestion.Text}\t{CtlFailures.OneLine(suggestion.Description)}");
+                    $"{place.Before}{suggestion.Text}\t{MessageText.OneLine(suggestion.Description)}");
             }
 
             return ExitCode.Success;

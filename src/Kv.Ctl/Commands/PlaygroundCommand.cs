@@ -135,7 +135,7 @@ internal static class PlaygroundCommand
                     : "run the playground again to start it";
                 await environment.Error.WriteLineAsync(
                     $"kvctl: {store.Name} exited with code {store.ExitCode}: "
-                        + $"{CtlFailures.OneLine(store.LastLogLine())} (whole log: {store.LogPath}); {next}");
+                        + $"{MessageText.OneLine(store.LastLogLine())} (whole log: {store.LogPath}); {next}");
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -68,7 +68,7 @@ internal static class RestoreCommand
         PointCandidate chosen = await PointOptions.ChoiceIn(context, folder).ChooseAsync(points, time, cluster);
         var backup = FinishedBackup.Open(files, chosen.Name);
         await context.Environment.Error.WriteLineAsync(
-            CtlFailures.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
+            MessageText.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
         return backup;
     }
 

@@ -30,7 +30,7 @@ internal static class StandbyCommands
         Clock = TimeProvider.System,
         Process = Guid.NewGuid().ToString("N"),
         Log = line =>
-            context.Environment.Error.WriteLine($"{TimeProvider.System.GetUtcNow():s}Z {CtlFailures.OneLine(line)}"),
+            context.Environment.Error.WriteLine($"{TimeProvider.System.GetUtcNow():s}Z {MessageText.OneLine(line)}"),
     };
 
     /// <summary>Runs work that an interruption leaves half done, and says what to do then.</summary>

@@ -3,6 +3,7 @@
 // command stays in kvctl's process group, and so keeps the terminal; the guard leaves it, and so survives its end.
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Kv.Ctl.Text;
 using Kv.Os;
 
 namespace Kv.Ctl.Locking;
@@ -95,7 +96,7 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
             string reason = isMissing && !words[0].Contains('/', StringComparison.Ordinal)
                 ? "command not found"
                 : Marshal.GetPInvokeErrorMessage(-_command);
-            Console.Error.WriteLine(CtlFailures.OneLine($"kvctl: {words[0]} cannot be run: {reason}"));
+            Console.Error.WriteLine(MessageText.OneLine($"kvctl: {words[0]} cannot be run: {reason}"));
             _status = (isMissing ? NotFound : CannotRun) << 8;
         }
 

@@ -85,29 +85,8 @@ internal sealed class ExportRunner
     }
 
     /// <summary>The range in parts, one per region start inside it.</summary>
-    internal static List<ScanRange> Cut(ScanRange range, IReadOnlyList<byte[]> regionStarts)
-    {
-        var parts = new List<ScanRange>();
-        if (range.IsEmpty)
-        {
-            return parts;
-        }
-
-        byte[] start = range.Start;
-        foreach (byte[] cut in regionStarts)
-        {
-            bool isInside = KeyOrder.Instance.Compare(cut, start) > 0
-                && (range.End is null || KeyOrder.Instance.Compare(cut, range.End) < 0);
-            if (isInside)
-            {
-                parts.Add(range with { Start = start, End = cut });
-                start = cut;
-            }
-        }
-
-        parts.Add(range with { Start = start });
-        return parts;
-    }
+    internal static List<ScanRange> Cut(ScanRange range, IReadOnlyList<byte[]> regionStarts) =>
+        range.SplitAt(regionStarts);
 
     private (ChannelReader<List<KeyValueRow>> Pages, Task Scan) Start(
         ScanRange part, CancellationToken cancellationToken)

@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Data;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Transfer;
 
@@ -375,7 +376,7 @@ internal sealed class ImportRunner : IDisposable
     {
         lock (_lock)
         {
-            _messages.WriteLine(CtlFailures.OneLine(message));
+            _messages.WriteLine(MessageText.OneLine(message));
         }
     }
 
@@ -388,7 +389,7 @@ internal sealed class ImportRunner : IDisposable
             {
                 _messages.WriteLine(
                     string.Create(
-                        CultureInfo.InvariantCulture, $"{_options.InputName}:{number}: {CtlFailures.OneLine(reason)}"));
+                        CultureInfo.InvariantCulture, $"{_options.InputName}:{number}: {MessageText.OneLine(reason)}"));
             }
             else if (_badCount == _options.BadLinesShown + 1)
             {

@@ -47,7 +47,8 @@ public sealed class BackupFolderTests
                 continue;
             }
 
-            Assert.Equal(1, Assert.Throws<CtlException>(() => FinishedBackup.Open(files, Folder)).ExitCode);
+            RecoveryException unfinished = Assert.Throws<RecoveryException>(() => FinishedBackup.Open(files, Folder));
+            Assert.Equal(1, CtlFailures.Explain(unfinished).ExitCode);
             sample.Write(files, Folder);
             sample.IsIn(files, Folder);
         }

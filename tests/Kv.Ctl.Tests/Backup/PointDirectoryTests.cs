@@ -128,7 +128,7 @@ public sealed class PointDirectoryTests : IDisposable
         _schedule.Take(1, Past.AddDays(2));
         Directory.CreateDirectory(Path.Combine(Points.PathOf(stuck), BackupFormat.UnfinishedName));
 
-        CtlException failure = Assert.Throws<CtlException>(() => Points.Remove(Points.ReadPoints()));
+        RecoveryException failure = Assert.Throws<RecoveryException>(() => Points.Remove(Points.ReadPoints()));
 
         Assert.StartsWith($"cannot rename {Points.PathOf(stuck)}", failure.Message);
         Assert.Equal($"{full} {stuck}", _schedule.Names());
@@ -146,8 +146,9 @@ public sealed class PointDirectoryTests : IDisposable
         Assert.Contains(future, Assert.Single(said));
         Assert.Equal(future, await ChooseAsync(Past.AddDays(-1), clusterId: 1, answer: null));
         Assert.Equal(other, await ChooseAsync(Past.AddDays(1), clusterId: null, answer: 1));
-        CtlException unanswered =
-            await Assert.ThrowsAsync<CtlException>(() => ChooseAsync(Past.AddDays(1), clusterId: null, answer: null));
+        RecoveryException unanswered =
+            await Assert.ThrowsAsync<RecoveryException>(() =>
+        ChooseAsync(Past.AddDays(1), clusterId: null, answer: null));
         Assert.Contains(
             "0000000000000001 (2 points, the newest of 2025-03-01 12:00:00 UTC with 2 keys)", unanswered.Message);
 

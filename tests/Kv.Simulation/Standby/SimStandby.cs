@@ -161,7 +161,7 @@ internal sealed class SimStandby : IDisposable
         _book.OnCommitted(rows);
     }
 
-    private static bool IsFencing(Exception cause) => cause is CtlException
+    private static bool IsFencing(Exception cause) => cause is RecoveryException
         && (cause.Message.Contains("taken the standby over") || cause.Message.Contains("promoted"));
 
     private async Task GuardAsync(Func<Task> work, bool mayBeFenced = false)

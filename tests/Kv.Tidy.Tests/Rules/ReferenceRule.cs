@@ -27,7 +27,8 @@ public static class ReferenceRule
         ["Kv.Client.Testing"] = ["Kv.Client", "Kv.Server"],
         ["Kv.Embedded"] = ["Kv.Client"],
         ["Kv.Orleans"] = ["Kv.Client"],
-        ["Kv.Ctl"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
+        ["Kv.Recovery"] = ["Kv.Client", "Kv.Protocol", "Kv.Engine"],
+        ["Kv.Ctl"] = ["Kv.Recovery", "Kv.Client", "Kv.Protocol", "Kv.Engine", "Kv.Store"],
         ["Kv.Server"] = ["Kv.Store", "Kv.Placement", "Kv.Engine", "Kv.Protocol", "Kv.Rpc", "Kv.Client"],
     };
 

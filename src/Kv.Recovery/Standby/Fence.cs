@@ -1,0 +1,110 @@
+using System.Text;
+using Kv.Client;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>
+/// A process's right to write to the standby. Every transaction checks its fencing key, so none commits once another
+/// process or a promotion has replaced that key. After a failure the process replaces the key itself, so that a commit
+/// in doubt cannot overwrite what follows it (Standby law).
+/// </summary>
+/// <param name="standby">The cluster.</param>
+/// <param name="key">The fencing key of this kind of process.</param>
+/// <param name="process">Differs between all processes.</param>
+internal sealed class Fence(IStandby standby, string key, string process)
+{
+    private const int RowsMax = 900;
+    private const int BytesMax = 1 << 20;
+
+    private long _takenCount;
+    private bool _wasHeld;
+    private byte[] _token = [];
+
+    /// <summary>
+    /// Takes the fencing key of a standby that follows its primary, and returns the state after that.
+    /// </summary>
+    /// <param name="check">Throws if the process must not work on this standby.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="RecoveryException">
+    /// The cluster is no such standby, or another process has taken over.
+    /// </exception>
+    public async Task<StandbyState> TakeAsync(Action<StandbyState> check, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
+            if (state.Role.Phase != StandbyPhase.Following)
+            {
+                throw StandbyState.Unfinished(state.Role.Phase);
+            }
+
+            check(state);
+            if (await TryTakeAsync([state.SameRole], [], cancellationToken))
+            {
+                return await StandbyState.ReadAsync(standby, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Takes the fencing key in one transaction with the rows. False = a condition does not hold.</summary>
+    /// <exception cref="RecoveryException">Another process has taken over.</exception>
+    public async Task<bool> TryTakeAsync(
+        IReadOnlyList<Condition> conditions, IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken)
+    {
+        byte[]? current = await standby.GetAsync(key, cancellationToken);
+        if (_wasHeld && !current.AsSpan().StartsWith(Encoding.UTF8.GetBytes($"{process} ")))
+        {
+            throw Lost();
+        }
+
+        _token = Encoding.UTF8.GetBytes($"{process} {++_takenCount}");
+        bool isTaken = await standby.CommitAsync(
+            [.. conditions, new Condition(key, current)], [.. rows, StandbyKeys.Row(key, _token)], cancellationToken);
+        _wasHeld |= isTaken;
+        return isTaken;
+    }
+
+    /// <summary>Writes the rows in one transaction.</summary>
+    /// <exception cref="RecoveryException">Another process has taken over.</exception>
+    public async Task CommitAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken)
+    {
+        if (!await standby.CommitAsync([new Condition(key, _token)], rows, cancellationToken))
+        {
+            throw Lost();
+        }
+    }
+
+    /// <summary>Writes any number of rows, in as many transactions as they need.</summary>
+    public async Task WriteAsync(IAsyncEnumerable<KvViewRow> rows, CancellationToken cancellationToken)
+    {
+        List<KvViewRow> batch = [];
+        int bytes = 0;
+        await foreach (KvViewRow row in rows)
+        {
+            int rowBytes = Backup.RowCodec.BytesOf(row);
+            if (batch.Count == RowsMax || (batch.Count > 0 && bytes + rowBytes > BytesMax))
+            {
+                await CommitAsync(batch, cancellationToken);
+                batch = [];
+                bytes = 0;
+            }
+
+            batch.Add(row);
+            bytes += rowBytes;
+        }
+
+        if (batch.Count > 0)
+        {
+            await CommitAsync(batch, cancellationToken);
+        }
+    }
+
+    public Task DeleteAsync(KvRange range, CancellationToken cancellationToken) => WriteAsync(
+        standby.ScanAsync(range, keysOnly: true, cancellationToken)
+            .Select(static row => new KvViewRow { Key = row.Key }),
+        cancellationToken);
+
+    private static RecoveryException Lost() =>
+        RecoveryException.Failure(
+            "a newer process has taken the standby over, such as kvctl standby promote, cancel or init");
+}

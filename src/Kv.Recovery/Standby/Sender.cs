@@ -1,0 +1,296 @@
+// Owns the steps from a primary to its standby. The watch names the keys that have changed, and a view supplies their
+// rows. Invariant: every key that differs between the last step's view and a later one is marked (Standby law).
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+
+namespace Kv.Ctl.Standby;
+
+internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions options) : IAsyncDisposable
+{
+    private static readonly TimeSpan IdleLook = TimeSpan.FromMilliseconds(100);
+
+    private readonly Fence _fence = new(standby, StandbyKeys.SendFence, options.Process);
+    private readonly StepPace _pace = new(options);
+    private ChangeTracker? _tracker;
+
+    /// <summary>The marks of a step stay here until its header is known to be committed.</summary>
+    private ChangeMarks _unsent = new(options.MarkBytesMax);
+
+    /// <summary>Marks since the last step are missing, so the next one asks the primary for them again.</summary>
+    private bool _mustCatchUp;
+    private StandbyRole _role = null!;
+    private SentSteps _sent = null!;
+
+    private ChangeTracker Tracker => _tracker!;
+
+    private KvCursor? LastCursor => _sent.Cursor is { } cursor ? KvCursor.Parse(cursor) : null;
+
+    private bool HasChanges => _sent.WholeAt is null || _mustCatchUp || !_unsent.IsEmpty || Tracker.HasMarks;
+
+    /// <summary>Sends steps until it is cancelled.</summary>
+    /// <exception cref="RecoveryException">It must not go on.</exception>
+    public Task RunAsync(CancellationToken cancellationToken) => options.RetryAsync(
+        async () =>
+        {
+            await BeginAsync(cancellationToken);
+            options.Log($"sending from step {_sent.Number + 1} on");
+            await ConfirmAsync(cancellationToken);
+            while (true)
+            {
+                await TurnAsync(cancellationToken);
+            }
+        },
+        cancellationToken);
+
+    /// <summary>Sends one step, with every write that was acknowledged before the call.</summary>
+    public async Task SendOnceAsync(CancellationToken cancellationToken)
+    {
+        await BeginAsync(cancellationToken);
+        await SendStepAsync(cancellationToken);
+    }
+
+    public ValueTask DisposeAsync() => _tracker?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>Also after each failure. Nothing is written before the primary is known to be the right one.</summary>
+    private async Task BeginAsync(CancellationToken cancellationToken)
+    {
+        if (_tracker is null)
+        {
+            StandbyState first = await StandbyState.ReadAsync(standby, cancellationToken);
+            _role = first.Role;
+            _sent = first.Sent;
+            await TrackAsync(LastCursor);
+        }
+
+        await Tracker.SyncAsync(cancellationToken);
+        RequirePrimary(Tracker.ClusterId);
+        StandbyState state = await _fence.TakeAsync(RequireSameStandby, cancellationToken);
+        RequireSameStandby(state);
+        if (_sent.Cursor is null && state.Sent.Cursor is { } sentMeanwhile)
+        {
+            // The watch has begun from now, which may be after the view of that step.
+            await TrackAsync(KvCursor.Parse(sentMeanwhile));
+        }
+
+        _sent = state.Sent;
+        await _fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Step(_role.Id, _sent.Number + 1)), cancellationToken);
+    }
+
+    private async Task TrackAsync(KvCursor? from)
+    {
+        await DisposeAsync();
+        _tracker = new ChangeTracker(primary, from, options.MarkBytesMax);
+    }
+
+    private void RequireSameStandby(StandbyState state)
+    {
+        if (state.Role.Id != _role.Id)
+        {
+            throw RecoveryException.Failure("'kvctl standby init' has run again; start this service again");
+        }
+
+        if (state.Sent.Halted is { } reason)
+        {
+            throw RecoveryException.Failure(reason);
+        }
+    }
+
+    private void RequirePrimary(ulong cluster)
+    {
+        if (cluster != _role.Primary)
+        {
+            throw RecoveryException.Failure(
+                $"the standby follows cluster {new ClusterId(_role.Primary)}, but --primary is cluster "
+                    + $"{new ClusterId(cluster)}; if the primary was lost, see 'kvctl standby promote'");
+        }
+    }
+
+    private async Task TurnAsync(CancellationToken cancellationToken)
+    {
+        if (HasChanges)
+        {
+            await options.PauseAsync(_pace.TimeLeft, cancellationToken);
+            await SendStepAsync(cancellationToken);
+        }
+        else if (!Tracker.IsFollowing
+            || (options.Clock.GetUtcNow() - _sent.CurrentAt).Duration() >= options.IdleInterval)
+        {
+            await ConfirmAsync(cancellationToken);
+        }
+        else
+        {
+            await options.PauseAsync(IdleLook, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Notes that the standby is current, if nothing has changed. It needs no view, so no writer pauses.
+    /// </summary>
+    private async Task ConfirmAsync(CancellationToken cancellationToken)
+    {
+        DateTimeOffset began = options.Clock.GetUtcNow();
+        await Tracker.SyncAsync(cancellationToken);
+        await MarkMismatchAsync(cancellationToken);
+        if (!HasChanges)
+        {
+            await CommitAsync(_sent with { CurrentAt = began }, [], cancellationToken);
+        }
+    }
+
+    /// <summary>Marks the range that apply has last found to differ, and returns the count of such ranges.</summary>
+    private async Task<long> MarkMismatchAsync(CancellationToken cancellationToken)
+    {
+        AppliedSteps? applied =
+            await StandbyRecords.ReadAsync<AppliedSteps>(standby, StandbyKeys.Applied, cancellationToken);
+        if (applied is { Mismatch: { } range } && applied.MismatchCount > _sent.RepairCount)
+        {
+            _unsent.Add(range.ToInterval());
+        }
+
+        return applied?.MismatchCount ?? 0;
+    }
+
+    private async Task SendStepAsync(CancellationToken cancellationToken)
+    {
+        await options.WaitForSpaceAsync(standby, cancellationToken);
+        long repairCount = await MarkMismatchAsync(cancellationToken);
+
+        // What is marked by now is in the view. What is marked later may not be, so it stays for the next step too.
+        Tracker.MoveTo(_unsent);
+        _pace.BeginStep();
+        await using PrimaryView view = await primary.OpenViewAsync(_pace.AddPause, cancellationToken);
+        DateTimeOffset time = options.Clock.GetUtcNow();
+        await RequireSuccessorAsync(view.Reader, cancellationToken);
+        await Tracker.SyncAsync(cancellationToken);
+        _mustCatchUp |= !Tracker.TryCopyTo(_unsent);
+
+        long number = _sent.Number + 1;
+        await using var writer = new StepWriter(view.Reader, standby, _fence, _role, number, options);
+        if (_mustCatchUp)
+        {
+            await CatchUpAsync(view.Reader.Cursor, writer, cancellationToken);
+        }
+
+        await writer.WriteAsync(_unsent, cancellationToken);
+        var rest = KeyInterval.Of(_sent.NextKey, []);
+        var header = new StepHeader(time, ChunkCount: 0, IsWhole: true);
+        byte[]? nextKey;
+        if (_sent.WholeAt is null)
+        {
+            nextKey = await writer.WriteRangesAsync(StandbyKeys.Outside(rest), options.CopyBytes, cancellationToken);
+            header = header with { IsWhole = nextKey is null };
+        }
+        else
+        {
+            (nextKey, uint digest) = await DigestAsync(view.Reader, rest, cancellationToken);
+            header =
+                header with { Checked = new StoredRange(rest.Start.ToByteArray(), nextKey ?? []), Digest = digest };
+        }
+
+        await writer.FinishAsync();
+        SentSteps next = _sent with
+        {
+            Number = number,
+            CurrentAt = time,
+            Cursor = view.Reader.Cursor.ToString(),
+            WholeAt = _sent.WholeAt ?? (header.IsWhole ? time : null),
+            NextKey = nextKey,
+            RepairCount = repairCount,
+            PauseMs = _pace.Pause.TotalMilliseconds,
+            IntervalMs = _pace.Interval.TotalMilliseconds,
+        };
+        byte[] stored = StandbyRecords.Write(header with { ChunkCount = writer.ChunkCount });
+        await CommitAsync(next, [StandbyKeys.Row(StandbyKeys.Header(_role.Id, number), stored)], cancellationToken);
+        _unsent = new ChangeMarks(options.MarkBytesMax);
+        _mustCatchUp = false;
+    }
+
+    /// <summary>Writes the keys that have changed since the last step, as many at a time as the memory holds.</summary>
+    private async Task CatchUpAsync(KvCursor view, StepWriter writer, CancellationToken cancellationToken)
+    {
+        options.Log("catching up: more keys have changed than one step remembers");
+        await TrackAsync(view);
+        await Tracker.SyncAsync(cancellationToken);
+        var marks = new ChangeMarks(options.MarkBytesMax / 8);
+        await foreach (KvChanges batch in primary.WatchAsync(LastCursor, cancellationToken))
+        {
+            marks.Add(batch.Response.Changes);
+            if (marks.IsFull || batch.IsCurrent)
+            {
+                await writer.WriteAsync(marks, cancellationToken);
+                marks = new ChangeMarks(options.MarkBytesMax / 8);
+            }
+
+            if (batch.IsCurrent)
+            {
+                return;
+            }
+        }
+
+        throw Invariant.Unreachable("a watch has ended without an error");
+    }
+
+    /// <summary>
+    /// A primary that has lost writes, or follows another cluster itself, would overwrite better data.
+    /// </summary>
+    private async Task RequireSuccessorAsync(ViewReader view, CancellationToken cancellationToken)
+    {
+        RequirePrimary(view.Cursor.ClusterId);
+        if (await view.ReadKeysAsync([ByteString.CopyFromUtf8(StandbyKeys.Role)], sequences: false, cancellationToken)
+            .AnyAsync(cancellationToken))
+        {
+            throw RecoveryException.Failure(
+                $"the cluster of --primary has the key {StandbyKeys.Role}, so it is a standby itself, and is not "
+                    + $"copied; if someone has only copied keys below {StandbyKeys.Prefix} there, delete them");
+        }
+
+        RevisionMap last = LastCursor?.Revisions ?? RevisionMap.Zero;
+        if (view.Cursor.Revisions.Within(KeyInterval.All)
+            .Any(now => last.Within(now.Keys).Any(before => before.Revision > now.Revision)))
+        {
+            // Recorded, because later writes would raise the primary's revisions and hide it.
+            const string Reason = "the primary has lost writes that the standby has, as after a start from older "
+                + "directories; promote the standby, which keeps them";
+            await CommitAsync(_sent with { Halted = Reason }, [], cancellationToken);
+            throw RecoveryException.Failure(Reason);
+        }
+    }
+
+    private async Task<(byte[]? NextKey, uint Digest)> DigestAsync(
+        ViewReader view, KeyInterval rest, CancellationToken cancellationToken)
+    {
+        var digest = new RangeDigest();
+        long bytes = 0;
+        foreach (KvRange range in StandbyKeys.Outside(rest))
+        {
+            await foreach ((_, ViewRow row) in view.ReadRangeAsync(range, sequences: false, cancellationToken))
+            {
+                if (bytes >= options.CompareBytes)
+                {
+                    return (row.Key.ToByteArray(), digest.Value);
+                }
+
+                bytes += row.Key.Length + row.Value.Length;
+                digest.Add(StepWriter.ValueOf(row, options.Clock.GetUtcNow()));
+            }
+        }
+
+        return (null, digest.Value);
+    }
+
+    private async Task CommitAsync(SentSteps sent, KvViewRow[] more, CancellationToken cancellationToken)
+    {
+        await _fence.CommitAsync(
+            [StandbyKeys.Row(StandbyKeys.Sent, StandbyRecords.Write(sent)), .. more], cancellationToken);
+        if (_sent.WholeAt is null && sent.WholeAt is not null)
+        {
+            options.Log("the first copy is sent, so the standby can be promoted");
+        }
+
+        _sent = sent;
+    }
+}

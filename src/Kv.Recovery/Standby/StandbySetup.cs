@@ -1,0 +1,201 @@
+using Kv.Base;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Ctl.Backup;
+using Kv.Ctl.Data;
+using Kv.Ctl.Text;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Protocol.Watching;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>Makes a cluster the standby of another. All checks come before the first change.</summary>
+internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData primaryData, TimeProvider clock)
+{
+    private static readonly KvViewOptions WithoutPause = new() { PerRegion = true };
+
+    private readonly ClusterStandby _standby = new(standbyData, admin, clock);
+
+    /// <summary>The cluster may hold data, or follow another primary.</summary>
+    public bool Replaces { get; init; }
+
+    /// <summary>The cluster may have taken the primary's place.</summary>
+    public bool DiscardsNewer { get; init; }
+
+    /// <summary>The cluster may be without access control.</summary>
+    public bool AllowsOpen { get; init; }
+
+    public long SequenceAdvance { get; init; }
+
+    /// <exception cref="RecoveryException">
+    /// The primary accepts keys or values that the standby would reject.
+    /// </exception>
+    public static void RequireLimits(IKvData standby, IKvData primary)
+    {
+        Limits own = KvClient.Inside(standby.Client)!.Limits;
+        Limits needed = KvClient.Inside(primary.Client)!.Limits;
+        if (own.KeyBytesMax < needed.KeyBytesMax || own.ValueBytesMax < needed.ValueBytesMax)
+        {
+            throw RecoveryException.Failure(
+                $"the standby's stores need the primary's limits: limits.keyBytesMax={needed.KeyBytesMax} and "
+                    + $"limits.valueBytesMax={needed.ValueBytesMax}");
+        }
+    }
+
+    /// <exception cref="RecoveryException">The primary's stores are too old for a standby.</exception>
+    public static async Task RequireTouchesAsync(IKvData primary, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await new ClusterPrimary(primary.Client).WatchAsync(from: null, cancellationToken)
+                .FirstAsync(cancellationToken);
+        }
+        catch (KvInvalidRequestException cause) when (cause.Argument is "touches" or "command")
+        {
+            throw TooOld("primary");
+        }
+    }
+
+    /// <summary>Returns the state of the standby. One that follows this primary already is left as it is.</summary>
+    public async Task<StandbyState> RunAsync(CancellationToken cancellationToken)
+    {
+        await RequireTouchesAsync(primaryData, cancellationToken);
+        (KvCursor primary, KvViewRow? primaryRow) = await LookAtAsync(primaryData, cancellationToken);
+        await RequireFitAsync(primary.ClusterId, cancellationToken);
+        StandbyState? state = await StandbyState.FindAsync(_standby, cancellationToken);
+        if (Replaces || state?.Role is not { Phase: StandbyPhase.Following } role || role.Primary != primary.ClusterId)
+        {
+            RequireNoOnlyCopy(state);
+            (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
+            ulong raised = RaisedRevisions.Choose(clock.GetUtcNow(), HighestOf(primary));
+            if (row is not null)
+            {
+                ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
+                ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
+                RequireReplaceable(
+                    state, row, isPrimaryEmpty: primaryRow is null, RaisedRevisions.IsRaisedLater(before, other));
+                byte[] record = StandbyRecords.Write(new InitRaise(before, Math.Max(raised, HighestOf(own))));
+                await _standby.CommitAsync([], [StandbyKeys.Row(StandbyKeys.Raise, record)], cancellationToken);
+            }
+
+            await _standby.RaiseRevisionsAsync(raised, cancellationToken);
+            await WriteRoleAsync(primary.ClusterId, state, cancellationToken);
+            state = await StandbyState.ReadAsync(_standby, cancellationToken);
+        }
+
+        await _standby.RecordAsync(new() { Progress = state.ToProgress(), Begins = true }, cancellationToken);
+        return state;
+    }
+
+    private static RecoveryException TooOld(string cluster) => RecoveryException.Failure(
+        $"the {cluster} needs protocol {ProtocolVersion.Standby}: upgrade all its stores to 0.5.0 or later, and "
+            + "finalize the upgrade");
+
+    private static ulong HighestOf(KvCursor cursor) =>
+        cursor.Revisions.Within(KeyInterval.All).Max(static span => span.Revision);
+
+    /// <summary>A promotion loses nothing, and after it an init can be undone.</summary>
+    private static void RequireNoOnlyCopy(StandbyState? state)
+    {
+        if (state is { ReceivedAt: not null, IsStuck: false, Role.Phase: not StandbyPhase.Cancelled })
+        {
+            throw RecoveryException.Failure(
+                $"the cluster of --seeds is a standby of cluster {new ClusterId(state.Role.Primary)} already, and may "
+                    + "have the only copy of some writes; to start again, run 'kvctl standby promote' first");
+        }
+    }
+
+    /// <summary>The cluster's revisions, and its first value or sequence.</summary>
+    private static async Task<(KvCursor Cursor, KvViewRow? First)> LookAtAsync(
+        IKvData data, CancellationToken cancellationToken)
+    {
+        await using KvView view = await data.Client.OpenViewAsync(KvRange.All, WithoutPause, cancellationToken);
+        return (view.Cursor, await view.ReadRowsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken));
+    }
+
+    private async Task RequireFitAsync(ulong primary, CancellationToken cancellationToken)
+    {
+        ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
+        if (status.ClusterId == primary)
+        {
+            throw RecoveryException.Failure($"--seeds and --primary are the same cluster, {new ClusterId(primary)}");
+        }
+
+        if (await primaryData.Client.ExistsAsync(StandbyKeys.Role, options: null, cancellationToken))
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --primary is a standby itself; --seeds names the standby, and --primary the cluster "
+                    + "that the applications use");
+        }
+
+        if (status.ProtocolVersion < ProtocolVersion.Standby)
+        {
+            throw TooOld("standby");
+        }
+
+        RequireLimits(standbyData, primaryData);
+        bool isClosed = status.PolicyVersion > 0
+            && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == AccessMode.On;
+        if (!isClosed && !AllowsOpen)
+        {
+            throw RecoveryException.Failure(
+                "only access control keeps applications from writing to a standby; run 'kvctl access mode on' there, "
+                    + "or add --allow-open");
+        }
+    }
+
+    private void RequireReplaceable(StandbyState? state, KvViewRow row, bool isPrimaryEmpty, bool isNewer)
+    {
+        string holds = state is null
+            ? $"holds data, such as the key {ByteText.Format(row.Key.Span)}"
+            : $"is a standby of cluster {new ClusterId(state.Role.Primary)}";
+        if (isPrimaryEmpty)
+        {
+            throw RecoveryException.Failure(
+                $"the cluster of --seeds {holds}, and that of --primary is empty, so following it would delete "
+                    + "everything; --seeds names the standby, and --primary the cluster that the applications use");
+        }
+
+        if (state is null && isNewer && !DiscardsNewer)
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --seeds was promoted or restored after that of --primary, so it may have the newer "
+                    + "data. For the way back, --seeds names the old primary; to discard that data, add --replace "
+                    + "--discard-newer --yes");
+        }
+
+        if (!Replaces)
+        {
+            throw RecoveryException.Failure(
+                $"the cluster of --seeds {holds}; to replace all its keys with the primary's, add --replace --yes");
+        }
+    }
+
+    private async Task WriteRoleAsync(ulong primary, StandbyState? before, CancellationToken cancellationToken)
+    {
+        var role = new StandbyRole(StandbyRole.CurrentFormat, Guid.NewGuid().ToString("N"), primary, SequenceAdvance)
+        {
+            MayCancel = before?.IsUntouched ?? true,
+        };
+        KvViewRow[] rows =
+        [
+            StandbyKeys.Row(StandbyKeys.Role, StandbyRecords.Write(role)),
+            StandbyKeys.Row(StandbyKeys.Applied,
+                StandbyRecords.Write(new AppliedSteps { Delay = before?.Applied.Delay ?? default })),
+            StandbyKeys.Row(StandbyKeys.Sent, value: null),
+            StandbyKeys.Row(StandbyKeys.SendFence, value: null),
+            StandbyKeys.Row(StandbyKeys.ApplyFence, value: null),
+        ];
+        List<Condition> conditions = [before?.SameRole ?? new Condition(StandbyKeys.Role, null)];
+        if (before is { IsUntouched: true })
+        {
+            conditions.Add(before.SameApplied);
+        }
+
+        if (!await _standby.CommitAsync(conditions, rows, cancellationToken))
+        {
+            throw RecoveryException.Failure("another init or a promotion has changed the cluster meanwhile; try again");
+        }
+    }
+}
