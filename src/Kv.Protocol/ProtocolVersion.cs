@@ -63,6 +63,9 @@ public static class ProtocolVersion
     /// <summary>Reports name the regions whose scans skip many rows.</summary>
     public const uint SkippedRows = 10;
 
+    /// <summary>Regions have a write mode, and remember the views of standbys (Read-only law).</summary>
+    public const uint WriteModes = 10;
+
     /// <summary>The newest version that this program knows.</summary>
     public const uint Newest = SkippedRows;
 

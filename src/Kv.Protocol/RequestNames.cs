@@ -59,6 +59,7 @@ public static class RequestNames
     {
         { ServerIsBusy.DiskFull: not null } => "disk_full",
         { NotReady.DataDamaged: not null } => "data_damaged",
+        { InvalidRequest.ReadOnly: true } => "read_only",
         { InvalidRequest.Denied: not Denial.None } => "denied",
         { ServerIsBusy.UserLimit: true } => "user_limit",
         _ => Of(error.KindCase),

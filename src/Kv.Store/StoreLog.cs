@@ -105,6 +105,9 @@ internal static partial class StoreLog
     [LoggerMessage(2040, LogLevel.Information, "{Caller} asks to delete the range {Range}")]
     public static partial void RangeDelete(ILogger logger, string caller, string range);
 
+    [LoggerMessage(2041, LogLevel.Information, "{Caller} asks for the write mode {Mode}")]
+    public static partial void WriteModeAsked(ILogger logger, string caller, string mode);
+
     [LoggerMessage(2050, LogLevel.Warning,
         "the link to store {Store} carries heartbeats, but no appends: check its MTU and firewall")]
     public static partial void LinkBlocked(ILogger logger, ulong store);

@@ -6,6 +6,9 @@ namespace Kv.Protocol.Access;
 /// <summary>The rights that each kind of request needs (Access law).</summary>
 public static class RequestNeeds
 {
+    /// <summary>What the services of a standby need there.</summary>
+    public static readonly Need WriteAll = new(AccessRight.Write, ByteString.Empty, ByteString.Empty);
+
     /// <summary>A request's needs by index, without allocating; null = there are no more.</summary>
     public static Need? At(Request request, int index) => (request.CommandCase, index) switch
     {
@@ -29,9 +32,15 @@ public static class RequestNeeds
             new Need(AccessRight.Read, request.ViewPage.StartKey, request.ViewPage.EndKey),
         (Request.CommandOneofCase.Routes or Request.CommandOneofCase.MultiGet or Request.CommandOneofCase.Write, 0) =>
             new Need(AccessRight.Any),
+        (Request.CommandOneofCase.WriteMode, 0) when !IsUpgrade(request.WriteMode) => new Need(AccessRight.Admin),
+        (Request.CommandOneofCase.WriteMode, 0) => WriteAll,
+        (Request.CommandOneofCase.WriteMode, 1) => new Need(AccessRight.Monitor),
         (_, 0) => new Need(Need.NoRule),
         _ => null,
     };
+
+    private static bool IsUpgrade(WriteMode mode) =>
+        mode is { Epoch: WriteModes.UpgradeEpoch, Kind: WriteModeKind.Standby };
 
     /// <summary>Only its owner knows a transaction's id, and resolves it by keys that may be region bounds.</summary>
     private static Need Of(TransactionStep step) => step.Kind switch

@@ -48,7 +48,7 @@ public sealed class UserRights
             }
         }
 
-        return null;
+        return request.FromStandbyService && !Allows(RequestNeeds.WriteAll) ? RequestNeeds.WriteAll : null;
     }
 
     private bool Has(AccessRight right) => (_granted & (1 << (int)right)) != 0;

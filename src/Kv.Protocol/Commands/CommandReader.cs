@@ -6,6 +6,9 @@ namespace Kv.Protocol.Commands;
 /// <summary>One command of an entry: its identity, then its mutations one by one.</summary>
 public ref struct CommandReader
 {
+    /// <summary>Added to the command's kind.</summary>
+    internal const byte StandbyServiceBit = 0x80;
+
     private SpanReader _reader;
     private int _left;
 
@@ -14,7 +17,8 @@ public ref struct CommandReader
         _reader = new SpanReader(command);
         byte kind = _reader.ReadByte();
         Options = (OutcomeOptions)kind & OutcomeOptions.All;
-        kind -= (byte)Options;
+        IsFromStandbyService = (kind & StandbyServiceBit) != 0;
+        kind = (byte)(kind & ~StandbyServiceBit & ~(byte)Options);
         Version = _reader.ReadByte();
         IsStep = kind == (byte)CommandKind.Step && EntryCodec.BodyVersionOf(Version) != 0;
         if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
@@ -47,6 +51,9 @@ public ref struct CommandReader
     public CommandStep Step { get; }
 
     public OutcomeOptions Options { get; }
+
+    /// <summary>Whether a read-only region executes it.</summary>
+    public bool IsFromStandbyService { get; }
 
     /// <summary>
     /// Whether it holds nothing but puts and deletes, so that it reads nothing and has nothing to tell.

@@ -186,6 +186,9 @@ public static partial class EntryCodec
         return output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Lets an encoded command pass a read-only region (<see cref="ProtocolVersion.WriteModes"/>).</summary>
+    public static void MarkFromStandbyService(Span<byte> command) => command[0] |= CommandReader.StandbyServiceBit;
+
     /// <summary>Changes an encoded command.</summary>
     public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;
 

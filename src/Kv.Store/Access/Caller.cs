@@ -14,6 +14,9 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     private volatile string? _token = token;
     private volatile Resolved? _resolved;
 
+    /// <summary>A mode is sent to each region, and logged once.</summary>
+    private WriteMode? _loggedMode;
+
     public string Address => address;
 
     public Shares Shares => guard.Shares;
@@ -59,6 +62,14 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         {
             LogRangeDeletes(write);
         }
+        else if (error is null && request.WriteMode is { Epoch: > 0 } mode && !mode.Equals(_loggedMode))
+        {
+            _loggedMode = mode;
+            string text = $"{mode.Kind}, epoch {mode.Epoch}";
+            StoreLog.WriteModeAsked(guard.Log, Describe(), text);
+            Need need = RequestNeeds.At(request, 0)!.Value;
+            guard.Audit(new(Identity, address, "SetWriteMode", AuditOutcome.Allowed, need) { Detail = text });
+        }
 
         return error;
     }
@@ -79,11 +90,13 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
 
         if (first is not null)
         {
-            string caller = Identity is { Credential.Length: > 0 } who ? $"{who.User.Name} at {address}" : address;
             string range = $"['{Need.TextOf(first.Key)}', '{Need.TextOf(first.EndKey)}')";
-            StoreLog.RangeDelete(guard.Log, caller, count == 1 ? range : $"{range} and {count - 1} more");
+            StoreLog.RangeDelete(guard.Log, Describe(), count == 1 ? range : $"{range} and {count - 1} more");
         }
     }
+
+    private string Describe() =>
+        Identity is { Credential.Length: > 0 } who ? $"{who.User.Name} at {address}" : address;
 
     private RegionError? Check(Request request)
     {

@@ -474,6 +474,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             case CommandStatus.Applied when result.Opened is not null:
                 write.Succeed(result.Opened);
                 break;
+            case CommandStatus.Applied when result.Mode is not null:
+                write.Succeed(result.Mode);
+                break;
             case CommandStatus.Applied:
                 write.Succeed(result.Revision, result.RegionTime, result.Told);
                 break;
@@ -482,6 +485,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 break;
             case CommandStatus.KeyNotInRegion:
                 write.Fail(Errors.KeyNotInRegion(region, default));
+                break;
+            case CommandStatus.ReadOnly:
+                write.Fail(Protocol.WriteModes.Rejection(Protocol.WriteModes.WhyReadOnly(result.Mode!.Mode)!));
                 break;
             case CommandStatus.Merging:
                 write.Fail(Errors.Merging(region));

@@ -30,6 +30,9 @@ internal enum CommandStatus : byte
 
     /// <summary>A staged transaction may have committed, so that an Ask or a view cannot tell.</summary>
     Staged = 10,
+
+    /// <summary>The region's write mode rejects it.</summary>
+    ReadOnly = 11,
 }
 
 /// <summary>
@@ -47,4 +50,7 @@ internal readonly record struct CommandResult(
 
     /// <summary>The region as a view of it begins here; null for all else.</summary>
     public ViewStepResult? Opened { get; init; }
+
+    /// <summary>For a change of the write mode, and for <see cref="CommandStatus.ReadOnly"/>.</summary>
+    public WriteModeResult? Mode { get; init; }
 }

@@ -17,8 +17,7 @@ internal static class EntryCheck
         }
 
         FirstUnknown(entry.Data.Span, false, out _, out RegionCommand? command);
-        return command?.KindCase is not (RegionCommand.KindOneofCase.OpenView
-            or RegionCommand.KindOneofCase.RaiseRevision or RegionCommand.KindOneofCase.KeepChanges);
+        return !RegionOrders.IsOne(command?.KindCase);
     }
 
     /// <summary>

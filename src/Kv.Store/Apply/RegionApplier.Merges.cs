@@ -128,6 +128,7 @@ internal sealed partial class RegionApplier
             Floor = Math.Max(_state.Floor, other.Floor),
             Kept = KeptChanges.Merged(_state, other),
             Keyed = _state.Keyed.MergedWith(other.Keyed),
+            Site = SiteStates.Merged(_state.Site, other.Site),
         };
         (_once, ulong floor) = OnceTable.Join(
             batch, (last, source._once, other.Tail), (joined, _once, tail), _state.Index, _outcomeBytesMax,

@@ -102,6 +102,7 @@ internal sealed partial class RegionApplier
         Handle.StampTime = _state.StampTime;
         Handle.KeptUntil = Kept.Until;
         Handle.OutcomesDue = _state.Keyed.Exist ? _state.Keyed.OldestStamp + _outcomeAge + FloorStep : 0;
+        Handle.WriteMode = _state.Site?.Mode;
         Holds.Publish();
         Handle.SetApplied(_state.Index, _state.Term);
     }
@@ -166,7 +167,7 @@ internal sealed partial class RegionApplier
         return change?.KindCase switch
         {
             RegionCommand.KindOneofCase.OpenView => EntryNeeds.View,
-            RegionCommand.KindOneofCase.RaiseRevision or RegionCommand.KindOneofCase.KeepChanges => EntryNeeds.Nothing,
+            var kind when RegionOrders.IsOne(kind) => EntryNeeds.Nothing,
             null when entry.Kind == EntryKind.Normal => reads ? EntryNeeds.Reads : EntryNeeds.Nothing,
             _ => EntryNeeds.Alone,
         };
@@ -264,7 +265,7 @@ internal sealed partial class RegionApplier
             return new CommandResult(CommandStatus.KeyNotInRegion, 0, 0, _state.RegionTime);
         }
 
-        if ((Known(identity, span.First, staysAhead: false) ?? Holds.WhyNot(command, joins: false)) is { } refused)
+        if ((Known(identity, span.First, staysAhead: false) ?? WhyNot(command, joins: false)) is { } refused)
         {
             return refused;
         }
@@ -298,6 +299,12 @@ internal sealed partial class RegionApplier
 
         return Remember(identity, index, span, told, guarded);
     }
+
+    /// <summary>Why a new command is not executed: the write mode (Read-only law), or an intent.</summary>
+    public CommandResult? WhyNot(scoped in CommandReader command, bool joins) =>
+        SiteStates.Rejects(_state.Site, command)
+            ? new(CommandStatus.ReadOnly, 0, 0, _state.RegionTime) { Mode = new() { Mode = _state.Site!.Mode } }
+            : Holds.WhyNot(command, joins);
 
     /// <summary>Each command that is decided has a revision of its own (Revision law).</summary>
     public ulong RaiseRevision()

@@ -1,5 +1,5 @@
-// What clients ask of a region as a whole: a view, a higher revision, or kept changes. None of its data changes, so
-// these entries need no batch of their own. Like all of apply it is a pure function (Apply law).
+// What clients ask of a region as a whole: a view, a higher revision, kept changes, or a write mode. None of its data
+// changes, so these entries need no batch of their own. Like all of apply it is a pure function (Apply law).
 using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.Raft.V1;
@@ -14,6 +14,10 @@ internal static class RegionOrders
 {
     /// <summary>Nobody raises a revision beyond this: it must never come to its end.</summary>
     public const ulong RevisionRaisedMax = 1UL << 63;
+
+    public static bool IsOne(RegionCommand.KindOneofCase? kind) => kind is RegionCommand.KindOneofCase.OpenView
+        or RegionCommand.KindOneofCase.RaiseRevision or RegionCommand.KindOneofCase.KeepChanges
+        or RegionCommand.KindOneofCase.SetWriteMode;
 
     public static CommandResult Apply(
         in Entry entry, RegionDescriptor region, RegionHolds holds, bool isPrepared, ref AppliedState state,
@@ -37,6 +41,12 @@ internal static class RegionOrders
                 ? KeptChanges.Extended(state, until: time + (keep.ForMs * 1_000UL))
                 : state.Kept,
             Revision = Math.Max(state.Revision, least) + 1,
+            Site = command switch
+            {
+                { SetWriteMode: { } mode } => SiteStates.WithMode(state.Site, mode),
+                { OpenView.Standby: { } view } => SiteStates.WithView(state.Site, view),
+                _ => state.Site,
+            },
         };
         version = version.After(before, state.Revision, command.OpenView?.ViewId ?? 0);
         if (command.OpenView is not null && holds.HasStaged)
@@ -47,12 +57,18 @@ internal static class RegionOrders
 
         return new CommandResult(CommandStatus.Applied, state.Revision, 0, state.RegionTime)
         {
-            Opened = command.OpenView is null ? null : Opened(region, holds, state, version),
+            Opened = command.OpenView is null ? null : Opened(command.OpenView, region, holds, state, version),
+            Mode = command.SetWriteMode is null ? null : new WriteModeResult
+            {
+                Region = region.ToUserMessage(),
+                Mode = state.Site?.Mode,
+                HasWriteIntents = holds.HasWriteIntents,
+            },
         };
     }
 
     private static ViewStepResult Opened(
-        RegionDescriptor region, RegionHolds holds, in AppliedState state, DataVersion version)
+        OpenView view, RegionDescriptor region, RegionHolds holds, in AppliedState state, DataVersion version)
     {
         var opened = new ViewStepResult
         {
@@ -61,8 +77,13 @@ internal static class RegionOrders
             Term = state.Term.Value,
             Revision = state.Revision,
             RegionTime = state.RegionTime,
+            WriteMode = state.Site?.Mode,
         };
         holds.Tell(opened);
+        if (view.Standby is { } standby)
+        {
+            opened.Standby = new StandbyView { Stamp = SiteStates.StampOf(state.Site, standby.StandbyId) };
+        }
 
         // What an intent shows in a view depends on another region's log.
         if (holds.Count == 0 && version.ViewId != 0)

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using Google.Protobuf;
 using Kv.Base;
+using Kv.Protocol.Raft.V1;
 
 namespace Kv.Store.Meta;
 
@@ -15,7 +17,7 @@ namespace Kv.Store.Meta;
 internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Revision, ulong RegionTime, ulong Floor)
 {
     /// <summary>Most that the state alone takes.</summary>
-    public const int BytesMax = PlainBytes + sizeof(uint) + KeptBytes + KeyedBytes;
+    public const int BytesMax = PlainBytes + sizeof(uint) + KeptBytes + KeyedBytes + SiteBytesMax;
 
     /// <summary>Of a row of meta, with the newest outcomes.</summary>
     public const int RowBytesMax = BytesMax + sizeof(ulong) + OutcomeTail.RowBytesMax;
@@ -23,13 +25,15 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
     private const int PlainBytes = 41;
     private const int KeptBytes = 2 * sizeof(ulong);
     private const int KeyedBytes = 2 * sizeof(ulong);
+    private const int SiteBytesMax = 1 + byte.MaxValue;
     private const byte Format = 1;
 
-    // Added to the format for what follows: marks, kept changes, keyed outcomes, tail.
+    // Added to the format for what follows: marks, kept changes, keyed outcomes, site, tail.
     private const byte HasTail = 1;
     private const byte HasMarks = 2;
     private const byte HasKept = 4;
     private const byte HasKeyed = 8;
+    private const byte HasSite = 16;
 
     /// <summary>The newest outcome row, if it stands here; null = all have rows of their own.</summary>
     public OutcomeTail? Tail { get; init; }
@@ -42,6 +46,9 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
 
     /// <summary>The outcomes of idempotency keys (Once law).</summary>
     public KeyedOutcomes Keyed { get; init; }
+
+    /// <summary>The write mode, and the views of standbys; null = it has neither.</summary>
+    public SiteState? Site { get; init; }
 
     /// <summary>
     /// What a write sent now is stamped with. Where time stands still, because a clock that was ahead is right again,
@@ -82,6 +89,14 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
             length += KeyedBytes;
         }
 
+        if (Site is not null)
+        {
+            destination[0] += HasSite;
+            int siteBytes = destination[length++] = checked((byte)Site.CalculateSize());
+            Site.WriteTo(destination.Slice(length, siteBytes));
+            length += siteBytes;
+        }
+
         return length;
     }
 
@@ -107,8 +122,14 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
         bool hasTail = (flags & HasTail) != 0;
         int keptAt = PlainBytes + ((flags & HasMarks) != 0 ? sizeof(uint) : 0);
         int keyedAt = keptAt + ((flags & HasKept) != 0 ? KeptBytes : 0);
-        int length = keyedAt + ((flags & HasKeyed) != 0 ? KeyedBytes : 0);
-        if (flags is < 0 or > (HasTail | HasMarks | HasKept | HasKeyed)
+        int siteAt = keyedAt + ((flags & HasKeyed) != 0 ? KeyedBytes : 0);
+        int length = siteAt;
+        if ((flags & HasSite) != 0)
+        {
+            length += 1 + (siteAt < bytes.Length ? bytes[siteAt] : 0);
+        }
+
+        if (flags is < 0 or > (HasTail | HasMarks | HasKept | HasKeyed | HasSite)
             || (hasTail ? bytes.Length <= length + sizeof(ulong) : bytes.Length != length))
         {
             throw new MalformedDataException($"applied state of {bytes.Length} bytes is not of a known format");
@@ -125,14 +146,27 @@ internal readonly record struct AppliedState(LogIndex Index, Term Term, ulong Re
             Kept = keyedAt == keptAt ? default : new KeptChanges(
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[keptAt..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[(keptAt + sizeof(ulong))..])),
-            Keyed = length == keyedAt ? default : new KeyedOutcomes(
+            Keyed = siteAt == keyedAt ? default : new KeyedOutcomes(
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[keyedAt..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[(keyedAt + sizeof(ulong))..])),
+            Site = length == siteAt ? null : ReadSite(bytes[(siteAt + 1)..length]),
             Tail = hasTail
                 ? new OutcomeTail(
                     new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[length..])),
                     bytes[(length + sizeof(ulong))..].ToArray())
                 : null,
         };
+    }
+
+    private static SiteState ReadSite(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return SiteState.Parser.ParseFrom(bytes);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new MalformedDataException($"the write mode of an applied state cannot be read: {e.Message}");
+        }
     }
 }

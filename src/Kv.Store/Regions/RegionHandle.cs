@@ -185,6 +185,9 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         set => Volatile.Write(ref _stampTime, (long)value);
     }
 
+    /// <summary>For reports only, since apply enforces it. Written by the apply loop; null = none was set.</summary>
+    public Protocol.V1.WriteMode? WriteMode { get; set; }
+
     /// <summary>Applied and written to the engine (not necessarily synced there).</summary>
     public LogIndex Applied => new((ulong)Volatile.Read(ref _applied));
 

@@ -60,6 +60,7 @@ internal sealed class Door : IRequestDoor
             Request.CommandOneofCase.MultiGet => Reads.MultiGet(request, sink),
             Request.CommandOneofCase.View => _views.Step(request, sink),
             Request.CommandOneofCase.ViewPage => _views.Page(request, sink),
+            Request.CommandOneofCase.WriteMode => _views.SetWriteMode(request, sink),
             Request.CommandOneofCase.Changes => Watches.Admit(request, sink),
             _ => Errors.Invalid("command", "the request names no command that this store knows"),
         };

@@ -136,6 +136,8 @@ internal sealed class PendingWrite(
     public void Succeed(ViewStepResult opened) =>
         Answer(new Response { RegionTime = opened.RegionTime, View = opened });
 
+    public void Succeed(WriteModeResult set) => Answer(new Response { WriteMode = set });
+
     public void Fail(RegionError error) => Answer(new Response { RegionTime = region.RegionTime, Error = error });
 
     private void Answer(Response response)

@@ -17,6 +17,8 @@ internal sealed class ViewDoor(
 
     private bool AcceptsPause => context.Protocol.Current >= ProtocolVersion.ShortPause;
 
+    private bool HasWriteModes => context.Protocol.Current >= ProtocolVersion.WriteModes;
+
     /// <summary>
     /// Raises the region's revision to at least this number: all that is written later is newer than what had it.
     /// </summary>
@@ -36,6 +38,31 @@ internal sealed class ViewDoor(
         {
             sink.OnResponse(new Response { Error = error });
         }
+    }
+
+    /// <summary>Logs a write mode, which the region takes if it is newer than its own (Read-only law).</summary>
+    public RegionError? SetWriteMode(Request request, IResponseSink sink)
+    {
+        WriteMode asked = request.WriteMode;
+        if (!HasWriteModes)
+        {
+            return Errors.Invalid("command", $"a write mode needs protocol {ProtocolVersion.WriteModes}");
+        }
+
+        if (!Enum.IsDefined(asked.Kind))
+        {
+            return Errors.Invalid("kind", $"a write mode of kind {(int)asked.Kind} is not known to this store");
+        }
+
+        if (table.Find(new RegionId(request.RegionId)) is not { Descriptor.IsSystem: false } region)
+        {
+            return Errors.RegionNotFound(request.RegionId);
+        }
+
+        // A copy without unknown fields, since the applied state has a bounded size.
+        var mode = new WriteMode { Epoch = asked.Epoch, Kind = asked.Kind, PrimaryClusterId = asked.PrimaryClusterId };
+        return Errors.LedElsewhere(region, stores)
+            ?? Order(region, request, new RegionCommand { SetWriteMode = mode }, sink);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)
@@ -183,6 +210,7 @@ internal sealed class ViewDoor(
                 {
                     ViewId = step.ViewId,
                     AgeSeconds = step.AgeSeconds == 0 ? ViewAgeSeconds : step.AgeSeconds,
+                    Standby = HasWriteModes ? step.Standby : null,
                 },
             }, sink);
     }

@@ -85,6 +85,7 @@ internal sealed class WriteDoor(
             EntryCodec.EncodeWriteWithRoom(identity, keys, write.Mutations, ends, write.FirstIndex);
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
+        MaybeMarkFromStandbyService(request, command);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         return proposer.Submit(proposal, write.Mutations, keys);
@@ -140,6 +141,7 @@ internal sealed class WriteDoor(
         }
 
         EntryCodec.AddOptions(encoded, options);
+        MaybeMarkFromStandbyService(request, encoded);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         bool allowsStaging = step.Kind == StepKind.Hold && staging.IsOffered;
         return proposer.Submit(
@@ -285,6 +287,14 @@ internal sealed class WriteDoor(
         }
 
         return null;
+    }
+
+    private void MaybeMarkFromStandbyService(Request request, Span<byte> command)
+    {
+        if (request.FromStandbyService && context.Protocol.Current >= ProtocolVersion.WriteModes)
+        {
+            EntryCodec.MarkFromStandbyService(command);
+        }
     }
 
     private OutcomeOptions OptionsOf(SessionId? session) =>

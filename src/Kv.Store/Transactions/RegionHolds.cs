@@ -22,6 +22,9 @@ internal sealed partial class RegionHolds(RegionApplier owner)
     /// <summary>Marked keys.</summary>
     public int Count => _marks?.Count ?? 0;
 
+    /// <summary>Whether a transaction would change keys here if it committed.</summary>
+    public bool HasWriteIntents => _marks?.Writers().Any() == true;
+
     /// <inheritdoc cref="HoldTable.MemoryBytes"/>
     public long MemoryBytes => _marks?.MemoryBytes ?? 0;
 
@@ -136,7 +139,7 @@ internal sealed partial class RegionHolds(RegionApplier owner)
             return new CommandResult(CommandStatus.KeyNotInRegion, 0, 0, owner.State.RegionTime);
         }
 
-        if ((owner.Known(identity, span.First, staysAhead: !holds) ?? WhyNot(command, joins: holds)) is { } refused)
+        if ((owner.Known(identity, span.First, staysAhead: !holds) ?? owner.WhyNot(command, holds)) is { } refused)
         {
             return refused;
         }

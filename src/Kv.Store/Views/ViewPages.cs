@@ -80,6 +80,11 @@ internal sealed class ViewPages
 
         int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
         int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
+        if (_asked.LeasesOnly)
+        {
+            return ReadLeases(start, end, bytesMax, memory);
+        }
+
         using IEngineIterator data = _view.Data.Reader.Walk(ColumnFamily.Data, start, end);
         if (_asked.PlansPages)
         {
@@ -136,6 +141,33 @@ internal sealed class ViewPages
             }
         }
 
+        return page;
+    }
+
+    /// <summary>Every lease has its end in aux, so keys without a TTL cost nothing.</summary>
+    private ViewPage ReadLeases(byte[] start, byte[] end, int bytesMax, RequestMemory? memory)
+    {
+        var page = new ViewPage();
+        using IEngineIterator beside = _view.Data.Reader.Walk(ColumnFamily.Aux, start, end);
+        long readBytes = 0;
+        for (beside.SeekToFirst(); beside.Valid && readBytes < bytesMax; beside.Next())
+        {
+            bool hasTtl = AuxRecord.ReadExpiry(beside.Value) > 0;
+            byte[]? stored = hasTtl ? _view.Data.Reader.Get(ColumnFamily.Data, beside.Key) : null;
+            readBytes += beside.Key.Length + (stored?.Length ?? 0) + RowOverheadBytes;
+            if (memory?.TryFitPage(readBytes, page.Rows.Count, bytesMax) == false)
+            {
+                return page;
+            }
+
+            if (RowOf(stored is not null, stored, beside.Value) is { LeaseMs: > 0 } row)
+            {
+                row.Key = ByteString.CopyFrom(KeySpace.ToUser(beside.Key));
+                page.Rows.Add(row);
+            }
+        }
+
+        page.NextKey = beside.Valid ? ByteString.CopyFrom(KeySpace.ToUser(beside.Key)) : ByteString.Empty;
         return page;
     }
 

@@ -71,6 +71,7 @@ internal sealed class Recoveries(LoopParts loop)
                 LeaderStoreId = peer.Handle.Leader.Store.Value,
                 Bytes = peer.Handle.EstimatedBytes,
                 Keys = peer.Handle.EstimatedKeys,
+                WriteMode = peer.Handle.WriteMode,
                 Corrupt = peer.Handle.Damage is not null,
                 CorruptKeys = DataDamage.KeysWithoutCopy(corruptTables, peer.Handle.Descriptor),
             });

@@ -16,6 +16,10 @@ PEER_ROLE_VOTER: PeerRole
 SLOWNESS_CAUSE_DISK: SlownessCause
 SLOWNESS_CAUSE_DISTANCE: SlownessCause
 SLOWNESS_CAUSE_NONE: SlownessCause
+WRITE_MODE_KIND_DEMOTED: WriteModeKind
+WRITE_MODE_KIND_MAINTENANCE: WriteModeKind
+WRITE_MODE_KIND_STANDBY: WriteModeKind
+WRITE_MODE_KIND_WRITABLE: WriteModeKind
 WRITE_PRESSURE_CAUSE_COMPACTION_DEBT: WritePressureCause
 WRITE_PRESSURE_CAUSE_LEVEL0: WritePressureCause
 WRITE_PRESSURE_CAUSE_MEMTABLES: WritePressureCause
@@ -54,12 +58,14 @@ class FollowerTiming(_message.Message):
     def __init__(self, store_id: _Optional[int] = ..., nanoseconds: _Optional[int] = ...) -> None: ...
 
 class InvalidRequest(_message.Message):
-    __slots__ = ["denied", "field"]
+    __slots__ = ["denied", "field", "read_only"]
     DENIED_FIELD_NUMBER: _ClassVar[int]
     FIELD_FIELD_NUMBER: _ClassVar[int]
+    READ_ONLY_FIELD_NUMBER: _ClassVar[int]
     denied: Denial
     field: str
-    def __init__(self, field: _Optional[str] = ..., denied: _Optional[_Union[Denial, str]] = ...) -> None: ...
+    read_only: bool
+    def __init__(self, field: _Optional[str] = ..., denied: _Optional[_Union[Denial, str]] = ..., read_only: bool = ...) -> None: ...
 
 class KeyHeld(_message.Message):
     __slots__ = ["anchor", "is_late", "key", "transaction"]
@@ -269,6 +275,16 @@ class StampTooOld(_message.Message):
     region_time: int
     def __init__(self, floor: _Optional[int] = ..., region_time: _Optional[int] = ...) -> None: ...
 
+class StandbyView(_message.Message):
+    __slots__ = ["previous_stamp", "stamp", "standby_id"]
+    PREVIOUS_STAMP_FIELD_NUMBER: _ClassVar[int]
+    STAMP_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_ID_FIELD_NUMBER: _ClassVar[int]
+    previous_stamp: int
+    stamp: int
+    standby_id: int
+    def __init__(self, standby_id: _Optional[int] = ..., stamp: _Optional[int] = ..., previous_stamp: _Optional[int] = ...) -> None: ...
+
 class StoreInfo(_message.Message):
     __slots__ = ["client_address", "http_address", "id", "incarnation", "labels", "peer_address", "version"]
     class LabelsEntry(_message.Message):
@@ -328,6 +344,16 @@ class WriteIdentity(_message.Message):
     stamp: int
     def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ..., is_undivided: bool = ...) -> None: ...
 
+class WriteMode(_message.Message):
+    __slots__ = ["epoch", "kind", "primary_cluster_id"]
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    PRIMARY_CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    epoch: int
+    kind: WriteModeKind
+    primary_cluster_id: int
+    def __init__(self, epoch: _Optional[int] = ..., kind: _Optional[_Union[WriteModeKind, str]] = ..., primary_cluster_id: _Optional[int] = ...) -> None: ...
+
 class WritePressure(_message.Message):
     __slots__ = ["cause", "per_mille"]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
@@ -337,6 +363,9 @@ class WritePressure(_message.Message):
     def __init__(self, per_mille: _Optional[int] = ..., cause: _Optional[_Union[WritePressureCause, str]] = ...) -> None: ...
 
 class PeerRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class WriteModeKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Denial(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):

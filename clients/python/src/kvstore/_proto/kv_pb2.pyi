@@ -324,9 +324,10 @@ class RegionContext(_message.Message):
     def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["changes", "cluster_id", "get", "id", "multi_get", "region_id", "response_bytes_max", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write"]
+    __slots__ = ["changes", "cluster_id", "from_standby_service", "get", "id", "multi_get", "region_id", "response_bytes_max", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write", "write_mode"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    FROM_STANDBY_SERVICE_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     MULTI_GET_FIELD_NUMBER: _ClassVar[int]
@@ -344,8 +345,10 @@ class Request(_message.Message):
     VIEW_PAGE_FIELD_NUMBER: _ClassVar[int]
     WAIT_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
+    WRITE_MODE_FIELD_NUMBER: _ClassVar[int]
     changes: ChangesRequest
     cluster_id: int
+    from_standby_service: bool
     get: GetCommand
     id: int
     multi_get: MultiGetRequest
@@ -363,7 +366,8 @@ class Request(_message.Message):
     view_page: ViewPageRequest
     wait: KeyWait
     write: WriteCommand
-    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ...) -> None: ...
+    write_mode: _common_pb2.WriteMode
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ..., from_standby_service: bool = ...) -> None: ...
 
 class ReservedRange(_message.Message):
     __slots__ = ["end_key", "index"]
@@ -374,7 +378,7 @@ class ReservedRange(_message.Message):
     def __init__(self, index: _Optional[int] = ..., end_key: _Optional[bytes] = ...) -> None: ...
 
 class Response(_message.Message):
-    __slots__ = ["allows_staging", "changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write"]
+    __slots__ = ["allows_staging", "changes", "error", "get", "id", "multi_get", "region_time", "routes", "scan", "timing", "view", "view_page", "waited_ms", "write", "write_mode"]
     ALLOWS_STAGING_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
@@ -389,6 +393,7 @@ class Response(_message.Message):
     VIEW_PAGE_FIELD_NUMBER: _ClassVar[int]
     WAITED_MS_FIELD_NUMBER: _ClassVar[int]
     WRITE_FIELD_NUMBER: _ClassVar[int]
+    WRITE_MODE_FIELD_NUMBER: _ClassVar[int]
     allows_staging: bool
     changes: ChangesResponse
     error: _common_pb2.RegionError
@@ -403,7 +408,8 @@ class Response(_message.Message):
     view_page: ViewPage
     waited_ms: int
     write: WriteResult
-    def __init__(self, id: _Optional[int] = ..., region_time: _Optional[int] = ..., error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., get: _Optional[_Union[GetResult, _Mapping]] = ..., write: _Optional[_Union[WriteResult, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., routes: _Optional[_Union[RoutesResponse, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetResponse, _Mapping]] = ..., view: _Optional[_Union[ViewStepResult, _Mapping]] = ..., view_page: _Optional[_Union[ViewPage, _Mapping]] = ..., changes: _Optional[_Union[ChangesResponse, _Mapping]] = ..., waited_ms: _Optional[int] = ..., timing: _Optional[_Union[_common_pb2.RequestTiming, _Mapping]] = ..., allows_staging: bool = ...) -> None: ...
+    write_mode: WriteModeResult
+    def __init__(self, id: _Optional[int] = ..., region_time: _Optional[int] = ..., error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., get: _Optional[_Union[GetResult, _Mapping]] = ..., write: _Optional[_Union[WriteResult, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., routes: _Optional[_Union[RoutesResponse, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetResponse, _Mapping]] = ..., view: _Optional[_Union[ViewStepResult, _Mapping]] = ..., view_page: _Optional[_Union[ViewPage, _Mapping]] = ..., changes: _Optional[_Union[ChangesResponse, _Mapping]] = ..., write_mode: _Optional[_Union[WriteModeResult, _Mapping]] = ..., waited_ms: _Optional[int] = ..., timing: _Optional[_Union[_common_pb2.RequestTiming, _Mapping]] = ..., allows_staging: bool = ...) -> None: ...
 
 class RevisionStep(_message.Message):
     __slots__ = ["revision", "start_key"]
@@ -572,13 +578,14 @@ class ViewPage(_message.Message):
     def __init__(self, rows: _Optional[_Iterable[_Union[ViewRow, _Mapping]]] = ..., next_key: _Optional[bytes] = ..., page_bounds: _Optional[_Iterable[_Union[PageBound, _Mapping]]] = ...) -> None: ...
 
 class ViewPageRequest(_message.Message):
-    __slots__ = ["bytes_max", "committed", "end_key", "index", "keys", "keys_only", "limit", "plans_pages", "sequences", "start_key", "view_id"]
+    __slots__ = ["bytes_max", "committed", "end_key", "index", "keys", "keys_only", "leases_only", "limit", "plans_pages", "sequences", "start_key", "view_id"]
     BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_FIELD_NUMBER: _ClassVar[int]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    LEASES_ONLY_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PLANS_PAGES_FIELD_NUMBER: _ClassVar[int]
     SEQUENCES_FIELD_NUMBER: _ClassVar[int]
@@ -590,12 +597,13 @@ class ViewPageRequest(_message.Message):
     index: int
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     keys_only: bool
+    leases_only: bool
     limit: int
     plans_pages: bool
     sequences: bool
     start_key: bytes
     view_id: int
-    def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ..., keys: _Optional[_Iterable[bytes]] = ..., plans_pages: bool = ...) -> None: ...
+    def __init__(self, view_id: _Optional[int] = ..., index: _Optional[int] = ..., start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., committed: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., sequences: bool = ..., keys_only: bool = ..., limit: _Optional[int] = ..., bytes_max: _Optional[int] = ..., keys: _Optional[_Iterable[bytes]] = ..., plans_pages: bool = ..., leases_only: bool = ...) -> None: ...
 
 class ViewRow(_message.Message):
     __slots__ = ["expiry", "found", "key", "lease_end", "lease_ms", "revision", "sequence", "value"]
@@ -618,23 +626,25 @@ class ViewRow(_message.Message):
     def __init__(self, key: _Optional[bytes] = ..., found: bool = ..., value: _Optional[bytes] = ..., revision: _Optional[int] = ..., expiry: _Optional[int] = ..., lease_ms: _Optional[int] = ..., sequence: _Optional[int] = ..., lease_end: _Optional[int] = ...) -> None: ...
 
 class ViewStep(_message.Message):
-    __slots__ = ["age_seconds", "index", "kind", "pause_ms", "term", "view_id"]
+    __slots__ = ["age_seconds", "index", "kind", "pause_ms", "standby", "term", "view_id"]
     AGE_SECONDS_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     PAUSE_MS_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_FIELD_NUMBER: _ClassVar[int]
     TERM_FIELD_NUMBER: _ClassVar[int]
     VIEW_ID_FIELD_NUMBER: _ClassVar[int]
     age_seconds: int
     index: int
     kind: ViewStepKind
     pause_ms: int
+    standby: _common_pb2.StandbyView
     term: int
     view_id: int
-    def __init__(self, kind: _Optional[_Union[ViewStepKind, str]] = ..., view_id: _Optional[int] = ..., pause_ms: _Optional[int] = ..., age_seconds: _Optional[int] = ..., index: _Optional[int] = ..., term: _Optional[int] = ...) -> None: ...
+    def __init__(self, kind: _Optional[_Union[ViewStepKind, str]] = ..., view_id: _Optional[int] = ..., pause_ms: _Optional[int] = ..., age_seconds: _Optional[int] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., standby: _Optional[_Union[_common_pb2.StandbyView, _Mapping]] = ...) -> None: ...
 
 class ViewStepResult(_message.Message):
-    __slots__ = ["accepts_pause", "confirmed", "data_version", "holds", "index", "region", "region_time", "revision", "term", "verdicts"]
+    __slots__ = ["accepts_pause", "confirmed", "data_version", "holds", "index", "region", "region_time", "revision", "standby", "term", "verdicts", "write_mode"]
     ACCEPTS_PAUSE_FIELD_NUMBER: _ClassVar[int]
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
     DATA_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -643,8 +653,10 @@ class ViewStepResult(_message.Message):
     REGION_FIELD_NUMBER: _ClassVar[int]
     REGION_TIME_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_FIELD_NUMBER: _ClassVar[int]
     TERM_FIELD_NUMBER: _ClassVar[int]
     VERDICTS_FIELD_NUMBER: _ClassVar[int]
+    WRITE_MODE_FIELD_NUMBER: _ClassVar[int]
     accepts_pause: bool
     confirmed: bool
     data_version: bytes
@@ -653,9 +665,11 @@ class ViewStepResult(_message.Message):
     region: _common_pb2.Region
     region_time: int
     revision: int
+    standby: _common_pb2.StandbyView
     term: int
     verdicts: _containers.RepeatedCompositeFieldContainer[_common_pb2.TransactionId]
-    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ..., accepts_pause: bool = ...) -> None: ...
+    write_mode: _common_pb2.WriteMode
+    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., index: _Optional[int] = ..., term: _Optional[int] = ..., revision: _Optional[int] = ..., region_time: _Optional[int] = ..., holds: _Optional[_Iterable[_Union[ViewHold, _Mapping]]] = ..., verdicts: _Optional[_Iterable[_Union[_common_pb2.TransactionId, _Mapping]]] = ..., confirmed: bool = ..., data_version: _Optional[bytes] = ..., accepts_pause: bool = ..., standby: _Optional[_Union[_common_pb2.StandbyView, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ["cursor", "end_key", "from_now", "keys_only", "start_key"]
@@ -694,6 +708,16 @@ class WriteCommand(_message.Message):
     is_tentative: bool
     mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
     def __init__(self, identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., first_index: _Optional[int] = ..., is_tentative: bool = ...) -> None: ...
+
+class WriteModeResult(_message.Message):
+    __slots__ = ["has_write_intents", "mode", "region"]
+    HAS_WRITE_INTENTS_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
+    has_write_intents: bool
+    mode: _common_pb2.WriteMode
+    region: _common_pb2.Region
+    def __init__(self, region: _Optional[_Union[_common_pb2.Region, _Mapping]] = ..., mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., has_write_intents: bool = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ["context", "first_index", "identity", "mutations"]

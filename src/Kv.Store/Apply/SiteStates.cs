@@ -1,0 +1,66 @@
+// Owns how a region's write mode and the views of its standbys change (Read-only law, Standby law). These are pure
+// functions, and a state is never changed in place, since the parts of a split share it. Null = the region has none.
+using Kv.Protocol;
+using Kv.Protocol.Commands;
+using Kv.Protocol.Raft.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Apply;
+
+internal static class SiteStates
+{
+    /// <summary>A further standby replaces the one that has not opened a view for the longest time.</summary>
+    public const int StandbysMax = 8;
+
+    /// <summary>Whether the region is read-only, and the command would change something.</summary>
+    public static bool Rejects(SiteState? site, in CommandReader command) =>
+        site?.Mode is { Kind: not WriteModeKind.Writable } && !command.IsFromStandbyService && Writes(command);
+
+    public static SiteState? WithMode(SiteState? site, WriteMode mode) =>
+        Of(WriteModes.Newer(site?.Mode, mode), site?.Standbys ?? []);
+
+    /// <summary>A region that has lost the previous view keeps its stamp, so that every later view shows the loss.
+    /// </summary>
+    public static SiteState? WithView(SiteState? site, StandbyView view)
+    {
+        ulong known = StampOf(site, view.StandbyId);
+        if (known < view.PreviousStamp)
+        {
+            return site;
+        }
+
+        var newest = new StandbyView { StandbyId = view.StandbyId, Stamp = Math.Max(known, view.Stamp) };
+        IEnumerable<StandbyView> others = site?.Standbys.Where(one => one.StandbyId != view.StandbyId) ?? [];
+        return Of(site?.Mode, [newest, .. others.Take(StandbysMax - 1)]);
+    }
+
+    /// <summary>A merged region has the newer mode, and only those views that both sides had.</summary>
+    public static SiteState? Merged(SiteState? target, SiteState? source)
+    {
+        IEnumerable<StandbyView> common = (target?.Standbys ?? [])
+            .Select(one => new StandbyView(one) { Stamp = Math.Min(one.Stamp, StampOf(source, one.StandbyId)) });
+        return Of(WriteModes.Newer(target?.Mode, source?.Mode), [.. common]);
+    }
+
+    public static ulong StampOf(SiteState? site, ulong standbyId) =>
+        site?.Standbys.FirstOrDefault(one => one.StandbyId == standbyId)?.Stamp ?? 0;
+
+    private static SiteState? Of(WriteMode? mode, IReadOnlyList<StandbyView> standbys) =>
+        mode is null && standbys.Count == 0 ? null : new SiteState { Mode = mode, Standbys = { standbys } };
+
+    private static bool Writes(CommandReader command)
+    {
+        while (command.TryRead(out CommandMutation mutation))
+        {
+            bool isRead = mutation is { Kind: MutationKind.Check or MutationKind.CheckRange }
+                or { Kind: MutationKind.Sequence, Number: 0 };
+            bool isExpiry = mutation.Kind is EntryCodec.Sweep or EntryCodec.EndLease;
+            if (!isRead && !isExpiry)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}
