@@ -77,6 +77,10 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
         {
             _breaker.Open(key, cause);
         }
+        catch (KvException cause) when (cause.GetBaseException() is KvReadOnlyException)
+        {
+            // The page is served uncached, and those that are cached can still be read.
+        }
     }
 
     private async ValueTask<byte[]?> ReadAsync(string key, CancellationToken cancellationToken)

@@ -186,20 +186,25 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
 
         long now = NowTicks();
         var revision = KvExpectation.Revision(found.Revision);
-        if (entry.IsOver(now))
+        byte[]? value = entry.IsOver(now) ? null : found.Value[CacheEntry.HeaderBytes..];
+        try
         {
-            await _client.CompareAndDeleteAsync(row, revision, token).ConfigureAwait(false);
-            return null;
+            if (value is null)
+            {
+                await _client.CompareAndDeleteAsync(row, revision, token).ConfigureAwait(false);
+            }
+            else if (entry.HasToBeRenewed(now))
+            {
+                // Whoever wrote meanwhile has used it too.
+                await WriteAsync(
+                    entry.UsedAt(now), value, now,
+                    (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
+                    .ConfigureAwait(false);
+            }
         }
-
-        byte[] value = found.Value[CacheEntry.HeaderBytes..];
-        if (entry.HasToBeRenewed(now))
+        catch (KvReadOnlyException)
         {
-            // Whoever wrote meanwhile has used it too.
-            await WriteAsync(
-                entry.UsedAt(now), value, now,
-                (bytes, ttl) => _client.CompareAndPutAsync(row, revision, bytes, ttl, token))
-                .ConfigureAwait(false);
+            // The entry can still be read, until it expires.
         }
 
         return value;

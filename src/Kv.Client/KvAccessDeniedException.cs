@@ -12,7 +12,11 @@ public sealed class KvAccessDeniedException(string message) : KvException(messag
     internal bool IsUnauthenticated { get; private init; }
 
     /// <summary>Null = the error is no denial.</summary>
-    internal static KvException? Of(RegionError error) => error.InvalidRequest?.Denied is { } why and not Denial.None
-        ? new KvAccessDeniedException(error.Message) { IsUnauthenticated = why == Denial.Unauthenticated }
-        : null;
+    internal static KvException? Of(RegionError error) => error.InvalidRequest switch
+    {
+        null or { Denied: Denial.None } => null,
+        { ReadOnly: true } => new KvReadOnlyException(error.Message),
+        { Denied: var why } =>
+            new KvAccessDeniedException(error.Message) { IsUnauthenticated = why == Denial.Unauthenticated },
+    };
 }

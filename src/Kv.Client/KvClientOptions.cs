@@ -43,6 +43,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>For the client inside a store.</summary>
     internal Func<string>? TokenSource { get; init; }
 
+    /// <summary>Its writes pass a read-only cluster.</summary>
+    internal bool IsStandbyService { get; init; }
+
     /// <summary>The start of an embedded store. Operations wait for it, and throw its failure.</summary>
     internal Task? StoreStarted { get; set; }
 

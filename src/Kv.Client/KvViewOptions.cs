@@ -26,4 +26,7 @@ public sealed record KvViewOptions
 
     /// <inheritdoc cref="Core.OpenViewOperation.OnPause"/>
     internal Action<TimeSpan>? OnPause { get; init; }
+
+    /// <inheritdoc cref="Core.OpenViewOperation.Standby"/>
+    internal Protocol.V1.StandbyView? Standby { get; init; }
 }

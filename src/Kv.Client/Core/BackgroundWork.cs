@@ -32,7 +32,7 @@ internal sealed class BackgroundWork(IKvClient client, string kind, string name)
     public static bool IsOutage(Exception? cause) => cause switch
     {
         KvException { IsClusterReplaced: true } => false,
-        KvTimeoutException or KvUndeterminedException or KvDiskFullException => true,
+        KvTimeoutException or KvUndeterminedException or KvDiskFullException or KvReadOnlyException => true,
         KvUnavailableException unavailable => !unavailable.IsClosed,
         KvBatchException or KvMultiGetException or KvDeleteRangeException => IsOutage(cause.InnerException),
         _ => false,

@@ -25,7 +25,8 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     public bool IsOpen => Volatile.Read(ref _cause) is not null;
 
     /// <summary>Whether the cluster does not respond. A full disk is a response, and leaves reads working.</summary>
-    public static bool IsOutage(Exception cause) => BackgroundWork.IsOutage(cause) && cause is not KvDiskFullException;
+    public static bool IsOutage(Exception cause) =>
+        BackgroundWork.IsOutage(cause) && cause.GetBaseException() is not (KvDiskFullException or KvReadOnlyException);
 
     /// <summary>Runs an operation on the key, for as long as the client's own timeout allows.</summary>
     public async Task RunAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)

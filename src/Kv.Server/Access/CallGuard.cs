@@ -33,7 +33,7 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
             else if (request is RecordStandbyRequest)
             {
                 // Nor may a user who cannot apply the primary's changes silence the alert on lag.
-                Require(caller.Admit(method.Name, new Need(AccessRight.Write, ByteString.Empty, ByteString.Empty)));
+                Require(caller.Admit(method.Name, RequestNeeds.WriteAll));
             }
 
             context.UserState[typeof(Identity)] = caller.Identity;

@@ -30,7 +30,7 @@ internal sealed class RequestMetrics
             metrics, "kv_request_stage_duration_seconds", "Time that requests spent in each stage.", "stage");
         Counter errors = metrics.CreateCounter("kv_request_errors_total", "Requests that got an error.", "kind");
         _errors = Enum.GetValues<RegionError.KindOneofCase>().Select(RequestNames.Of)
-            .Concat(["disk_full", "data_damaged", "denied", "user_limit"])
+            .Concat(["disk_full", "data_damaged", "denied", "read_only", "user_limit"])
             .ToFrozenDictionary(static kind => kind, kind => errors.WithLabels(kind), StringComparer.Ordinal);
         _conflicts = metrics.CreateCounter(
             "kv_transaction_conflicts_total", "Prepares and commits that met a changed or held key, or an abort.");

@@ -34,12 +34,17 @@ internal enum Failure
 /// </summary>
 internal sealed class GatewayException(Failure kind, string message) : Exception(message)
 {
+    public const string ReadOnlyHeader = "kv-read-only";
+
     private const uint DiskFullRetryMs = 1_000;
 
     public Failure Kind => kind;
 
     /// <summary>A full disk needs an administrator, so gRPC must not retry it by itself.</summary>
     public uint RetryAfterMs => kind == Failure.Limited ? Error?.ServerIsBusy?.RetryAfterMs ?? 0 : 0;
+
+    /// <summary>A read-only cluster is a denial, since earlier clients would retry an unknown kind.</summary>
+    public bool IsReadOnly => Error?.InvalidRequest?.ReadOnly == true;
 
     /// <summary>What it was classified from, if that was a store's error.</summary>
     private RegionError? Error { get; init; }
@@ -102,6 +107,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         KvException { MaybeApplied: true } => new(Failure.InDoubt, cause.Message),
         KvInvalidRequestException or KvSeveralRegionsException => Invalid(cause.Message),
         KvValueException => new(Failure.WrongValue, cause.Message),
+        KvReadOnlyException or { InnerException: KvReadOnlyException } => From(WriteModes.Rejection(cause.Message)),
         KvDiskFullException full => From(ErrorOf(full)),
         KvDataDamagedException damaged => From(ErrorOf(damaged, cause.Message)),
         { InnerException: KvDataDamagedException damaged } => From(ErrorOf(damaged, cause.Message)),
@@ -117,6 +123,11 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         if (RetryAfterMs > 0)
         {
             trailers.Add("grpc-retry-pushback-ms", $"{RetryAfterMs}");
+        }
+
+        if (IsReadOnly)
+        {
+            trailers.Add(ReadOnlyHeader, "true");
         }
 
         if (UnixMs > 0)

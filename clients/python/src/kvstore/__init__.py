@@ -11,6 +11,7 @@ from ._errors import (
     KvError,
     LockLostError,
     LockTimeoutError,
+    ReadOnlyError,
     UnavailableError,
     WrongValueError,
 )
@@ -32,6 +33,7 @@ __all__ = [
     "Lock",
     "LockLostError",
     "LockTimeoutError",
+    "ReadOnlyError",
     "Tls",
     "Transaction",
     "UnavailableError",

@@ -13,6 +13,10 @@ class AccessDeniedError(KvError):
     """The credentials are missing or wrong, or the user lacks a right."""
 
 
+class ReadOnlyError(AccessDeniedError):
+    """The cluster is a standby, the old primary of a switchover, or in maintenance. Nothing was written."""
+
+
 class WrongValueError(KvError):
     """The key's value does not allow the operation, as when adding to text."""
 

@@ -4,12 +4,13 @@ from dataclasses import dataclass, field
 
 import grpc
 
-from ._errors import AccessDeniedError, InvalidRequestError, KvError, WrongValueError
+from ._errors import AccessDeniedError, InvalidRequestError, KvError, ReadOnlyError, WrongValueError
 
 _FINAL: dict[str, type[KvError]] = {
     "invalid": InvalidRequestError,
     "unauthenticated": AccessDeniedError,
     "denied": AccessDeniedError,
+    "read_only": ReadOnlyError,
     "wrong_value": WrongValueError,
     "corrupt": KvError,
     "disk_full": KvError,
@@ -41,6 +42,8 @@ def to_failure(error: grpc.RpcError) -> Failure:
     """Unless a store or gRPC says otherwise, an attempt is in doubt."""
     trailers = dict(error.trailing_metadata() or ())
     reason = error.details() or error.code().name
+    if "kv-read-only" in trailers:
+        return Failure("read_only", reason, trailers)
     if "kv-error" in trailers:
         return Failure(trailers["kv-error"], reason, trailers)
     if error.code() == grpc.StatusCode.UNIMPLEMENTED:

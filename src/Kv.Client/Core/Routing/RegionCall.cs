@@ -88,6 +88,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         Invariant.Require(Region is not null);
         request.RegionId = Region.Id;
         request.Version = Region.Version;
+        request.FromStandbyService = pump.Options.IsStandbyService && Operation.IsWrite;
         if (pump.LaneOf(Region.LeaderStoreId) is { IsDown: true } leader)
         {
             // The store that gets the request may still reach the leader.

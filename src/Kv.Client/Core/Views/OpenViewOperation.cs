@@ -60,6 +60,9 @@ public sealed class OpenViewOperation : RegionOperation
     /// </summary>
     internal Action<TimeSpan>? OnPause { get; init; }
 
+    /// <summary>Has the regions remember this view of a standby; null = it is another caller's.</summary>
+    internal StandbyView? Standby { get; init; }
+
     internal override string Kind => "open_view";
 
     internal override bool IsWrite => false;
@@ -104,6 +107,7 @@ public sealed class OpenViewOperation : RegionOperation
         {
             step.PauseMs = IsPaused ? (uint)PauseMs : 0;
             step.AgeSeconds = (uint)AgeSeconds;
+            step.Standby = Standby;
         }
 
         if (_parts[call.First].Still is { } still)

@@ -23,6 +23,7 @@ internal static class ViewOpener
             PauseMs = pauseMs,
             AgeSeconds = ageSeconds,
             OnPause = options.OnPause,
+            Standby = options.Standby,
         };
         if (!options.PerRegion)
         {

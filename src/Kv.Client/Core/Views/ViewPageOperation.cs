@@ -38,6 +38,9 @@ public sealed class ViewPageOperation : ClientOperation
     /// <summary>Only these keys, which rise and lie within the bounds; empty = all keys.</summary>
     internal IReadOnlyList<ByteString> Keys { get; init; } = [];
 
+    /// <summary>A store before 0.6.0 returns the keys without a lease too.</summary>
+    internal bool LeasesOnly { get; init; }
+
     /// <summary>0 = less than a store would give: others wait behind each page, and there are many.</summary>
     internal uint BytesMax { get; init; }
 
@@ -98,6 +101,7 @@ public sealed class ViewPageOperation : ClientOperation
             StartKey = ByteString.CopyFrom(Start.Span),
             EndKey = ByteString.CopyFrom(End.Span),
             Sequences = Sequences,
+            LeasesOnly = LeasesOnly,
             BytesMax = BytesMax > 0 ? BytesMax : ReadAhead.PageBytes,
             PlansPages = PlansPages,
             KeysOnly = PlansPages,

@@ -24,6 +24,8 @@ internal sealed class ViewReader(
     private static readonly Comparer<ByteString> ByBytes =
         Comparer<ByteString>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
 
+    public IReadOnlyList<ViewPart> Parts => parts;
+
     public KvCursor Cursor => field ??= new KvCursor(
         parts.Select(static part => part.ClusterId).FirstOrDefault(),
         parts.Aggregate(RevisionMap.Zero, static (map, part) => map.With(KeysOf(part), part.Revision)));
@@ -73,6 +75,24 @@ internal sealed class ViewReader(
                 foreach (ViewRow row in rows)
                 {
                     yield return (part, row);
+                }
+            }
+        }
+    }
+
+    /// <summary>The rows under a lease, in key order. The stores read only keys with a TTL for it.</summary>
+    public async IAsyncEnumerable<ViewRow> ReadLeasesAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (ViewPart part in parts)
+        {
+            for (ReadOnlyMemory<byte>? next = part.Start; next is { } start;)
+            {
+                var page = new ViewPageOperation { Part = part, Start = start, End = part.End, LeasesOnly = true };
+                page = await run(page, cancellationToken).ConfigureAwait(false);
+                next = page.NextKey;
+                foreach (ViewRow row in page.Rows.Where(static row => row.LeaseMs > 0))
+                {
+                    yield return row;
                 }
             }
         }
