@@ -125,6 +125,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 70m
         exp_samples: []
+  - name: a standby with a step that cannot be applied
+    interval: 1m
+    input_series:
+      - { series: 'kv_placement_standby_problem{job="kvstore"}', values: 0x5 1x5 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="KvStandbyBroken"}', value: 1 }
   - name: a remote site, and then a slow disk and bad links
     interval: 1m
     input_series:

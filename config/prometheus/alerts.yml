@@ -157,3 +157,10 @@ groups:
         annotations:
           summary: "The standby is more than two minutes behind its primary"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvstandbylags
+      - alert: KvStandbyBroken
+        expr: kv_placement_standby_problem == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby has stopped following its primary, or a promotion would fail"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvstandbybroken

@@ -13,6 +13,7 @@ internal static class CtlFailures
         CtlException known => known,
         RecoveryException failed => new CtlException(ExitCodeOf(failed.Cause), cause.Message, cause),
         Backup.Schedule.ResticException restic => new CtlException(restic.Status, cause.Message, cause),
+        Standby.TakenOverException => new CtlException(ExitCode.TakenOver, cause.Message, cause),
         KvInvalidRequestException => new CtlException(ExitCode.Usage, cause.Message, cause),
         KvUndeterminedException => new CtlException(
             ExitCode.Undetermined, With(cause.Message, "the write may or may not have taken effect: read the key "

@@ -27,6 +27,9 @@ internal static class ExitCode
     /// <summary><c>cluster check</c> found a fault, or <c>store can-stop</c> says no.</summary>
     public const int Unhealthy = 7;
 
+    /// <summary>A newer process has replaced this service of a standby, so it must not be restarted.</summary>
+    public const int TakenOver = 8;
+
     /// <summary>Stopped by SIGINT before it was done.</summary>
     public const int Interrupted = 130;
 }

@@ -22,6 +22,8 @@ public sealed class StandbyRuleTests : IPrimary
     private readonly StandbyOptions _options;
     private ulong _cluster = Cluster;
     private ulong _revision = 100;
+    private ulong _confVersion = 1;
+    private bool _hasLostViews;
     private bool _isWritten;
     private TimeSpan _pause;
     private int _viewCount;
@@ -35,6 +37,10 @@ public sealed class StandbyRuleTests : IPrimary
         var role = new StandbyRole(StandbyRole.CurrentFormat, "id", Cluster, SequenceAdvance: 0);
         _standby.Write(StandbyKeys.Row(StandbyKeys.Role, StandbyRecords.Write(role)));
     }
+
+    RowLimits IPrimary.Limits => new(KeyBytes: 100, ValueBytes: 100);
+
+    WriteSwitch IPrimary.Modes => throw new NotSupportedException();
 
     private SentSteps Sent =>
         StandbyRecords.Parse<SentSteps>(StandbyKeys.Sent, _standby.Find(StandbyKeys.Sent)) ?? new();
@@ -114,6 +120,50 @@ public sealed class StandbyRuleTests : IPrimary
     }
 
     [Fact]
+    public void PrimaryThatLostAView_HaltsTheStandby_ThoughItsRevisionsHaveRisen()
+    {
+        _isWritten = true;
+        Task sending = Send();
+        Pass(seconds: 5);
+
+        (_revision, _hasLostViews) = (_revision + 1_000, true);
+        Pass(seconds: 5);
+
+        Assert.Contains("the primary has lost writes", FailureOf(sending));
+        Assert.Contains("the primary has lost writes", _standby.Progress!.Problem);
+    }
+
+    [Fact]
+    public void UnsafeRecovery_HaltsTheStandby_AndARaisedRevisionDoesNot()
+    {
+        _isWritten = true;
+        Task sending = Send();
+        Pass(seconds: 5);
+        _revision += 1UL << 32;
+        Pass(seconds: 5);
+        Assert.False(sending.IsCompleted);
+
+        (_revision, _confVersion) = (_revision - 50 + (1UL << 32), _confVersion + Protocol.Epoch.RecoveryStep);
+        Pass(seconds: 5);
+
+        Assert.Contains("unsafe recovery", FailureOf(sending));
+    }
+
+    [Fact]
+    public void ServiceThatAnotherReplaces_EndsAsTakenOver()
+    {
+        _isWritten = true;
+        Task first = Send();
+        Pass(seconds: 5);
+
+        Task second = new Sender(this, _standby, _options with { Process = "q" }).RunAsync(CancellationToken.None);
+        Pass(seconds: 5);
+
+        Assert.IsType<TakenOverException>(first.Exception?.InnerException);
+        Assert.False(second.IsCompleted);
+    }
+
+    [Fact]
     public void UnfinishedFirstCopy_IsNotPromoted()
     {
         Task promotion = new Promotion(_standby, _options).RunAsync(at: null, CancellationToken.None);
@@ -147,11 +197,18 @@ public sealed class StandbyRuleTests : IPrimary
         }
     }
 
-    Task<PrimaryView> IPrimary.OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken)
+    Task<PrimaryView> IPrimary.OpenViewAsync(
+        StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)
     {
         _viewCount++;
         onPause(_pause);
-        var part = new ViewPart(1, default, default, new() { Revision = _revision }, []) { ClusterId = _cluster };
+        var opened = new ViewStepResult
+        {
+            Revision = _revision,
+            Region = new Region { Epoch = new RegionEpoch { ConfVersion = _confVersion } },
+            Standby = _hasLostViews ? new StandbyView() : standby,
+        };
+        var part = new ViewPart(1, default, default, opened, []) { ClusterId = _cluster };
         var reader = new ViewReader(
             [part], new ReadAhead(TimeProvider.System), (page, _) => ValueTask.FromResult(page));
         return Task.FromResult(new PrimaryView(reader, () => ValueTask.CompletedTask));

@@ -14,6 +14,20 @@ public sealed class StandbyTests
         Assert.Equal(report.Hash, Run(world).Hash);
     }
 
+    [Fact]
+    public void OneWorld_SwitchesOverWhileItsClientsWrite_AndRepeatsItself()
+    {
+        SimOptions world = SimOptions.Draw(seed: 2, stores: 3, regions: 3, faultSeconds: 6).WithSwitchover();
+
+        Assert.Equal(Run(world).Hash, Run(world).Hash);
+    }
+
+    [Long]
+    [Fact]
+    public void ManyWorlds_SwitchOver() => Assert.All(
+        TestVariables.Seeds(first: 1, count: 40),
+        seed => Run(SimOptions.Draw(seed, null, null, faultSeconds: 8).WithSwitchover()));
+
     [Long]
     [Fact]
     public void ManyWorlds_AreCopiedStepByStep()

@@ -14,7 +14,7 @@ public sealed partial class SimCluster
         }
 
         var standby = new SimStandby(_clients[0].Pump, _clock, _events, _random.Fork(), AddProblem);
-        standby.Begin(_options.FaultSeconds);
+        standby.Begin(_options.FaultSeconds, _options.SwitchesOver);
         return standby;
     }
 

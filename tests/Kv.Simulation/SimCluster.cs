@@ -397,7 +397,7 @@ public sealed partial class SimCluster
         foreach (SimOperation operation in _book.Operations)
         {
             if (operation.CalledAt >= electedBy && operation.Outcome is SimOutcome.Failed or SimOutcome.Undetermined
-                && operation.CalledAt >= electedBy)
+                && !(_options.SwitchesOver && operation.Error!.Contains("is read-only")))
             {
                 AddProblem(
                     $"operation {operation.Id} ({operation.Name}), begun after the healing, ended "

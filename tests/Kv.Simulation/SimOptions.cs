@@ -109,6 +109,8 @@ public sealed record SimOptions
     /// <summary>The services of a standby follow the cluster, and the standby is promoted.</summary>
     public bool HasStandby { get; init; }
 
+    public bool SwitchesOver { get; init; }
+
     /// <summary>Clients commit in parallel whenever stores offer it, also where that is not worthwhile.</summary>
     public bool PrefersParallelCommits { get; init; }
 
@@ -252,6 +254,9 @@ public sealed record SimOptions
         RolledBackWithinMs = 0,
         Store = Store with { WatchRingBytes = 256L << (int)(Seed % 13), WatchKeepMs = 1_000L << (int)(Seed % 5) },
     };
+
+    /// <summary>The same world with a switchover to a standby. Its operator needs every right.</summary>
+    public SimOptions WithSwitchover() => WithStandby() with { SwitchesOver = true, ChangesPolicy = false };
 
     /// <summary>What came later, so that all else stays what it was for each seed.</summary>
     private static SimOptions DrawLast(SimOptions world, DeterministicRandom random)

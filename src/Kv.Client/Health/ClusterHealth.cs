@@ -163,6 +163,11 @@ internal sealed class ClusterHealth
                 $"kvctl explain region {group.First().Descriptor.Id}");
         }
 
+        if (SiteFindings.OfWriteModes(_survey) is { } readOnly)
+        {
+            yield return readOnly;
+        }
+
         foreach (Finding risk in Risks(alive))
         {
             yield return risk;

@@ -25,7 +25,7 @@ internal static class ClusterCommands
     public static Command Build(CommandRunner runner) =>
         new("cluster", "Bootstraps the cluster, and shows and checks its state.")
         {
-            BuildInit(runner), BuildStatus(runner), HealthCommands.BuildCheck(runner),
+            BuildInit(runner), BuildStatus(runner), HealthCommands.BuildCheck(runner), ReadOnlyCommands.Build(runner),
         };
 
     private static Command BuildInit(CommandRunner runner)
@@ -136,20 +136,23 @@ internal static class ClusterCommands
             await using KvAdmin admin = context.OpenAdministration();
             return await HealthCommands.PrintAsync(
                 context,
-                async () => AdminReports.Status(
-                    await admin.ClusterStatusAsync(cancellationToken),
-                    await IsHalfRestoredAsync(context, cancellationToken),
-                    context.Format == OutputFormat.Plain
-                        ? null
-                        : VerdictOf(await context.SurveyAsync(cancellationToken))),
-                static survey => AdminReports.Status(HealthReports.Status(survey), null, VerdictOf(survey)),
+                async () => await ReportAsync(await admin.ClusterStatusAsync(cancellationToken)),
+                static survey => AdminReports.Status(HealthReports.Status(survey), null, VerdictOf(survey, null)),
                 cancellationToken);
+
+            async Task<Report> ReportAsync(ClusterStatusResponse status) => AdminReports.Status(
+                status,
+                await IsHalfRestoredAsync(context, cancellationToken),
+                context.Format == OutputFormat.Plain
+                    ? null
+                    : VerdictOf(await context.SurveyAsync(cancellationToken), status.Standby));
         });
         return command;
     }
 
-    private static string? VerdictOf(ClusterSurvey survey) =>
-        survey.Answers.Count == 0 ? null : new ClusterHealth(survey).Verdict;
+    private static string? VerdictOf(ClusterSurvey survey, StandbyProgress? standby) => survey.Answers.Count == 0
+        ? null
+        : new ClusterHealth(survey, SiteFindings.OfStandby(standby, TimeProvider.System.GetUtcNow())).Verdict;
 
     /// <summary>Null = nobody can tell now, and the status must not wait for it.</summary>
     public static async Task<bool?> IsHalfRestoredAsync(CommandContext context, CancellationToken cancellationToken)

@@ -31,34 +31,38 @@ internal static class HealthCommands
                 survey = await SurveyAsync(context, cancellationToken);
             }
 
-            var health = new ClusterHealth(survey);
-            if (health.IsHealthy && await ClusterCommands.IsHalfRestoredAsync(context, cancellationToken) == true)
+            ClusterStatusResponse? status = await FindStatusAsync(context, cancellationToken);
+            List<Finding> more = [.. SiteFindings.OfStandby(status?.Standby, TimeProvider.System.GetUtcNow())];
+            if (new ClusterHealth(survey).IsHealthy
+                && await ClusterCommands.IsHalfRestoredAsync(context, cancellationToken) == true)
             {
-                health = new ClusterHealth(survey, HalfRestored);
+                more.Add(HalfRestored);
             }
             else if (survey.Stores.Any(store => !survey.Runs(store.Id)))
             {
-                health = new ClusterHealth(survey, await FindRepairsAsync(context, cancellationToken));
+                more.AddRange(RepairFindings.Of(status?.Stores ?? []));
             }
 
+            var health = new ClusterHealth(survey, [.. more]);
             context.Print(HealthReports.Check(health));
             return health.IsHealthy ? ExitCode.Success : ExitCode.Unhealthy;
         });
         return command;
     }
 
-    /// <summary>None if placement does not respond soon: the check must not wait for it.</summary>
-    private static async Task<Finding[]> FindRepairsAsync(CommandContext context, CancellationToken cancellationToken)
+    /// <summary>Null if placement does not respond soon: the check must not wait for it.</summary>
+    public static async Task<ClusterStatusResponse?> FindStatusAsync(
+        CommandContext context, CancellationToken cancellationToken)
     {
         try
         {
             await using KvAdmin admin = context.Environment.OpenAdministration(
                 context.Connection with { Timeout = PlacementPatience });
-            return RepairFindings.Of((await admin.ClusterStatusAsync(cancellationToken)).Stores);
+            return await admin.ClusterStatusAsync(cancellationToken);
         }
         catch (KvException)
         {
-            return [];
+            return null;
         }
     }
 

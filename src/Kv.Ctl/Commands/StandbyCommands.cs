@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Kv.Client;
-using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Standby;
@@ -20,7 +19,7 @@ internal static class StandbyCommands
             Init(runner),
             Send(runner),
             Apply(runner),
-            Status(runner),
+            StandbyStatusCommand.Build(runner),
             StandbyPromoteCommand.Build(runner),
             Cancel(runner),
         };
@@ -58,7 +57,10 @@ internal static class StandbyCommands
             Description = "With --replace: also if the cluster was promoted or restored after the primary.",
         };
         var yes = new Option<bool>("--yes") { Description = "Confirms --replace." };
-        var open = new Option<bool>("--allow-open") { Description = "Accepts a standby without access control." };
+        var open = new Option<bool>("--allow-open")
+        {
+            Description = "Accepts a standby before 0.6.0, which cannot be read-only, without access control.",
+        };
         var advance = new Option<long>("--advance-sequences")
         {
             Description = "Keeps each sequence so far ahead of the primary's, so that no lost number is "
@@ -79,18 +81,17 @@ internal static class StandbyCommands
                     "--replace overwrites and deletes the keys of the cluster of --seeds; add --yes");
             }
 
-            await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            await using KvAdmin admin = context.OpenAdministration();
+            await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
             await using IKvData source = await primary.OpenAsync(context, cancellationToken);
-            var setup = new StandbySetup(data, admin, source, TimeProvider.System)
+            var setup = new StandbySetup(cluster.Data, cluster.Admin, source, TimeProvider.System)
             {
                 Replaces = context.Parsed.GetValue(replace),
                 DiscardsNewer = context.Parsed.GetValue(newer),
                 AllowsOpen = context.Parsed.GetValue(open),
                 SequenceAdvance = context.Parsed.GetValue(advance),
             };
-            context.Print(
-                StandbyReports.Status(await setup.RunAsync(cancellationToken), TimeProvider.System.GetUtcNow()));
+            StandbyState state = await setup.RunAsync(cancellationToken);
+            context.Print(StandbyReports.Status(state, TimeProvider.System.GetUtcNow(), state.ToProgress().Problem));
             return ExitCode.Success;
         });
         return command;
@@ -111,11 +112,10 @@ internal static class StandbyCommands
         var command = new Command(
             "send", "Sends the primary's changes to the standby. Run it at the primary's site.") { percent };
         primary.AddTo(command);
-        AttachService(runner, command, async (context, data, standby, cancellationToken) =>
+        AttachService(runner, command, async (context, standby, cancellationToken) =>
         {
             await using IKvData source = await primary.OpenAsync(context, cancellationToken);
             await StandbySetup.RequireTouchesAsync(source, cancellationToken);
-            StandbySetup.RequireLimits(data, source);
             StandbyOptions options = OptionsOf(context) with { PauseShare = context.Parsed.GetValue(percent) / 100.0 };
             await using var sender = new Sender(new ClusterPrimary(source.Client), standby, options);
             await sender.RunAsync(cancellationToken);
@@ -134,49 +134,32 @@ internal static class StandbyCommands
         };
         var command = new Command(
             "apply", "Writes the changes that were sent to their keys. Run it at the standby's site.") { delay };
-        AttachService(runner, command, (context, _, standby, cancellationToken) =>
+        AttachService(runner, command, (context, standby, cancellationToken) =>
             new ApplyService(standby, OptionsOf(context)).RunAsync(context.Parsed.GetValue(delay), cancellationToken));
-        return command;
-    }
-
-    private static Command Status(CommandRunner runner)
-    {
-        var lagMax = new Option<TimeSpan?>("--lag-max")
-        {
-            Description = "Exits with 7 if the standby is further behind, beyond its delay. While the primary is "
-                + "idle, the lag grows to 30 s.",
-            HelpName = "time",
-            CustomParser =
-                static result => CommandArguments.Parse<TimeSpan?>(result, static text => DurationText.Parse(text)),
-        };
-        var command = new Command("status", "Shows how far the standby is behind its primary.") { lagMax };
-        runner.Attach(command, async (context, cancellationToken) =>
-        {
-            await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            await using KvAdmin admin = context.OpenAdministration();
-            StandbyState state =
-                await StandbyState.ReadAsync(new ClusterStandby(data, admin, TimeProvider.System), cancellationToken);
-            DateTimeOffset now = TimeProvider.System.GetUtcNow();
-            context.Print(StandbyReports.Status(state, now));
-            if (context.Parsed.GetValue(lagMax) is { } bound && StandbyReports.WhyLate(state, now, bound) is { } why)
-            {
-                throw new CtlException(ExitCode.Unhealthy, why);
-            }
-
-            return ExitCode.Success;
-        });
         return command;
     }
 
     private static Command Cancel(CommandRunner runner)
     {
+        var primary = new PrimaryOptions(
+            isRequired: false, "Undoes an interrupted switchover instead, and makes this primary writable again.");
         var command = new Command("cancel", "Undoes an init, unless apply has begun to replace the cluster's keys.");
+        primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            await using IKvData data = await context.OpenDataAsync(cancellationToken);
-            await using KvAdmin admin = context.OpenAdministration();
-            var promotion = new Promotion(new ClusterStandby(data, admin, TimeProvider.System), OptionsOf(context));
-            await ResumablyAsync(() => promotion.CancelInitAsync(cancellationToken), cancellationToken);
+            await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+            if (primary.IsGiven(context))
+            {
+                await using IKvData source = await primary.OpenAsync(context, cancellationToken);
+                var switchover = new Switchover(new ClusterPrimary(source.Client), cluster.Standby, OptionsOf(context));
+                await ResumablyAsync(() => switchover.UndoAsync(cancellationToken), cancellationToken);
+            }
+            else
+            {
+                var promotion = new Promotion(cluster.Standby, OptionsOf(context));
+                await ResumablyAsync(() => promotion.CancelInitAsync(cancellationToken), cancellationToken);
+            }
+
             context.Print(new Report().Fact("cancelled", "done", Cell.Of(true)));
             return ExitCode.Success;
         });
@@ -185,8 +168,7 @@ internal static class StandbyCommands
 
     /// <summary>A service waits for clusters that are down at its start, and a signal ends it with success.</summary>
     private static void AttachService(
-        CommandRunner runner, Command command, Func<CommandContext, IKvData, IStandby, CancellationToken,
-        Task> serve) =>
+        CommandRunner runner, Command command, Func<CommandContext, IStandby, CancellationToken, Task> serve) =>
         runner.Attach(command, async (context, cancellationToken) =>
         {
             try
@@ -194,10 +176,9 @@ internal static class StandbyCommands
                 await OptionsOf(context).RetryAsync(
                     async () =>
                     {
-                        await using IKvData data = await context.OpenDataAsync(cancellationToken);
-                        await using KvAdmin admin = context.OpenAdministration();
-                        await serve(
-                            context, data, new ClusterStandby(data, admin, TimeProvider.System), cancellationToken);
+                        await using StandbyConnection cluster =
+                            await StandbyConnection.OpenAsync(context, context.Connection.Timeout, cancellationToken);
+                        await serve(context, cluster.Standby, cancellationToken);
                     },
                     cancellationToken);
             }

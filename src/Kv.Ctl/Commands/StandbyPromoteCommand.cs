@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Standby;
@@ -8,64 +7,39 @@ using Kv.Ctl.Text;
 namespace Kv.Ctl.Commands;
 
 /// <summary>kvctl standby promote.</summary>
-internal static class StandbyPromoteCommand
+internal sealed class StandbyPromoteCommand
 {
-    /// <summary>A promotion outlasts an election of the standby.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private readonly PrimaryOptions _primary = new(
+        isRequired: false,
+        "For a planned switchover: makes this primary read-only, and copies its last changes. Give its administrator's "
+            + "credentials.");
+
+    private readonly Option<DateTimeOffset?> _at =
+        PointOptions.At("Applies no change after this time, such as 2027-01-05T14:07:31Z.");
+
+    private readonly Option<bool> _yes = new("--yes")
+    {
+        Description = "Confirms that the cluster permanently stops following its primary.",
+    };
+
+    private readonly Option<bool> _primaryLost = new("--primary-lost")
+    {
+        Description = "Confirms that the primary of an interrupted switchover is gone.",
+    };
 
     public static Command Build(CommandRunner runner)
     {
-        var primary = new PrimaryOptions(
-            isRequired: false,
-            "For a planned switchover: first copies the last changes of this primary, whose writers have stopped.");
-        Option<DateTimeOffset?> at =
-            PointOptions.At("Applies no change after this time, such as 2027-01-05T14:07:31Z.");
-        var yes = new Option<bool>(
-            "--yes")
-        { Description = "Confirms that the cluster permanently stops following its primary." };
+        var own = new StandbyPromoteCommand();
         var command = new Command(
-            "promote", "Makes the standby an ordinary cluster. If it is interrupted, run it again.") { at, yes };
-        primary.AddTo(command);
+            "promote", "Makes the standby an ordinary cluster. If it is interrupted, run it again.")
+        {
+            own._at, own._yes, own._primaryLost,
+        };
+        own._primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            DateTimeOffset? time = context.Parsed.GetValue(at);
-            if (time is not null && primary.IsGiven(context))
-            {
-                throw CtlException.Usage(
-                    "--at leaves changes out, and --primary copies all of them; give one of the two");
-            }
-
-            await using IKvData data = await context.OpenDataAsync(Patience, cancellationToken);
-            await using KvAdmin admin = context.OpenAdministration(Patience);
-            var standby = new ClusterStandby(data, admin, TimeProvider.System);
-            StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
-            RequirePast(time);
-            Promotion.RequirePossible(state, time);
-            if (!context.Parsed.GetValue(yes))
-            {
-                throw CtlException.Usage(
-                    $"{Outlook(state, time, primary.IsGiven(context))}, and a promoted cluster does not follow the "
-                        + "primary any more; add --yes");
-            }
-
-            // It changes nothing, but needs the right admin, which must not turn out to be missing half-way.
-            await standby.RaiseRevisionsAsync(revision: 1, cancellationToken);
-            StandbyOptions options = StandbyCommands.OptionsOf(context);
-            await StandbyCommands.ResumablyAsync(PromoteAsync, cancellationToken);
+            await StandbyCommands.ResumablyAsync(() => own.RunAsync(context, cancellationToken), cancellationToken);
             return ExitCode.Success;
-
-            async Task PromoteAsync()
-            {
-                if (primary.IsGiven(context))
-                {
-                    await using IKvData source = await primary.OpenAsync(context, cancellationToken);
-                    await new Switchover(new ClusterPrimary(source.Client), standby, options)
-                        .SendLastChangesAsync(cancellationToken);
-                }
-
-                DateTimeOffset moment = await new Promotion(standby, options).RunAsync(time, cancellationToken);
-                context.Print(StandbyReports.Promoted(moment));
-            }
         });
         return command;
     }
@@ -81,15 +55,99 @@ internal static class StandbyPromoteCommand
         }
     }
 
-    private static string Outlook(StandbyState state, DateTimeOffset? time, bool hasPrimary)
+    private static string Outlook(StandbyState state, PromotionPlan plan, bool isTimeGiven)
     {
-        string received = $"the standby has the primary's state up to {TimeText.Format(state.ReceivedAt!.Value)}";
-        if (hasPrimary || (time ?? state.Role.At) is not { } at || at >= state.ReceivedAt)
+        string gives = $"the promotion gives the primary's state of {TimeText.Format(plan.Moment)}";
+        if (plan.Last >= state.Sent.Number)
         {
-            return received;
+            bool mayFetch = state.Sent.Halted is null && state.Role.Phase != StandbyPhase.Promoted;
+            return gives + (mayFetch ? "; if the primary still runs, --primary fetches all later writes" : "");
         }
 
-        string reason = time is null ? ", as an interrupted promotion was told" : "";
-        return $"{received}, but all changes after {TimeText.Format(at)} will be discarded{reason}";
+        string reason = isTimeGiven ? "" : ", as an interrupted promotion was told";
+        string next = plan.NextMoment is { } moment
+            ? $"; the next state within reach is --at {PromotionPlan.Format(moment)}"
+            : "";
+        return $"{gives}, and the changes from then to {TimeText.Format(state.ReceivedAt!.Value)} will be "
+            + $"discarded{reason}{next}";
+    }
+
+    private async Task RunAsync(CommandContext context, CancellationToken cancellationToken)
+    {
+        bool hasPrimary = _primary.IsGiven(context);
+        if (hasPrimary && context.Parsed.GetValue(_at) is not null)
+        {
+            throw CtlException.Usage("--at leaves changes out, and --primary copies all of them; give one of the two");
+        }
+
+        if (hasPrimary && context.Parsed.GetValue(_primaryLost))
+        {
+            throw CtlException.Usage("--primary needs a primary that runs; leave it out with --primary-lost");
+        }
+
+        await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+        StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);
+        bool isDecided = state.Role is { Phase: StandbyPhase.Promoted, Switchover: not null };
+        DateTimeOffset moment = hasPrimary && !isDecided
+            ? await SwitchOverAsync(context, cluster.Standby, state, cancellationToken)
+            : await PromoteAsync(context, cluster.Standby, state, cancellationToken);
+        context.Print(StandbyReports.Promoted(moment));
+    }
+
+    private async Task<DateTimeOffset> PromoteAsync(
+        CommandContext context, IStandby standby, StandbyState state, CancellationToken cancellationToken)
+    {
+        DateTimeOffset? time = context.Parsed.GetValue(_at);
+        RequirePast(time);
+        var promotion = new Promotion(standby, StandbyCommands.OptionsOf(context))
+        {
+            IsPrimaryLost = context.Parsed.GetValue(_primaryLost),
+        };
+        promotion.RequireNoSwitchover(state);
+        PromotionPlan plan = await PlanAsync(context, standby, state, time ?? state.Role.At, cancellationToken);
+        await ConfirmAsync(context, standby, Outlook(state, plan, time is not null), cancellationToken);
+        return await promotion.RunAsync(time, cancellationToken);
+    }
+
+    private async Task<DateTimeOffset> SwitchOverAsync(
+        CommandContext context, IStandby standby, StandbyState state, CancellationToken cancellationToken)
+    {
+        await PlanAsync(context, standby, state, at: null, cancellationToken);
+        await using IKvData source = await _primary.OpenAsync(context, cancellationToken);
+        var switchover = new Switchover(new ClusterPrimary(source.Client), standby, StandbyCommands.OptionsOf(context));
+        await switchover.CheckAsync(state, cancellationToken);
+        string outlook = switchover.WhyUnfenced is { } why
+            ? $"warning: the primary stays writable, because {why}. The switchover fails if it sees a write, but "
+                + "later writes to the primary are lost"
+            : "the switchover makes the primary read-only, and gives the standby all its writes";
+        await ConfirmAsync(context, standby, outlook, cancellationToken);
+        return await switchover.RunAsync(cancellationToken);
+    }
+
+    /// <summary>A confirmed promotion reads its steps twice only if one is suspect.</summary>
+    private async Task<PromotionPlan> PlanAsync(
+        CommandContext context, IStandby standby, StandbyState state, DateTimeOffset? at,
+        CancellationToken cancellationToken)
+    {
+        PromotionPlan plan = await PromotionPlan.MakeAsync(standby, state, at, cancellationToken);
+        if (!context.Parsed.GetValue(_yes) || (state.Applied.Obstacle ?? state.LimitsProblem) is not null)
+        {
+            await plan.VerifyAsync(standby, state, cancellationToken);
+        }
+
+        return plan;
+    }
+
+    private async Task ConfirmAsync(
+        CommandContext context, IStandby standby, string outlook, CancellationToken cancellationToken)
+    {
+        if (!context.Parsed.GetValue(_yes))
+        {
+            throw CtlException.Usage($"{outlook}. A promoted cluster does not follow the primary any more; add --yes");
+        }
+
+        // It changes nothing, but needs the right admin, which must not turn out to be missing half-way.
+        await standby.RaiseRevisionsAsync(revision: 1, cancellationToken);
+        StandbyCommands.OptionsOf(context).Log(outlook);
     }
 }

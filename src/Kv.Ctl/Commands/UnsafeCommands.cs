@@ -63,6 +63,13 @@ internal static class UnsafeCommands
         UnsafeRecovery recovery = context.Environment.OpenRecovery(context.Connection);
         IReadOnlyList<string> seeds = context.Connection.Seeds;
         UnsafeRecoveryPlan plan = await recovery.PlanAsync(seeds, lost, surelyOff, cancellationToken);
+        if (plan.Steps.Count > 0)
+        {
+            context.Warn(
+                "if this cluster has a standby, it may have writes that the recovery loses: see 'kvctl standby status' "
+                    + "there, and consider promoting it instead. After the recovery it halts, and keeps its data");
+        }
+
         var done = new List<UnsafeRecoveryStep>(plan.Steps);
         if (isDone)
         {

@@ -16,10 +16,20 @@ internal sealed record ConnectionSettings(
     /// <summary>The words of the command line that have named the cluster and the credentials.</summary>
     public IReadOnlyList<string> GivenOptions { get; init; } = [];
 
+    /// <summary>Its writes pass a read-only cluster.</summary>
+    public bool IsStandbyService { get; init; }
+
     public KvClientOptions ToOptions()
     {
         // A bad token file has to fail here, and not inside a connection.
         Token?.Invoke();
-        return new() { Seeds = Seeds, OperationTimeout = Timeout, Tls = Tls, TokenSource = Token };
+        return new()
+        {
+            Seeds = Seeds,
+            OperationTimeout = Timeout,
+            Tls = Tls,
+            TokenSource = Token,
+            IsStandbyService = IsStandbyService,
+        };
     }
 }

@@ -1,6 +1,5 @@
 using Kv.Base;
 using Kv.Ctl.Standby;
-using Kv.Ctl.Text;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Output;
@@ -8,9 +7,9 @@ namespace Kv.Ctl.Output;
 /// <summary>What kvctl prints of a standby.</summary>
 internal static class StandbyReports
 {
-    public static Report Status(StandbyState state, DateTimeOffset now) => new Report()
+    public static Report Status(StandbyState state, DateTimeOffset now, string? problem) => new Report()
         .Fact("state", "state", Cell.Of(NameOf(state)))
-        .Fact("problem", "problem", Cell.OfOrNone(ProblemOf(state) ?? ""))
+        .Fact("problem", "problem", Cell.OfOrNone(problem ?? ""))
         .Fact("primary", "primary_cluster_id", Cell.Of(new ClusterId(state.Role.Primary).ToString()))
         .Fact("lag", "lag_ms", Span(now - state.ReceivedAt))
         .Fact("received up to", "received_unix_ms", Time(state.ReceivedAt))
@@ -31,34 +30,6 @@ internal static class StandbyReports
     public static Cell LagOf(StandbyProgress? progress) => progress is { ReceivedUnixMs: > 0 }
         ? Span(TimeProvider.System.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds((long)progress.ReceivedUnixMs))
         : Cell.None;
-
-    /// <summary>Null = the standby is within the bound.</summary>
-    public static string? WhyLate(StandbyState state, DateTimeOffset now, TimeSpan bound)
-    {
-        if (ProblemOf(state) is { } reason)
-        {
-            return reason;
-        }
-
-        if (state.ReceivedAt is not { } received)
-        {
-            return "the standby's first copy is not finished";
-        }
-
-        if (now - received > bound)
-        {
-            return $"the standby has received nothing after {TimeText.Format(received)}; see the log of "
-                + "'kvctl standby send'";
-        }
-
-        return now - state.OldestWaitingAt > bound + state.Applied.Delay
-            ? "the standby does not apply what it has received; see the log of 'kvctl standby apply'"
-            : null;
-    }
-
-    private static string? ProblemOf(StandbyState state) => state.Role.Phase == StandbyPhase.Following
-        ? state.WhyHalted()
-        : StandbyState.Unfinished(state.Role.Phase).Message;
 
     private static string NameOf(StandbyState state) => state.Role.Phase == StandbyPhase.Cancelled ? "cancelling"
         : state.Role.Phase != StandbyPhase.Following ? "promoting"

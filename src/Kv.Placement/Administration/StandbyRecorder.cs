@@ -12,6 +12,7 @@ namespace Kv.Placement.Administration;
 internal sealed class StandbyRecorder(RecordWriter records)
 {
     private const int IdCharsMax = 64;
+    private const int ProblemCharsMax = 1_000;
 
     /// <summary>Null = the cluster is no standby.</summary>
     public StandbyProgress? Progress { get; private set; }
@@ -25,6 +26,18 @@ internal sealed class StandbyRecorder(RecordWriter records)
         {
             done(Answer<RecordStandbyResponse>.No(
                 $"a standby needs protocol {ProtocolVersion.Standby}, and an id of up to {IdCharsMax} characters"));
+            return;
+        }
+
+        if (request.Progress?.Problem.Length > ProblemCharsMax)
+        {
+            done(Answer<RecordStandbyResponse>.No($"a standby's problem has up to {ProblemCharsMax} characters"));
+            return;
+        }
+
+        if (request.Progress?.Equals(Progress) == true)
+        {
+            done(new Answer<RecordStandbyResponse>(new RecordStandbyResponse()));
             return;
         }
 

@@ -1,6 +1,3 @@
-using Kv.Client;
-using Kv.Protocol.V1;
-
 namespace Kv.Ctl.Standby;
 
 /// <summary>Applies each step when its delay has passed, and records the standby's progress for monitoring.</summary>
@@ -8,9 +5,11 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RecordInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan UpgradeInterval = TimeSpan.FromSeconds(10);
 
     private readonly Fence _fence = new(standby, StandbyKeys.ApplyFence, options.Process);
-    private StandbyProgress? _recorded;
+    private long? _upgradeTriedAt;
+    private bool _hasMode;
 
     /// <summary>Applies steps until it is cancelled.</summary>
     /// <param name="delay">Null = that of the last run, so that a forgotten option does not end the delay.</param>
@@ -26,31 +25,45 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
         await steps.SaveAsync(steps.Applied with { Delay = delay ?? steps.Applied.Delay }, cancellationToken);
         await steps.DeleteOldStepsAsync(cancellationToken);
         options.Log($"applying from step {steps.Applied.Number + 1} on, with a delay of {steps.Applied.Delay}");
+        var reader = new StepReader(standby, state.Role.Id);
+        var patrol = new StepPatrol(standby, reader, options.Clock);
+        long lastDue = 0;
         long? recordedAt = null;
         while (true)
         {
-            if (await steps.FindNextAsync(cancellationToken) is { } header && IsDue(header, steps.Applied))
+            if (lastDue <= steps.Applied.Number)
             {
-                await steps.ApplyAsync(header, cancellationToken);
+                lastDue = (await reader.FindDueAsync(steps.Applied, DueUntil(steps.Applied), cancellationToken)).Last;
+            }
+
+            if (lastDue > steps.Applied.Number)
+            {
+                // Monitoring learns at once when the first copy ends.
+                recordedAt = steps.Applied.IsWhole ? recordedAt : null;
+                await steps.ApplySomeAsync(lastDue, cancellationToken);
             }
             else
             {
                 await options.PauseAsync(Look, cancellationToken);
             }
 
-            if (recordedAt is not { } last || options.Clock.GetElapsedTime(last) >= RecordInterval)
+            if (HasPassed(RecordInterval, recordedAt))
             {
+                await CheckAsync(steps, patrol, cancellationToken);
+                await StandbyState.ReportAsync(standby, options, cancellationToken);
                 recordedAt = options.Clock.GetTimestamp();
-                await RecordAsync(steps, cancellationToken);
             }
         }
     }
 
-    /// <summary>The first copy is not delayed, since its chunks would take as much space again as the data.</summary>
-    private bool IsDue(StepHeader header, AppliedSteps applied) => applied.IsNextBegun || !applied.IsWhole
-        || applied.Delay == TimeSpan.Zero || header.Time + applied.Delay <= options.Clock.GetUtcNow();
+    /// <summary>Without a delay, the sender's clock does not matter.</summary>
+    private DateTimeOffset? DueUntil(AppliedSteps applied) =>
+        applied.Delay == TimeSpan.Zero ? null : options.Clock.GetUtcNow() - applied.Delay;
 
-    private async Task RecordAsync(StepApplier steps, CancellationToken cancellationToken)
+    private bool HasPassed(TimeSpan time, long? since) =>
+        since is not { } timestamp || options.Clock.GetElapsedTime(timestamp) >= time;
+
+    private async Task CheckAsync(StepApplier steps, StepPatrol patrol, CancellationToken cancellationToken)
     {
         // An idle service learns here that it has been replaced.
         await _fence.CommitAsync([], cancellationToken);
@@ -60,18 +73,18 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
             throw await steps.NoteLostHeaderAsync(cancellationToken);
         }
 
-        StandbyProgress progress = state.ToProgress();
-        try
+        // A standby of 0.5.0 becomes read-only as soon as its stores and both services can work with that.
+        if (!_hasMode && state.Sent.PrimaryLimits is not null && HasPassed(UpgradeInterval, _upgradeTriedAt))
         {
-            if (!progress.Equals(_recorded))
-            {
-                await standby.RecordAsync(new RecordStandbyRequest { Progress = progress }, cancellationToken);
-                _recorded = progress;
-            }
+            _upgradeTriedAt = options.Clock.GetTimestamp();
+            _hasMode = await standby.Modes.TryUpgradeStandbyAsync(state.Role.Primary, cancellationToken);
         }
-        catch (KvException cause)
+
+        string? obstacle = await patrol.TurnAsync(steps.Applied, state.Sent.Number, cancellationToken);
+        if (obstacle != steps.Applied.Obstacle)
         {
-            options.Log($"the progress is not recorded, so monitoring shows a growing lag: {cause.Message}");
+            await steps.SaveAsync(steps.Applied with { Obstacle = obstacle }, cancellationToken);
+            options.Log(obstacle ?? "all waiting steps can be applied again");
         }
     }
 }

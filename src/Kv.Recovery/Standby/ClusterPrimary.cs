@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
+using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Standby;
 
@@ -14,6 +15,10 @@ internal sealed class ClusterPrimary(IKvClient client) : IPrimary
 
     /// <summary>Thousands of regions need more than the default.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
+
+    public RowLimits Limits => RowLimits.Of(client);
+
+    public WriteSwitch Modes { get; } = WriteSwitch.Of(client);
 
     /// <summary>Other errors of the same command concern the standby.</summary>
     public static KvException Named(KvException cause) =>
@@ -74,9 +79,11 @@ internal sealed class ClusterPrimary(IKvClient client) : IPrimary
         }
     }
 
-    public async Task<PrimaryView> OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken)
+    public async Task<PrimaryView> OpenViewAsync(
+        StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)
     {
-        var options = new KvViewOptions { AgeMax = ViewAgeMax, PauseMax = PauseMax, OnPause = onPause };
+        var options =
+            new KvViewOptions { AgeMax = ViewAgeMax, PauseMax = PauseMax, OnPause = onPause, Standby = standby };
         KvView view = await client.OpenViewAsync(KvRange.All, options, cancellationToken);
         return new PrimaryView(view.Reader, view.DisposeAsync);
     }

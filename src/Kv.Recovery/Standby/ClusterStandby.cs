@@ -10,12 +10,32 @@ namespace Kv.Ctl.Standby;
 internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider clock) : IStandby
 {
     private const int SequencesAtOnceMax = 32;
+    private const int LeasesAtOnceMax = 256;
 
     private static readonly TimeSpan TtlMin = TimeSpan.FromMilliseconds(1);
 
     private readonly IKvClient _client = data.Client;
 
-    public int ValueBytesMax => data.ValueBytesMax;
+    public RowLimits Limits => RowLimits.Of(_client);
+
+    public WriteSwitch Modes { get; } = WriteSwitch.Of(data.Client);
+
+    public async Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken) =>
+        (await admin.ClusterStatusAsync(cancellationToken)).ClusterId;
+
+    public async Task<IReadOnlyList<byte[]?>> GetManyAsync(
+        IReadOnlyList<string> keys, CancellationToken cancellationToken)
+    {
+        List<byte[]?> values = [];
+        foreach (string[] part in keys.Chunk(KvClient.Inside(_client)!.Limits.MultiGetCountMax))
+        {
+            IReadOnlyList<ValueWithRevision?> found =
+                await _client.MultiGetAsync(part, options: null, cancellationToken);
+            values.AddRange(found.Select(static one => one?.Value));
+        }
+
+        return values;
+    }
 
     public async Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
         await _client.GetAsync(key, options: null, cancellationToken);
@@ -47,6 +67,13 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
                     await data.NextSequenceAsync(row.Key, missing, token);
                 }
             });
+
+    public Task LeaseAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken) =>
+        Parallel.ForEachAsync(
+            rows,
+            new ParallelOptions { MaxDegreeOfParallelism = LeasesAtOnceMax, CancellationToken = cancellationToken },
+            async (row, token) => await _client.PutIfAbsentAsync(
+                row.Key, row.Value!.Value, new PutOptions { TimeToLive = row.Lease }, token));
 
     public Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken) =>
         RaisedRevisions.RaiseAsync(admin, revision, cancellationToken);

@@ -16,29 +16,33 @@ internal sealed class Fence(IStandby standby, string key, string process)
     private const int RowsMax = 900;
     private const int BytesMax = 1 << 20;
 
+    /// <summary>Begins the name of a process that is no service.</summary>
+    private const string CommandMark = "command:";
+
     private long _takenCount;
     private bool _wasHeld;
     private byte[] _token = [];
 
+    /// <summary>The init under which a service has taken the key; null for a command.</summary>
+    private string? _roleId;
+
+    public static Fence ForCommand(IStandby standby, string process) =>
+        new(standby, StandbyKeys.ApplyFence, CommandMark + process);
+
     /// <summary>
-    /// Takes the fencing key of a standby that follows its primary, and returns the state after that.
+    /// For a service: takes the fencing key of a standby that follows its primary, and returns the state after that.
     /// </summary>
     /// <param name="check">Throws if the process must not work on this standby.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <exception cref="RecoveryException">
-    /// The cluster is no such standby, or another process has taken over.
-    /// </exception>
+    /// <exception cref="RecoveryException">The cluster is no such standby, or a command has taken over.</exception>
+    /// <exception cref="TakenOverException">Another process of this service has taken over.</exception>
     public async Task<StandbyState> TakeAsync(Action<StandbyState> check, CancellationToken cancellationToken)
     {
         while (true)
         {
-            StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
-            if (state.Role.Phase != StandbyPhase.Following)
-            {
-                throw StandbyState.Unfinished(state.Role.Phase);
-            }
-
+            StandbyState state = await RequireFollowingAsync(cancellationToken);
             check(state);
+            _roleId = state.Role.Id;
             if (await TryTakeAsync([state.SameRole], [], cancellationToken))
             {
                 return await StandbyState.ReadAsync(standby, cancellationToken);
@@ -54,7 +58,7 @@ internal sealed class Fence(IStandby standby, string key, string process)
         byte[]? current = await standby.GetAsync(key, cancellationToken);
         if (_wasHeld && !current.AsSpan().StartsWith(Encoding.UTF8.GetBytes($"{process} ")))
         {
-            throw Lost();
+            RequireResumable(current);
         }
 
         _token = Encoding.UTF8.GetBytes($"{process} {++_takenCount}");
@@ -70,7 +74,13 @@ internal sealed class Fence(IStandby standby, string key, string process)
     {
         if (!await standby.CommitAsync([new Condition(key, _token)], rows, cancellationToken))
         {
-            throw Lost();
+            if (_roleId is not null)
+            {
+                await RequireFollowingAsync(cancellationToken);
+            }
+
+            RequireResumable(await standby.GetAsync(key, cancellationToken));
+            throw new KvException("a switchover was undone");
         }
     }
 
@@ -107,4 +117,36 @@ internal sealed class Fence(IStandby standby, string key, string process)
     private static RecoveryException Lost() =>
         RecoveryException.Failure(
             "a newer process has taken the standby over, such as kvctl standby promote, cancel or init");
+
+    /// <summary>A service waits through a switchover, since that may be undone.</summary>
+    private async Task<StandbyState> RequireFollowingAsync(CancellationToken cancellationToken)
+    {
+        StandbyState? state = await StandbyState.FindAsync(standby, cancellationToken);
+        if (_wasHeld && state?.Role.Id != _roleId)
+        {
+            throw Lost();
+        }
+
+        return state?.Role switch
+        {
+            null => throw StandbyState.NoStandby(),
+            { Phase: StandbyPhase.Following } => state,
+            { Switchover: not null } => throw new KvException(state.WhyNotFollowing()!),
+            _ => throw RecoveryException.Failure(state.WhyNotFollowing()!),
+        };
+    }
+
+    /// <summary>Only a service takes its key back, and only from a command.</summary>
+    private void RequireResumable(byte[]? holder)
+    {
+        if (_roleId is null)
+        {
+            throw Lost();
+        }
+
+        if (holder is not null && !holder.AsSpan().StartsWith(Encoding.UTF8.GetBytes(CommandMark)))
+        {
+            throw new TakenOverException();
+        }
+    }
 }

@@ -1,18 +1,24 @@
 using Kv.Client;
 using Kv.Client.Core;
+using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Standby;
 
 /// <summary>What a standby needs of its primary. The simulator has its own implementation.</summary>
 internal interface IPrimary
 {
+    RowLimits Limits { get; }
+
+    WriteSwitch Modes { get; }
+
     /// <summary>Watches all keys without values, with touches. Throws when the watch stalls.</summary>
     /// <param name="from">Null = from now.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     IAsyncEnumerable<KvChanges> WatchAsync(KvCursor? from, CancellationToken cancellationToken);
 
     /// <summary>Opens a view of all keys, and reports each pause of writers, also of an attempt that fails.</summary>
-    Task<PrimaryView> OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken);
+    Task<PrimaryView> OpenViewAsync(
+        StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken);
 }
 
 /// <summary>An open view of the primary.</summary>

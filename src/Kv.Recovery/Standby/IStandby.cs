@@ -9,10 +9,15 @@ internal readonly record struct Condition(string Key, byte[]? Value);
 /// <summary>The standby cluster. Calls may run at the same time. The simulator has its own implementation.</summary>
 internal interface IStandby
 {
-    /// <summary>The longest value that the cluster accepts.</summary>
-    int ValueBytesMax { get; }
+    RowLimits Limits { get; }
+
+    WriteSwitch Modes { get; }
+
+    Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken);
 
     Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken);
+
+    Task<IReadOnlyList<byte[]?>> GetManyAsync(IReadOnlyList<string> keys, CancellationToken cancellationToken);
 
     /// <summary>The keys that have a value, in order. A row's expiry only says that it has a TTL.</summary>
     IAsyncEnumerable<KvViewRow> ScanAsync(KvRange range, bool keysOnly, CancellationToken cancellationToken);
@@ -26,6 +31,9 @@ internal interface IStandby
 
     /// <summary>Raises each row's sequence to at least the row's number. It never lowers one.</summary>
     Task RaiseSequencesAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken);
+
+    /// <summary>Puts each row under its lease, unless its key exists.</summary>
+    Task LeaseAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken);
 
     Task RaiseRevisionsAsync(ulong revision, CancellationToken cancellationToken);
 

@@ -9,11 +9,16 @@ using Kv.Protocol.Watching;
 
 namespace Kv.Ctl.Standby;
 
-internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions options) : IAsyncDisposable
+/// <param name="primary">The cluster to copy.</param>
+/// <param name="standby">The cluster that gets the steps.</param>
+/// <param name="options">Those of this process.</param>
+/// <param name="held">The fencing key that a switchover has taken; null = the sender takes its own.</param>
+internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions options, Fence? held = null)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan IdleLook = TimeSpan.FromMilliseconds(100);
 
-    private readonly Fence _fence = new(standby, StandbyKeys.SendFence, options.Process);
+    private readonly Fence _fence = held ?? new(standby, StandbyKeys.SendFence, options.Process);
     private readonly StepPace _pace = new(options);
     private ChangeTracker? _tracker;
 
@@ -24,6 +29,10 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     private bool _mustCatchUp;
     private StandbyRole _role = null!;
     private SentSteps _sent = null!;
+    private ulong _standbyId;
+
+    /// <inheritdoc cref="StepWriter.OnRow"/>
+    public Action<ViewRow>? OnRow { get; init; }
 
     private ChangeTracker Tracker => _tracker!;
 
@@ -47,10 +56,16 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         cancellationToken);
 
     /// <summary>Sends one step, with every write that was acknowledged before the call.</summary>
-    public async Task SendOnceAsync(CancellationToken cancellationToken)
+    /// <param name="inspect">Gets the step's view, after its rows were read.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public async Task SendOnceAsync(Func<ViewReader, Task>? inspect, CancellationToken cancellationToken)
     {
-        await BeginAsync(cancellationToken);
-        await SendStepAsync(cancellationToken);
+        if (_tracker is null)
+        {
+            await BeginAsync(cancellationToken);
+        }
+
+        await SendStepAsync(inspect, cancellationToken);
     }
 
     public ValueTask DisposeAsync() => _tracker?.DisposeAsync() ?? ValueTask.CompletedTask;
@@ -61,14 +76,17 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         if (_tracker is null)
         {
             StandbyState first = await StandbyState.ReadAsync(standby, cancellationToken);
+            _standbyId = await standby.GetClusterIdAsync(cancellationToken);
             _role = first.Role;
             _sent = first.Sent;
             await TrackAsync(LastCursor);
         }
 
         await Tracker.SyncAsync(cancellationToken);
-        RequirePrimary(Tracker.ClusterId);
-        StandbyState state = await _fence.TakeAsync(RequireSameStandby, cancellationToken);
+        _role.RequirePrimary(Tracker.ClusterId);
+        StandbyState state = held is null
+            ? await _fence.TakeAsync(RequireSameStandby, cancellationToken)
+            : await StandbyState.ReadAsync(standby, cancellationToken);
         RequireSameStandby(state);
         if (_sent.Cursor is null && state.Sent.Cursor is { } sentMeanwhile)
         {
@@ -99,22 +117,12 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         }
     }
 
-    private void RequirePrimary(ulong cluster)
-    {
-        if (cluster != _role.Primary)
-        {
-            throw RecoveryException.Failure(
-                $"the standby follows cluster {new ClusterId(_role.Primary)}, but --primary is cluster "
-                    + $"{new ClusterId(cluster)}; if the primary was lost, see 'kvctl standby promote'");
-        }
-    }
-
     private async Task TurnAsync(CancellationToken cancellationToken)
     {
         if (HasChanges)
         {
             await options.PauseAsync(_pace.TimeLeft, cancellationToken);
-            await SendStepAsync(cancellationToken);
+            await SendStepAsync(inspect: null, cancellationToken);
         }
         else if (!Tracker.IsFollowing
             || (options.Clock.GetUtcNow() - _sent.CurrentAt).Duration() >= options.IdleInterval)
@@ -154,7 +162,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         return applied?.MismatchCount ?? 0;
     }
 
-    private async Task SendStepAsync(CancellationToken cancellationToken)
+    private async Task SendStepAsync(Func<ViewReader, Task>? inspect, CancellationToken cancellationToken)
     {
         await options.WaitForSpaceAsync(standby, cancellationToken);
         long repairCount = await MarkMismatchAsync(cancellationToken);
@@ -162,14 +170,16 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         // What is marked by now is in the view. What is marked later may not be, so it stays for the next step too.
         Tracker.MoveTo(_unsent);
         _pace.BeginStep();
-        await using PrimaryView view = await primary.OpenViewAsync(_pace.AddPause, cancellationToken);
+        ulong stamp = Math.Max((ulong)options.Clock.GetUtcNow().UtcTicks, _sent.ViewStamp + 1);
+        var mark = new StandbyView { StandbyId = _standbyId, Stamp = stamp, PreviousStamp = _sent.ViewStamp };
+        await using PrimaryView view = await primary.OpenViewAsync(mark, _pace.AddPause, cancellationToken);
         DateTimeOffset time = options.Clock.GetUtcNow();
         await RequireSuccessorAsync(view.Reader, cancellationToken);
         await Tracker.SyncAsync(cancellationToken);
         _mustCatchUp |= !Tracker.TryCopyTo(_unsent);
 
         long number = _sent.Number + 1;
-        await using var writer = new StepWriter(view.Reader, standby, _fence, _role, number, options);
+        await using var writer = new StepWriter(view.Reader, standby, _fence, _role, number, options) { OnRow = OnRow };
         if (_mustCatchUp)
         {
             await CatchUpAsync(view.Reader.Cursor, writer, cancellationToken);
@@ -192,11 +202,13 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         }
 
         await writer.FinishAsync();
+        await (inspect?.Invoke(view.Reader) ?? Task.CompletedTask);
         SentSteps next = _sent with
         {
             Number = number,
             CurrentAt = time,
             Cursor = view.Reader.Cursor.ToString(),
+            ViewStamp = view.Reader.Parts.All(static part => part.Opened.Standby is not null) ? stamp : 0,
             WholeAt = _sent.WholeAt ?? (header.IsWhole ? time : null),
             NextKey = nextKey,
             RepairCount = repairCount,
@@ -239,7 +251,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     /// </summary>
     private async Task RequireSuccessorAsync(ViewReader view, CancellationToken cancellationToken)
     {
-        RequirePrimary(view.Cursor.ClusterId);
+        _role.RequirePrimary(view.Cursor.ClusterId);
         if (await view.ReadKeysAsync([ByteString.CopyFromUtf8(StandbyKeys.Role)], sequences: false, cancellationToken)
             .AnyAsync(cancellationToken))
         {
@@ -248,15 +260,11 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
                     + $"copied; if someone has only copied keys below {StandbyKeys.Prefix} there, delete them");
         }
 
-        RevisionMap last = LastCursor?.Revisions ?? RevisionMap.Zero;
-        if (view.Cursor.Revisions.Within(KeyInterval.All)
-            .Any(now => last.Within(now.Keys).Any(before => before.Revision > now.Revision)))
+        if (PrimaryHistory.WhyLost(_sent, view.Parts) is { } reason)
         {
             // Recorded, because later writes would raise the primary's revisions and hide it.
-            const string Reason = "the primary has lost writes that the standby has, as after a start from older "
-                + "directories; promote the standby, which keeps them";
-            await CommitAsync(_sent with { Halted = Reason }, [], cancellationToken);
-            throw RecoveryException.Failure(Reason);
+            await CommitAsync(_sent with { Halted = reason }, [], cancellationToken);
+            throw RecoveryException.Failure(reason);
         }
     }
 
@@ -284,6 +292,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
 
     private async Task CommitAsync(SentSteps sent, KvViewRow[] more, CancellationToken cancellationToken)
     {
+        sent = sent with { PrimaryLimits = primary.Limits };
         await _fence.CommitAsync(
             [StandbyKeys.Row(StandbyKeys.Sent, StandbyRecords.Write(sent)), .. more], cancellationToken);
         if (_sent.WholeAt is null && sent.WholeAt is not null)
@@ -291,6 +300,12 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
             options.Log("the first copy is sent, so the standby can be promoted");
         }
 
+        bool isNews = sent.Halted is not null || sent.PrimaryLimits != _sent.PrimaryLimits
+            || sent.WholeAt != _sent.WholeAt;
         _sent = sent;
+        if (isNews)
+        {
+            await StandbyState.ReportAsync(standby, options, cancellationToken);
+        }
     }
 }

@@ -31,6 +31,8 @@ internal static class StandbyKeys
     /// <summary>The prefix of a step. With the id, the steps of an earlier init are never taken for these.</summary>
     public static string Step(string id, long number) => $"{Steps}{id}/{number:x16}/";
 
+    public static KvRange StepRange(string id, long first, long last) => new(Step(id, first), Step(id, last + 1));
+
     public static string Chunk(string id, long number, long index) => $"{Step(id, number)}{index:x12}";
 
     public static string Header(string id, long number) => $"{Step(id, number)}header";

@@ -33,6 +33,11 @@ internal sealed record StandbyOptions
 
     public int BlockBytes { get; init; } = 256 << 10;
 
+    public int ChunkBytes { get; init; } = 1 << 20;
+
+    /// <summary>Steps of so many bytes in all are applied as one.</summary>
+    public long MergeBytes { get; init; } = 4 << 20;
+
     public long MarkBytesMax { get; init; } = 64 << 20;
 
     public async Task PauseAsync(TimeSpan time, CancellationToken cancellationToken)

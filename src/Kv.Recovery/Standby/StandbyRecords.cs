@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Kv.Base;
+using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
 namespace Kv.Ctl.Standby;
@@ -35,6 +37,59 @@ internal sealed record StandbyRole(int Format, string Id, ulong Primary, long Se
 
     /// <summary>The time that a promotion was given, so that it resumes with it.</summary>
     public DateTimeOffset? At { get; init; }
+
+    /// <summary>The cluster's write mode before its init, for a cancel; null = that init has set none.</summary>
+    public StoredMode? ModeBefore { get; init; }
+
+    /// <summary>Null = no switchover is in progress.</summary>
+    public BegunSwitchover? Switchover { get; init; }
+
+    /// <exception cref="RecoveryException">The standby follows another cluster.</exception>
+    public void RequirePrimary(ulong cluster)
+    {
+        if (cluster != Primary)
+        {
+            throw RecoveryException.Failure(
+                $"the standby follows cluster {new ClusterId(Primary)}, but --primary is cluster "
+                    + $"{new ClusterId(cluster)}; if the primary was lost, see 'kvctl standby promote'");
+        }
+    }
+}
+
+/// <summary>A write mode without its epoch.</summary>
+internal sealed record StoredMode(WriteModeKind Kind, ulong Primary)
+{
+    public static readonly StoredMode Writable = new(WriteModeKind.Writable, Primary: 0);
+
+    public static StoredMode Of(WriteMode mode) => new(mode.Kind, mode.PrimaryClusterId);
+
+    public WriteMode At(ulong epoch) => new() { Epoch = epoch, Kind = Kind, PrimaryClusterId = Primary };
+}
+
+/// <param name="PrimaryBefore">The mode that a cancel gives back; null = the switchover cannot set one.</param>
+internal sealed record BegunSwitchover(StoredMode? PrimaryBefore);
+
+/// <summary>The longest key and value that a cluster accepts.</summary>
+internal sealed record RowLimits(int KeyBytes, int ValueBytes)
+{
+    public static RowLimits Of(Client.IKvClient client)
+    {
+        Protocol.Limits limits = Client.KvClient.Inside(client)!.Limits;
+        return new RowLimits(limits.KeyBytesMax, limits.ValueBytesMax);
+    }
+
+    /// <summary>The settings that have to be raised; null = none.</summary>
+    public string? Lack(int keyBytes, int valueBytes) => (keyBytes > KeyBytes, valueBytes > ValueBytes) switch
+    {
+        (true, true) => $"limits.keyBytesMax={keyBytes} and limits.valueBytesMax={valueBytes}",
+        (true, false) => $"limits.keyBytesMax={keyBytes}",
+        (false, true) => $"limits.valueBytesMax={valueBytes}",
+        _ => null,
+    };
+
+    public string? WhyBelow(RowLimits? primary) => Lack(primary?.KeyBytes ?? 0, primary?.ValueBytes ?? 0) is { } lack
+        ? $"the standby's stores need the primary's limits: {lack}"
+        : null;
 }
 
 /// <summary>A range of keys in a record; an empty end is open.</summary>
@@ -82,6 +137,12 @@ internal sealed record SentSteps
 
     /// <summary>Why no further step may be sent; null = there is no such reason.</summary>
     public string? Halted { get; init; }
+
+    /// <summary>The primary's regions remember the step's view by this; 0 = they do not.</summary>
+    public ulong ViewStamp { get; init; }
+
+    /// <summary>Null = the sender is of 0.5.0, and cannot write to a read-only standby.</summary>
+    public RowLimits? PrimaryLimits { get; init; }
 }
 
 /// <summary>The newest step that the standby's keys show.</summary>
@@ -91,6 +152,12 @@ internal sealed record AppliedSteps
 
     /// <summary>The next step may be applied in part.</summary>
     public bool IsNextBegun { get; init; }
+
+    /// <summary>Merged steps up to this one may be applied in part.</summary>
+    public long BegunThrough { get; init; }
+
+    /// <summary>Why a waiting step cannot be applied; null = no such step was found.</summary>
+    public string? Obstacle { get; init; }
 
     /// <summary>Of the newest step that was begun: no promotion can go back before it.</summary>
     public DateTimeOffset Time { get; init; }
@@ -152,9 +219,12 @@ internal sealed partial class StandbyRecords : JsonSerializerContext
 
     /// <summary>Null = it is missing or corrupt.</summary>
     public static async Task<StepHeader?> FindHeaderAsync(
-        IStandby standby, string id, long number, CancellationToken cancellationToken)
+        IStandby standby, string id, long number, CancellationToken cancellationToken) =>
+        ParseHeader(await standby.GetAsync(StandbyKeys.Header(id, number), cancellationToken));
+
+    /// <inheritdoc cref="FindHeaderAsync"/>
+    public static StepHeader? ParseHeader(byte[]? value)
     {
-        byte[]? value = await standby.GetAsync(StandbyKeys.Header(id, number), cancellationToken);
         try
         {
             return value is null ? null : JsonSerializer.Deserialize(value, TypeOf<StepHeader>());

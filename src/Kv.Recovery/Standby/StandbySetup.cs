@@ -23,25 +23,10 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
     /// <summary>The cluster may have taken the primary's place.</summary>
     public bool DiscardsNewer { get; init; }
 
-    /// <summary>The cluster may be without access control.</summary>
+    /// <summary>A cluster that cannot be made read-only may be without access control.</summary>
     public bool AllowsOpen { get; init; }
 
     public long SequenceAdvance { get; init; }
-
-    /// <exception cref="RecoveryException">
-    /// The primary accepts keys or values that the standby would reject.
-    /// </exception>
-    public static void RequireLimits(IKvData standby, IKvData primary)
-    {
-        Limits own = KvClient.Inside(standby.Client)!.Limits;
-        Limits needed = KvClient.Inside(primary.Client)!.Limits;
-        if (own.KeyBytesMax < needed.KeyBytesMax || own.ValueBytesMax < needed.ValueBytesMax)
-        {
-            throw RecoveryException.Failure(
-                $"the standby's stores need the primary's limits: limits.keyBytesMax={needed.KeyBytesMax} and "
-                    + $"limits.valueBytesMax={needed.ValueBytesMax}");
-        }
-    }
 
     /// <exception cref="RecoveryException">The primary's stores are too old for a standby.</exception>
     public static async Task RequireTouchesAsync(IKvData primary, CancellationToken cancellationToken)
@@ -84,6 +69,13 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
             state = await StandbyState.ReadAsync(_standby, cancellationToken);
         }
 
+        // The services of 0.5.0, which an earlier init may have left running, cannot write to a read-only standby.
+        bool mayHaveOldServices = state.Role.ModeBefore is null && state.Sent.PrimaryLimits is null;
+        if (!mayHaveOldServices && await _standby.Modes.FindAsync(cancellationToken) is not null)
+        {
+            await _standby.Modes.ChangeAsync(_ => ChooseModeAsync(state, cancellationToken), cancellationToken);
+        }
+
         await _standby.RecordAsync(new() { Progress = state.ToProgress(), Begins = true }, cancellationToken);
         return state;
     }
@@ -91,6 +83,9 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
     private static RecoveryException TooOld(string cluster) => RecoveryException.Failure(
         $"the {cluster} needs protocol {ProtocolVersion.Standby}: upgrade all its stores to 0.5.0 or later, and "
             + "finalize the upgrade");
+
+    private static RecoveryException ChangedMeanwhile() =>
+        RecoveryException.Failure("another init or a promotion has changed the cluster meanwhile; try again");
 
     private static ulong HighestOf(KvCursor cursor) =>
         cursor.Revisions.Within(KeyInterval.All).Max(static span => span.Revision);
@@ -114,6 +109,11 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         return (view.Cursor, await view.ReadRowsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken));
     }
 
+    private async Task<StoredMode> ChooseModeAsync(StandbyState state, CancellationToken cancellationToken) =>
+        await _standby.CommitAsync([state.SameRole], [], cancellationToken)
+            ? new StoredMode(WriteModeKind.Standby, state.Role.Primary)
+            : throw ChangedMeanwhile();
+
     private async Task RequireFitAsync(ulong primary, CancellationToken cancellationToken)
     {
         ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
@@ -134,14 +134,18 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
             throw TooOld("standby");
         }
 
-        RequireLimits(standbyData, primaryData);
+        if (_standby.Limits.WhyBelow(RowLimits.Of(primaryData.Client)) is { } lack)
+        {
+            throw RecoveryException.Failure(lack);
+        }
+
         bool isClosed = status.PolicyVersion > 0
             && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == AccessMode.On;
-        if (!isClosed && !AllowsOpen)
+        if (!isClosed && !AllowsOpen && status.ProtocolVersion < ProtocolVersion.WriteModes)
         {
             throw RecoveryException.Failure(
-                "only access control keeps applications from writing to a standby; run 'kvctl access mode on' there, "
-                    + "or add --allow-open");
+                "before 0.6.0, only access control keeps applications from writing to a standby; finalize its upgrade, "
+                    + "run 'kvctl access mode on' there, or add --allow-open");
         }
     }
 
@@ -174,9 +178,16 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
 
     private async Task WriteRoleAsync(ulong primary, StandbyState? before, CancellationToken cancellationToken)
     {
+        StoredMode? modeBefore = await _standby.Modes.FindAsync(cancellationToken) switch
+        {
+            null => null,
+            { Kind: WriteModeKind.Standby } => before?.Role.ModeBefore ?? StoredMode.Writable,
+            var mode => StoredMode.Of(mode),
+        };
         var role = new StandbyRole(StandbyRole.CurrentFormat, Guid.NewGuid().ToString("N"), primary, SequenceAdvance)
         {
             MayCancel = before?.IsUntouched ?? true,
+            ModeBefore = modeBefore,
         };
         KvViewRow[] rows =
         [
@@ -195,7 +206,7 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
 
         if (!await _standby.CommitAsync(conditions, rows, cancellationToken))
         {
-            throw RecoveryException.Failure("another init or a promotion has changed the cluster meanwhile; try again");
+            throw ChangedMeanwhile();
         }
     }
 }

@@ -1,3 +1,4 @@
+using Kv.Client;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Standby;
@@ -34,10 +35,12 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
     /// <summary>The cluster still has the keys that it had as an ordinary cluster.</summary>
     public bool IsUntouched => Role.MayCancel && Applied is { Number: 0, IsNextBegun: false };
 
-    public static RecoveryException Unfinished(StandbyPhase phase) =>
-        RecoveryException.Failure(phase == StandbyPhase.Cancelled
-            ? "the standby's init is being undone; 'kvctl standby cancel' finishes that"
-            : "the standby is being promoted; 'kvctl standby promote' finishes that");
+    /// <summary>Why the primary may send a row that the standby rejects; null = it cannot.</summary>
+    public string? LimitsProblem { get; init; }
+
+    public static RecoveryException NoStandby() => RecoveryException.Invalid(
+        "the cluster of --seeds is no standby: it was promoted, or never was one. --seeds names the standby, and only "
+            + "'kvctl standby init' makes one");
 
     /// <summary>Null = the cluster is no standby.</summary>
     /// <exception cref="RecoveryException">Another version of kvctl has written the records.</exception>
@@ -59,6 +62,12 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         // In this order, what is applied is never ahead of what is sent.
         byte[]? applied = await standby.GetAsync(StandbyKeys.Applied, cancellationToken);
         SentSteps? sent = await StandbyRecords.ReadAsync<SentSteps>(standby, StandbyKeys.Sent, cancellationToken);
+        if (sent is null && await standby.GetAsync(StandbyKeys.Role, cancellationToken) is null)
+        {
+            // A promotion has deleted the records meanwhile.
+            return null;
+        }
+
         AppliedSteps steps = StandbyRecords.Parse<AppliedSteps>(StandbyKeys.Applied, applied) ?? new();
         StepHeader? waiting =
             await StandbyRecords.FindHeaderAsync(standby, role.Id, steps.Number + 1, cancellationToken);
@@ -70,6 +79,7 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         return new StandbyState(role, sent ?? new SentSteps(), steps)
         {
             IsHeaderLost = isHeaderLost,
+            LimitsProblem = standby.Limits.WhyBelow(sent?.PrimaryLimits),
             OldestWaitingAt = waiting?.Time,
             SameRole = new Condition(StandbyKeys.Role, roleValue),
             SameApplied = new Condition(StandbyKeys.Applied, applied),
@@ -78,9 +88,18 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
 
     /// <exception cref="RecoveryException">The cluster is no standby.</exception>
     public static async Task<StandbyState> ReadAsync(IStandby standby, CancellationToken cancellationToken) =>
-        await FindAsync(standby, cancellationToken) ?? throw RecoveryException.Invalid(
-            "the cluster of --seeds is no standby: it was promoted, or never was one. --seeds names the standby, and "
-                + "only 'kvctl standby init' makes one");
+        await FindAsync(standby, cancellationToken) ?? throw NoStandby();
+
+    /// <summary>The command that is running, or was interrupted; null = there is none.</summary>
+    public string? WhyNotFollowing() => Role switch
+    {
+        { Phase: StandbyPhase.Following } => null,
+        { Phase: StandbyPhase.Cancelled } => "the standby's init is being undone; 'kvctl standby cancel' finishes that",
+        { Phase: StandbyPhase.Promoting, Switchover: not null } =>
+            "a switchover has not ended, and the primary may be read-only; 'kvctl standby promote --primary' finishes "
+                + "it, and 'kvctl standby cancel --primary' undoes it",
+        _ => "the standby is being promoted; 'kvctl standby promote' finishes that",
+    };
 
     /// <summary>Why the standby cannot follow any further; null = it can.</summary>
     public string? WhyHalted() => IsStuck
@@ -94,5 +113,23 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         // The first step after an idle time is late only from its own time on.
         AppliedUnixMs = Applied.IsWhole ? (ulong)(OldestWaitingAt ?? AppliedAt)!.Value.ToUnixTimeMilliseconds() : 0,
         DelayMs = (ulong)Applied.Delay.TotalMilliseconds,
+        Problem = WhyNotFollowing() ?? WhyHalted() ?? Applied.Obstacle ?? LimitsProblem ?? "",
     };
+
+    /// <summary>Tells monitoring the state at once. A failure is only logged, since the lag then raises the alert.
+    /// </summary>
+    public static async Task ReportAsync(IStandby standby, StandbyOptions options, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await FindAsync(standby, cancellationToken) is { } state)
+            {
+                await standby.RecordAsync(new() { Progress = state.ToProgress() }, cancellationToken);
+            }
+        }
+        catch (KvException cause)
+        {
+            options.Log($"the progress is not recorded, so monitoring shows a growing lag: {cause.Message}");
+        }
+    }
 }

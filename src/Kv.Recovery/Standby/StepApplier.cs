@@ -1,6 +1,5 @@
 // Owns the writing of steps to their keys. A step is applied whole, and before the next: it is noted as begun before
-// its first row, and applying it again gives the same keys (Standby law).
-using System.Runtime.CompilerServices;
+// its first row, and applying it again gives the same keys (Standby law). Merged steps count as one.
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Backup;
@@ -11,45 +10,28 @@ namespace Kv.Ctl.Standby;
 internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState state, StandbyOptions options)
 {
     private readonly string _id = state.Role.Id;
+    private readonly StepReader _reader = new(standby, state.Role.Id);
 
     public AppliedSteps Applied { get; private set; } = state.Applied;
 
-    /// <summary>Null = the standby has no further step whole.</summary>
-    public Task<StepHeader?> FindNextAsync(CancellationToken cancellationToken) =>
-        StandbyRecords.FindHeaderAsync(standby, _id, Applied.Number + 1, cancellationToken);
-
-    public async Task ApplyAsync(StepHeader header, CancellationToken cancellationToken)
+    /// <summary>Applies the next step, merged with as many of those up to <paramref name="last"/> as fit.</summary>
+    /// <exception cref="RecoveryException">The next step is corrupt.</exception>
+    /// <exception cref="KvException">Also if the next step needs higher limits.</exception>
+    public async Task ApplySomeAsync(long last, CancellationToken cancellationToken)
     {
-        long number = Applied.Number + 1;
-        if (Applied.IsConsistent())
+        long first = Applied.Number + 1;
+        Invariant.Require(first <= last);
+        try
         {
-            // A step that cannot be read whole is not begun, so the one before it can still be promoted.
-            await ReadAsync(number, header, cancellationToken).CountAsync(cancellationToken);
+            (IAsyncEnumerable<StepBlock> blocks, long through, StepHeader header) =
+                await MergeAsync(first, last, cancellationToken) ?? await ReadLargeAsync(first, cancellationToken);
+            await WriteAsync(blocks, through, header, cancellationToken);
+            await fence.DeleteAsync(StandbyKeys.StepRange(_id, first, through), cancellationToken);
         }
-
-        DateTimeOffset time = header.Time > Applied.Time ? header.Time : Applied.Time;
-        await SaveAsync(Applied with { IsNextBegun = true, IsNextCorrupt = false, Time = time }, cancellationToken);
-        await using (var writes = new WriteWindow(WriteWindow.NewLine(), options.Clock))
+        catch (UnusableStepException step)
         {
-            await foreach (StepBlock block in ReadAsync(number, header, cancellationToken))
-            {
-                Task write = fence.WriteAsync(ChangesOfAsync(block, cancellationToken), cancellationToken);
-                await writes.AddAsync(write, Math.Max(options.BlockBytes, block.Rows.Sum(Backup.RowCodec.BytesOf)));
-            }
-
-            await writes.DrainAsync();
+            throw await NoteAsync(step, cancellationToken);
         }
-
-        AppliedSteps next = Applied with { Number = number, IsNextBegun = false, IsWhole = header.IsWhole };
-        if (header.Checked is { } range && await DigestAsync(range, cancellationToken) != header.Digest)
-        {
-            options.Log(
-                $"keys from {Text.ByteText.Format(range.Start)} on differ from the primary's, and are sent again");
-            next = next with { MismatchCount = next.MismatchCount + 1, Mismatch = range };
-        }
-
-        await SaveAsync(next, cancellationToken);
-        await fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Step(_id, number)), cancellationToken);
     }
 
     /// <summary>Deletes the steps that are applied, and those of an earlier init.</summary>
@@ -68,51 +50,108 @@ internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState st
         Applied = applied;
     }
 
-    private async IAsyncEnumerable<StepBlock> ReadAsync(
-        long number, StepHeader header, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        using var block = new MemoryStream();
-        for (long index = 0; index < header.ChunkCount; index++)
-        {
-            string key = StandbyKeys.Chunk(_id, number, index);
-            if (await standby.GetAsync(key, cancellationToken) is not [var goesOn, ..] chunk)
-            {
-                throw await NoteCorruptAsync(key, "it is missing", cancellationToken);
-            }
+    public Task<Exception> NoteLostHeaderAsync(CancellationToken cancellationToken) =>
+        NoteAsync(_reader.LostHeader(Applied.Number + 1), cancellationToken);
 
-            block.Write(chunk.AsSpan(1));
-            if (goesOn == 0)
-            {
-                yield return await DecodeAsync(key, block.ToArray(), cancellationToken);
-                block.SetLength(0);
-            }
-            else if (goesOn != 1 || index == header.ChunkCount - 1)
-            {
-                throw await NoteCorruptAsync(key, "its first byte is wrong", cancellationToken);
-            }
-        }
-    }
-
-    private async Task<StepBlock> DecodeAsync(string key, byte[] block, CancellationToken cancellationToken)
+    /// <summary>Null = the first step alone is too large for the memory.</summary>
+    private async Task<ReadSteps?> MergeAsync(long first, long last, CancellationToken cancellationToken)
     {
+        var merged = new MergedSteps();
+        List<StepBlock> blocks = [];
+        StepHeader? newest = null;
+        long through = 0;
+        long bytes = 0;
         try
         {
-            return StepBlock.Decode(block);
+            await foreach (StepPart part in _reader.ReadAsync(first, last, cancellationToken))
+            {
+                bytes += part.Bytes;
+                if (bytes > options.MergeBytes)
+                {
+                    break;
+                }
+
+                if (part.Header is not { } header)
+                {
+                    blocks.Add(part.Block!);
+                    continue;
+                }
+
+                blocks.ForEach(merged.Add);
+                blocks.Clear();
+                newest = newest?.Time > header.Time ? header with { Time = newest.Time } : header;
+                through = part.Number;
+            }
         }
-        catch (MalformedDataException e)
+        catch (UnusableStepException step) when (step.Number > first)
         {
-            throw await NoteCorruptAsync(key, e.Message, cancellationToken);
+            // The steps before it are applied first.
         }
+
+        return newest is null ? null : new ReadSteps(merged.ToBlocks().ToAsyncEnumerable(), through, newest);
     }
 
-    public Task<RecoveryException> NoteLostHeaderAsync(CancellationToken cancellationToken) => NoteCorruptAsync(
-        StandbyKeys.Header(_id, Applied.Number + 1), "it is missing or corrupt", cancellationToken);
-
-    private async Task<RecoveryException> NoteCorruptAsync(string key, string why, CancellationToken cancellationToken)
+    private async Task<ReadSteps> ReadLargeAsync(long number, CancellationToken cancellationToken)
     {
+        if (Applied.IsConsistent())
+        {
+            // A step that cannot be read whole is not begun, so the one before it can still be promoted.
+            await _reader.ReadAsync(number, number, cancellationToken).CountAsync(cancellationToken);
+        }
+
+        StepHeader header = await StandbyRecords.FindHeaderAsync(standby, _id, number, cancellationToken)
+            ?? throw _reader.LostHeader(number);
+        IAsyncEnumerable<StepBlock> blocks = _reader.ReadAsync(number, number, cancellationToken)
+            .Select(static part => part.Block).OfType<StepBlock>();
+        return new ReadSteps(blocks, number, header);
+    }
+
+    private async Task WriteAsync(
+        IAsyncEnumerable<StepBlock> blocks, long through, StepHeader header, CancellationToken cancellationToken)
+    {
+        AppliedSteps begun = Applied with
+        {
+            IsNextBegun = true,
+            IsNextCorrupt = false,
+            BegunThrough = Math.Max(Applied.BegunThrough, through),
+            Time = header.Time > Applied.Time ? header.Time : Applied.Time,
+        };
+        await SaveAsync(begun, cancellationToken);
+        await using (var writes = new WriteWindow(WriteWindow.NewLine(), options.Clock))
+        {
+            await foreach (StepBlock block in blocks)
+            {
+                Task write = fence.WriteAsync(ChangesOfAsync(block, cancellationToken), cancellationToken);
+                await writes.AddAsync(write, Math.Max(options.BlockBytes, block.Rows.Sum(Backup.RowCodec.BytesOf)));
+            }
+
+            await writes.DrainAsync();
+        }
+
+        // An earlier process may have merged more steps, and written some of their rows.
+        AppliedSteps next =
+            begun with { Number = through, IsNextBegun = through < begun.BegunThrough, IsWhole = header.IsWhole };
+        if (!next.IsNextBegun && header.Checked is { } range
+            && await DigestAsync(range, cancellationToken) != header.Digest)
+        {
+            options.Log(
+                $"keys from {Text.ByteText.Format(range.Start)} on differ from the primary's, and are sent again");
+            next = next with { MismatchCount = next.MismatchCount + 1, Mismatch = range };
+        }
+
+        await SaveAsync(next, cancellationToken);
+    }
+
+    private async Task<Exception> NoteAsync(UnusableStepException step, CancellationToken cancellationToken)
+    {
+        string obstacle = await _reader.DescribeAsync(step, Applied, cancellationToken);
+
         // It fails if a process has taken over, which deletes chunks too.
-        await SaveAsync(Applied with { IsNextCorrupt = true }, cancellationToken);
-        return RecoveryException.Failure($"the standby's key {key} cannot be read: {why}; {Applied.DescribeWaysOut()}");
+        await SaveAsync(Applied with { IsNextCorrupt = step.IsCorrupt, Obstacle = obstacle }, cancellationToken);
+        await StandbyState.ReportAsync(standby, options, cancellationToken);
+        return step.IsCorrupt
+            ? RecoveryException.Failure($"{step.Message}; {Applied.DescribeWaysOut()}")
+            : new KvException(obstacle);
     }
 
     private IAsyncEnumerable<KvViewRow> ChangesOfAsync(StepBlock block, CancellationToken cancellationToken)
@@ -141,4 +180,6 @@ internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState st
 
         return digest.Value;
     }
+
+    private sealed record ReadSteps(IAsyncEnumerable<StepBlock> Blocks, long Through, StepHeader Header);
 }

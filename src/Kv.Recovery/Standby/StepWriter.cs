@@ -17,7 +17,6 @@ internal sealed class StepWriter(
     : IAsyncDisposable
 {
     private const int RowsMax = 900;
-    private const int ChunkBytesMax = 1 << 20;
 
     private readonly WriteWindow _writes = new(WriteWindow.NewLine(), options.Clock);
     private List<KvViewRow> _rows = [];
@@ -26,6 +25,9 @@ internal sealed class StepWriter(
     private long _uncheckedBytes;
 
     public long ChunkCount { get; private set; }
+
+    /// <summary>Gets each row that is read.</summary>
+    public Action<ViewRow>? OnRow { get; init; }
 
     private bool IsBlockFull => _rows.Count >= RowsMax || _blockBytes >= options.BlockBytes;
 
@@ -118,6 +120,7 @@ internal sealed class StepWriter(
     /// </summary>
     private KvViewRow Take(ViewRow read)
     {
+        OnRow?.Invoke(read);
         if (read.Sequence > 0)
         {
             long next = read.Sequence + Math.Min(role.SequenceAdvance, long.MaxValue - read.Sequence);
@@ -156,7 +159,7 @@ internal sealed class StepWriter(
             await options.WaitForSpaceAsync(standby, cancellationToken);
         }
 
-        int pieceBytes = Math.Min(ChunkBytesMax, standby.ValueBytesMax) - 1;
+        int pieceBytes = Math.Min(options.ChunkBytes, standby.Limits.ValueBytes) - 1;
         for (int offset = 0; offset < block.Length; offset += pieceBytes)
         {
             int end = Math.Min(block.Length, offset + pieceBytes);

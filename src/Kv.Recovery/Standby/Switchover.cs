@@ -1,71 +1,211 @@
-using Google.Protobuf;
+// Owns the move of the writes from a running primary to its standby. The standby's role alone decides: the standby
+// becomes writable only after the phase Promoted, and the primary again only before it (Switchover law).
+using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Ctl.Text;
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Standby;
 
-/// <summary>Brings a standby all writes of a primary whose writers have stopped, and checks that they have.</summary>
 internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOptions options)
 {
-    /// <summary>The primary is first seen without a write for so long.</summary>
-    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
+    /// <summary>The pause of writes takes about as long as the last round of the catch-up.</summary>
+    private static readonly TimeSpan ShortRound = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="RecoveryException">A promotion would lose writes.</exception>
-    public async Task SendLastChangesAsync(CancellationToken cancellationToken)
+    private readonly Promotion _promotion = new(standby, options);
+
+    /// <summary>Why the primary stays writable; null = it becomes read-only. Valid after a check.</summary>
+    public string? WhyUnfenced { get; private set; }
+
+    /// <summary>Changes nothing, and returns what a switchover would record.</summary>
+    /// <exception cref="RecoveryException">No switchover is possible.</exception>
+    public async Task<BegunSwitchover> CheckAsync(StandbyState state, CancellationToken cancellationToken)
     {
-        // Only a watched primary notes its deletes.
-        await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
-        await using PrimaryView quiet = await primary.OpenViewAsync(static _ => { }, cancellationToken);
-        await options.PauseAsync(QuietTime, cancellationToken);
-        await RequireNoWriteAsync(quiet.Reader, cancellationToken);
-        await new Promotion(standby, options).FollowAgainAsync(cancellationToken);
-        if ((await StandbyState.ReadAsync(standby, cancellationToken)).Role.Phase == StandbyPhase.Promoted)
+        PromotionPlan.RequirePossible(state, DateTimeOffset.MaxValue);
+        if (state.Role.Phase == StandbyPhase.Promoted)
         {
             throw RecoveryException.Failure(
                 "an interrupted promotion has settled the cluster's data already, so no further change can be copied; "
                     + "finish it without --primary, which prints the time of that data");
         }
 
-        await using (var sender = new Sender(primary, standby, options))
+        if (state.Sent.Halted is { } reason)
         {
-            await sender.SendOnceAsync(cancellationToken);
+            throw RecoveryException.Failure($"{reason}: leave out --primary");
         }
 
-        await RequireNoWriteAsync(quiet.Reader, cancellationToken);
-    }
-
-    /// <summary>The delete of a key with a TTL proves nothing, because keys still expire.</summary>
-    private static async Task<ByteString?> FindWrittenAsync(
-        ViewReader since, IReadOnlyList<Change> changes, CancellationToken cancellationToken)
-    {
-        if (changes.FirstOrDefault(static one => one.Kind is ChangeKind.Put or ChangeKind.RangeDeleted) is { } write)
+        WriteMode? mode = await FindPrimaryModeAsync(state.Role, cancellationToken);
+        if (mode is null)
         {
-            return write.Key;
+            return new BegunSwitchover(PrimaryBefore: null);
         }
 
-        IEnumerable<ByteString> deleted =
-            changes.Where(static one => one.Kind == ChangeKind.Delete).Select(static one => one.Key);
-        return (await since.ReadKeysAsync(deleted, sequences: false, cancellationToken)
-            .FirstOrDefaultAsync(static row => row is { Found: true, Expiry: 0, LeaseMs: 0 }, cancellationToken))?.Key;
+        RequireNoOtherPrimary(mode, await standby.GetClusterIdAsync(cancellationToken));
+        return new BegunSwitchover(state.Role.Switchover?.PrimaryBefore ?? StoredMode.Of(mode));
     }
 
-    private async Task RequireNoWriteAsync(ViewReader since, CancellationToken cancellationToken)
+    /// <summary>Returns the primary's last moment. After a failure it undoes itself if it can.</summary>
+    public async Task<DateTimeOffset> RunAsync(CancellationToken cancellationToken)
     {
-        await foreach (KvChanges batch in primary.WatchAsync(since.Cursor, cancellationToken))
+        StandbyState state;
+        StandbyRole role;
+        do
         {
-            if (await FindWrittenAsync(since, batch.Response.Changes, cancellationToken) is { } key)
-            {
-                throw RecoveryException.Failure(
-                    $"the primary still receives writes, such as to the key {ByteText.Format(key.Span)}; stop its "
-                        + "writers, and run this command again. The standby is not promoted");
-            }
+            state = await StandbyState.ReadAsync(standby, cancellationToken);
+            BegunSwitchover begun = await CheckAsync(state, cancellationToken);
+            role = state.Role with { Phase = StandbyPhase.Promoting, At = null, Switchover = begun };
+        }
+        while (!await _promotion.TryEnterAsync(role, [state.SameRole], cancellationToken));
 
-            if (batch.IsCurrent)
+        try
+        {
+            await (WhyUnfenced is null ? MoveWritesAsync(cancellationToken) : CopyQuietPrimaryAsync(cancellationToken));
+            return await _promotion.FinishAsync(cancellationToken);
+        }
+        catch (Exception cause)
+            when (cause is KvException or RecoveryException && !cancellationToken.IsCancellationRequested)
+        {
+            string outcome = await TryUndoAsync(cancellationToken);
+            throw RecoveryException.Failure($"{cause.Message.TrimEnd('.')}. {outcome}", cause);
+        }
+    }
+
+    /// <summary>Gives the primary its writes back, and lets the standby follow again. It can be run again.</summary>
+    /// <exception cref="RecoveryException">It is too late.</exception>
+    public async Task UndoAsync(CancellationToken cancellationToken)
+    {
+        StandbyState state;
+        do
+        {
+            state = await StandbyState.ReadAsync(standby, cancellationToken);
+            if (state.Role.Phase == StandbyPhase.Following)
             {
                 return;
             }
+
+            if (state.Role is not { Phase: StandbyPhase.Promoting, Switchover: not null })
+            {
+                throw RecoveryException.Failure($"no switchover can be undone: {state.WhyNotFollowing()}");
+            }
+
+            await FindPrimaryModeAsync(state.Role, cancellationToken);
+        }
+        while (!await _promotion.TryEnterAsync(state.Role, [state.SameRole], cancellationToken));
+
+        if (state.Role.Switchover.PrimaryBefore is { } before)
+        {
+            ulong own = await standby.GetClusterIdAsync(cancellationToken);
+            await _promotion.ChangeModeAsync(
+                primary.Modes, mode => mode.PrimaryClusterId == own ? before : StoredMode.Of(mode), cancellationToken);
+        }
+
+        await _promotion.SaveAsync(
+            state.Role with { Phase = StandbyPhase.Following, Switchover = null }, cancellationToken);
+        await StandbyState.ReportAsync(standby, options, cancellationToken);
+    }
+
+    private static void RequireNoOtherPrimary(WriteMode mode, ulong own)
+    {
+        if (mode.Kind == WriteModeKind.Standby || (mode.Kind == WriteModeKind.Demoted && mode.PrimaryClusterId != own))
+        {
+            throw RecoveryException.Failure(
+                $"the cluster of --primary has given its writes to cluster {new ClusterId(mode.PrimaryClusterId)}");
+        }
+    }
+
+    /// <summary>Null = it has none, or the credentials cannot set it, as in the commands of 0.5.0.</summary>
+    private async Task<WriteMode?> FindPrimaryModeAsync(StandbyRole role, CancellationToken cancellationToken)
+    {
+        KvChanges first = await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
+        role.RequirePrimary(first.Cursor.ClusterId);
+        WriteMode? mode = null;
+        try
+        {
+            mode = await primary.Modes.FindAsync(cancellationToken);
+            WhyUnfenced = mode is null ? $"its upgrade to protocol {ProtocolVersion.WriteModes} is not finalized" : null;
+        }
+        catch (KvAccessDeniedException)
+        {
+            WhyUnfenced = "the credentials for --primary are no administrator's";
+        }
+
+        return mode is null && role.Switchover?.PrimaryBefore is not null
+            ? throw RecoveryException.Failure($"the switchover needs the primary's write mode, but {WhyUnfenced}")
+            : mode;
+    }
+
+    private async Task MoveWritesAsync(CancellationToken cancellationToken)
+    {
+        var locks = new HeldLocks();
+        await using var sender = new Sender(primary, standby, options, _promotion.Fence) { OnRow = locks.Note };
+        TimeSpan before = TimeSpan.MaxValue;
+        TimeSpan round = await CopyAsync(sender, view => locks.SearchAsync(view, cancellationToken), cancellationToken);
+        while (round > ShortRound && round < 0.9 * before)
+        {
+            (before, round) = (round, await CopyAsync(sender, inspect: null, cancellationToken));
+        }
+
+        ulong own = await standby.GetClusterIdAsync(cancellationToken);
+        options.Log("the standby has caught up; making the primary read-only");
+        await _promotion.ChangeModeAsync(primary.Modes, Demote, cancellationToken);
+        List<KvViewRow> held = [];
+        await CopyAsync(sender, ReadLocksAsync, cancellationToken);
+
+        // No holder has renewed since the primary became read-only, so each lease here outlasts its holder's.
+        await standby.LeaseAsync(held, cancellationToken);
+        if (held.MaxBy(static row => row.Lease) is { } longest)
+        {
+            options.Log(
+                $"locks that stay taken until their TTL has passed: {held.Count}; the last is "
+                    + $"{ByteText.Format(longest.Key.Span)}, for {longest.Lease!.Value.TotalSeconds:0.#} s");
+        }
+
+        StoredMode Demote(WriteMode current)
+        {
+            RequireNoOtherPrimary(current, own);
+            return new StoredMode(WriteModeKind.Demoted, own);
+        }
+
+        async Task ReadLocksAsync(ViewReader view)
+        {
+            if (view.Parts.Any(part => part.Opened.WriteMode?.PrimaryClusterId != own))
+            {
+                throw RecoveryException.Failure("another command has made the primary writable again");
+            }
+
+            held = await locks.ReadAsync(view, cancellationToken);
+        }
+    }
+
+    private async Task CopyQuietPrimaryAsync(CancellationToken cancellationToken)
+    {
+        await using var sender = new Sender(primary, standby, options, _promotion.Fence);
+        await new QuietPrimary(primary, options)
+            .RunAsync(() => CopyAsync(sender, inspect: null, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Sends a step, applies all that wait, and returns how long that took.</summary>
+    private async Task<TimeSpan> CopyAsync(
+        Sender sender, Func<ViewReader, Task>? inspect, CancellationToken cancellationToken)
+    {
+        long began = options.Clock.GetTimestamp();
+        await sender.SendOnceAsync(inspect, cancellationToken);
+        await _promotion.ApplyStepsAsync(cancellationToken);
+        return options.Clock.GetElapsedTime(began);
+    }
+
+    private async Task<string> TryUndoAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await UndoAsync(cancellationToken);
+            return "The switchover is undone, and the primary keeps the writes";
+        }
+        catch (Exception cause) when (cause is KvException or RecoveryException)
+        {
+            return "The primary may be read-only; 'kvctl standby status' says how to finish or undo the switchover";
         }
     }
 }

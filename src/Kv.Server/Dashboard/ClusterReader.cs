@@ -135,7 +135,8 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         (HotRegionsResponse? loads, OperatorListResponse? open) = (await hot, await operators);
         byte[] json = await ComputeAsync(() =>
         {
-            var page = ClusterPage.Of(unixMs, survey, stores, loads, open, RepairFindings.Of(known));
+            Finding[] standby = SiteFindings.OfStandby(status?.Standby, options.Clock.GetUtcNow());
+            var page = ClusterPage.Of(unixMs, survey, stores, loads, open, [.. RepairFindings.Of(known), .. standby]);
             return JsonSerializer.SerializeToUtf8Bytes(
                 page with
                 {

@@ -199,6 +199,8 @@ internal sealed class ServerMetrics
             "The Unix time of the primary's state that a promotion would give; 0 = none yet.");
         Placement("kv.placement.standby.applied.seconds", static n => (long)(n.Standby?.AppliedUnixMs ?? 0) / 1_000,
             "The Unix time of the primary's state that the standby's keys show; 0 = none yet.");
+        Placement("kv.placement.standby.problem", static n => n.Standby?.Problem.Length > 0 ? 1 : 0,
+            "1 if the standby has stopped following, or a promotion would fail.");
         Placement("kv.placement.standby.delay.seconds", static n => (long)(n.Standby?.DelayMs ?? 0) / 1_000,
             "The time for which the standby keeps changes before it applies them.");
     }

@@ -44,11 +44,6 @@ internal sealed class ViewDoor(
     public RegionError? SetWriteMode(Request request, IResponseSink sink)
     {
         WriteMode asked = request.WriteMode;
-        if (!HasWriteModes)
-        {
-            return Errors.Invalid("command", $"a write mode needs protocol {ProtocolVersion.WriteModes}");
-        }
-
         if (!Enum.IsDefined(asked.Kind))
         {
             return Errors.Invalid("kind", $"a write mode of kind {(int)asked.Kind} is not known to this store");
@@ -57,6 +52,12 @@ internal sealed class ViewDoor(
         if (table.Find(new RegionId(request.RegionId)) is not { Descriptor.IsSystem: false } region)
         {
             return Errors.RegionNotFound(request.RegionId);
+        }
+
+        // A region's mode proves that the protocol is active, which a store that was away may not have heard yet.
+        if (!HasWriteModes && region.WriteMode is null)
+        {
+            return Errors.Invalid("command", $"a write mode needs protocol {ProtocolVersion.WriteModes}");
         }
 
         // A copy without unknown fields, since the applied state has a bounded size.

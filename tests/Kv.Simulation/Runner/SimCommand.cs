@@ -19,6 +19,7 @@ public static class SimCommand
           --sick          every world ends with a sick store or line (default: some do)
           --outage        every world ends with a region without a quorum (default: some do)
           --standby       every world has a standby (default: none has)
+          --switchover    every world switches over to a standby while its clients write
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
           --no-shrink     prints a failing seed as it is
@@ -77,6 +78,7 @@ public static class SimCommand
                 "--scans" => settings with { Scans = true },
                 "--sick" => settings with { Sick = true },
                 "--outage" => settings with { Outage = true },
+                "--switchover" => settings with { Switchover = true },
                 "--standby" => settings with { Standby = true },
                 "--twice" => settings with { Twice = true },
                 "--hashes" => settings with { PrintHashes = true },
@@ -127,6 +129,8 @@ public sealed record RunSettings
 
     public bool Outage { get; init; }
 
+    public bool Switchover { get; init; }
+
     public bool Standby { get; init; }
 
     public bool Twice { get; init; }
@@ -149,6 +153,7 @@ public sealed record RunSettings
         world = Sick ? world.WithSickness() : world;
         world = Outage ? world.WithOutage() : world;
         world = Standby ? world.WithStandby() : world;
+        world = Switchover ? world.WithSwitchover() : world;
         world = Parallel ? world.WithParallelCommits() : world;
         return (Scans ? world.WithScans() : world) with
         {

@@ -3,6 +3,7 @@ using System.Text;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Standby;
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Simulation.Standby;
@@ -27,7 +28,35 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
     /// <summary>Gets the rows of each transaction, after they are written.</summary>
     public Action<IReadOnlyList<KvViewRow>>? Committed { get; set; }
 
-    public int ValueBytesMax => 200;
+    /// <summary>Locks that a switchover has carried over, with their leases.</summary>
+    public SortedDictionary<byte[], TimeSpan> Leases { get; } = new(KeyOrder.Instance);
+
+    public WriteMode Mode { get; private set; } = new() { Epoch = 2, Kind = WriteModeKind.Standby };
+
+    public StandbyProgress? Progress { get; private set; }
+
+    public RowLimits Limits { get; set; } = new(KeyBytes: 8 << 10, ValueBytes: 1 << 20);
+
+    public WriteSwitch Modes => new(async (mode, _, cancellationToken) =>
+    {
+        await TravelAsync(cancellationToken);
+        return Mode = WriteModes.Newer(Mode, mode)!;
+    });
+
+    public Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken) => Task.FromResult(77UL);
+
+    public async Task<IReadOnlyList<byte[]?>> GetManyAsync(
+        IReadOnlyList<string> keys, CancellationToken cancellationToken)
+    {
+        await TravelAsync(cancellationToken);
+        return [.. keys.Select(Find)];
+    }
+
+    public async Task LeaseAsync(IReadOnlyList<KvViewRow> rows, CancellationToken cancellationToken)
+    {
+        await TravelAsync(cancellationToken);
+        rows.ToList().ForEach(row => Leases[row.Key.ToArray()] = row.Lease!.Value);
+    }
 
     public byte[]? Find(string key) => Rows.GetValueOrDefault(Encoding.UTF8.GetBytes(key))?.Value?.ToArray();
 
@@ -104,7 +133,11 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
 
     public Task<bool> IsLowOnSpaceAsync(CancellationToken cancellationToken) => Task.FromResult(IsLowOnSpace);
 
-    public Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken)
+    {
+        Progress = progress.Progress;
+        return Task.CompletedTask;
+    }
 
     private async Task TravelAsync(CancellationToken cancellationToken)
     {

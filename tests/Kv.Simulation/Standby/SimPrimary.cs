@@ -16,8 +16,24 @@ internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvide
     /// <summary>The slowest links take half a second for what has to be said meanwhile.</summary>
     private const int PauseMs = 3_000;
 
+    private WriteMode? _demoted;
+
     /// <summary>By the view's cursor. A view that was lost before it was read is missing.</summary>
     public Dictionary<string, ViewTruth> Truths { get; } = [];
+
+    /// <summary>Views that have a write intent, although a read-only mode was in effect before and at their opening.
+    /// </summary>
+    public int ViewsWithLateIntents { get; private set; }
+
+    public RowLimits Limits => new(KeyBytes: 8 << 10, ValueBytes: 1 << 20);
+
+    public WriteSwitch Modes => new(async (mode, keys, cancellationToken) =>
+    {
+        WriteModeOperation sent =
+            await RunAsync(done => new WriteModeOperation(mode, keys) { Completed = done }, cancellationToken);
+        _demoted = keys == KeyInterval.All && mode.Kind == WriteModeKind.Demoted ? mode : _demoted;
+        return sent.Newest;
+    });
 
     public async IAsyncEnumerable<KvChanges> WatchAsync(
         KvCursor? from, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -64,8 +80,10 @@ internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvide
         void Wake() => events.After(1_000, "standby watch", () => news.TrySetResult());
     }
 
-    public async Task<PrimaryView> OpenViewAsync(Action<TimeSpan> onPause, CancellationToken cancellationToken)
+    public async Task<PrimaryView> OpenViewAsync(
+        StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)
     {
+        WriteMode? demoted = _demoted;
         OpenViewOperation opening = await RunAsync(
             done => new OpenViewOperation
             {
@@ -73,10 +91,16 @@ internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvide
                 End = default,
                 PauseMs = PauseMs,
                 OnPause = onPause,
+                Standby = standby,
                 Completed = done
             },
             cancellationToken);
         IReadOnlyList<ViewPart> parts = opening.Parts;
+        if (parts.Any(part => part.Opened.Holds.Count > 0 && demoted?.Equals(part.Opened.WriteMode) == true))
+        {
+            ViewsWithLateIntents++;
+        }
+
         var reader = new ViewReader(parts, new ReadAhead(clock), (page, token) =>
         {
             pump.Submit(new TellViewOperation(parts, keeps: true));
@@ -99,6 +123,7 @@ internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvide
         BytesMax = page.BytesMax,
         PlansPages = page.PlansPages,
         Sequences = page.Sequences,
+        LeasesOnly = page.LeasesOnly,
         Completed = done,
     };
 

@@ -43,7 +43,7 @@ internal sealed class SimStandby : IDisposable
 
     public bool IsPromoted => _promotion?.IsCompleted == true;
 
-    public void Begin(int faultSeconds) => _ = GuardAsync(async () =>
+    public void Begin(int faultSeconds, bool switchesOver) => _ = GuardAsync(async () =>
     {
         // Simulated responses name no cluster.
         var role = new StandbyRole(StandbyRole.CurrentFormat, "id", Primary: 0, SequenceAdvance);
@@ -52,14 +52,16 @@ internal sealed class SimStandby : IDisposable
         _standby.Committed = _book.OnCommitted;
         _ = KeepRunningAsync(SendAsync);
         _ = KeepRunningAsync((options, token) => new ApplyService(_standby, options).RunAsync(_delay, token));
-        bool isEarly = _random.Chance(0.3);
-        await PauseAsync(isEarly ? faultSeconds * 1_000 : 1);
+        bool isEarly = switchesOver || _random.Chance(0.3);
+        await PauseAsync(isEarly ? faultSeconds * (switchesOver ? 600 : 1_000) : 1);
         while (Sent() is not { WholeAt: not null } sent || !(isEarly || sent.CurrentAt > _settledAt))
         {
             await PauseAsync(500);
         }
 
-        _promotion = GuardAsync(() => PromoteAsync(isEarly && _delay > TimeSpan.Zero));
+        _promotion = GuardAsync(() => switchesOver
+            ? new SimSwitchover(_primary, _standby, _book, NewOptions, _random, _problem).RunAsync(_end.Token)
+            : PromoteAsync(isEarly && _delay > TimeSpan.Zero));
     });
 
     /// <summary>The writers have stopped. The standby must now catch up, without further faults.</summary>
@@ -103,6 +105,8 @@ internal sealed class SimStandby : IDisposable
         CopyBytes = 100 << _random.Next(0, 6),
         CompareBytes = 100,
         BlockBytes = 50 << _random.Next(0, 5),
+        ChunkBytes = 200,
+        MergeBytes = 200 << _random.Next(0, 10),
         MarkBytesMax = 300 << _random.Next(0, 10),
     };
 
@@ -161,7 +165,7 @@ internal sealed class SimStandby : IDisposable
         _book.OnCommitted(rows);
     }
 
-    private static bool IsFencing(Exception cause) => cause is RecoveryException
+    private static bool IsFencing(Exception cause) => cause is RecoveryException or TakenOverException
         && (cause.Message.Contains("taken the standby over") || cause.Message.Contains("promoted"));
 
     private async Task GuardAsync(Func<Task> work, bool mayBeFenced = false)

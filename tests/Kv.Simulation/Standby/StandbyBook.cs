@@ -4,6 +4,7 @@ using System.Text;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Standby;
+using Kv.Protocol.V1;
 
 namespace Kv.Simulation.Standby;
 
@@ -62,6 +63,18 @@ internal sealed class StandbyBook(
                 Judge(step, truth, rows, appliedAt > truth.RegionTime ? appliedAt : truth.RegionTime);
             }
         }
+    }
+
+    /// <summary>Some time after a switchover, the old primary has no write that the new one lacks.</summary>
+    public void JudgeOldPrimary(List<ViewRow> rows, DateTimeOffset regionTime)
+    {
+        DateTimeOffset now = regionTime > clock.GetUtcNow() ? regionTime : clock.GetUtcNow();
+        string[] old = [.. Describe(rows.Select(row => StepWriter.ValueOf(row, now)), now)];
+
+        // A lease ends by the leader's own clock, which may be before its time.
+        string? lost = old.Except(Describe(UserRows(), now))
+            .Concat(Describe(UserRows().Where(row => row.Expires is null), now).Except(old)).FirstOrDefault();
+        Require(lost is null, $"has lost a write in the switchover: {lost}");
     }
 
     private static T? Find<T>(IReadOnlyList<KvViewRow> rows, string key)

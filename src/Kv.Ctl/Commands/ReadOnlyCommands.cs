@@ -1,0 +1,64 @@
+using System.CommandLine;
+using Kv.Client;
+using Kv.Client.Health;
+using Kv.Ctl.Output;
+using Kv.Ctl.Standby;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Ctl.Commands;
+
+/// <summary>kvctl cluster read-only.</summary>
+internal static class ReadOnlyCommands
+{
+    public static Command Build(CommandRunner runner)
+    {
+        var on = new Command("on", "Makes the cluster read-only. Once it returns, no further write commits.");
+        Attach(runner, on, static (_, maintenance, cancellationToken) => maintenance.BeginAsync(cancellationToken));
+
+        var force = new Option<bool>("--force")
+        {
+            Description = "Also after a switchover, if the cluster that took the writes is permanently lost.",
+        };
+        var off = new Command("off", "Makes the cluster accept writes again.") { force };
+        Attach(runner, off, (context, maintenance, cancellationToken) =>
+            maintenance.EndAsync(context.Parsed.GetValue(force), cancellationToken));
+
+        var status = new Command("status", "Shows whether the cluster is read-only, and why.");
+        runner.Attach(status, static async (context, cancellationToken) =>
+        {
+            Finding? found = SiteFindings.OfWriteModes(await HealthCommands.SurveyAsync(context, cancellationToken));
+            context.Print(ReportOf(found is { Severity: Severity.Info }, found?.Text));
+            return ExitCode.Success;
+        });
+        return new Command("read-only", "Has the stores reject all writes, for maintenance.") { on, off, status };
+    }
+
+    private static void Attach(
+        CommandRunner runner, Command command,
+        Func<CommandContext, Maintenance, CancellationToken, Task<WriteMode>> change) =>
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+            await StandbyCommands.ResumablyAsync(ChangeAsync, cancellationToken);
+            return ExitCode.Success;
+
+            async Task ChangeAsync()
+            {
+                try
+                {
+                    WriteMode mode = await change(context, new Maintenance(cluster.Standby), cancellationToken);
+                    context.Print(ReportOf(mode.Kind != WriteModeKind.Writable, WriteModes.WhyReadOnly(mode)));
+                }
+                catch (KvTimeoutException cause)
+                {
+                    throw CtlException.Failure(
+                        $"{cause.Message}; some regions may have changed, so run the command again", cause);
+                }
+            }
+        });
+
+    private static Report ReportOf(bool isReadOnly, string? reason) => new Report()
+        .Fact("read-only", "read_only", Cell.Of(isReadOnly))
+        .Fact("reason", "reason", Cell.OfOrNone(reason ?? ""));
+}

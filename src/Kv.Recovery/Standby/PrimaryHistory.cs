@@ -1,0 +1,42 @@
+using Kv.Client;
+using Kv.Client.Core;
+using Kv.Protocol;
+using Kv.Protocol.Watching;
+
+namespace Kv.Ctl.Standby;
+
+/// <summary>Judges whether a view of the primary continues the history that the standby has (Standby law).</summary>
+internal static class PrimaryHistory
+{
+    /// <summary>A recovery adds 2^32 to the revision of a replica that may have been behind.</summary>
+    private const ulong RecoveryJumpMin = 1UL << 31;
+
+    /// <summary>Why the standby must not follow; null = it may.</summary>
+    public static string? WhyLost(SentSteps sent, IEnumerable<ViewPart> view)
+    {
+        if (sent.Cursor is null)
+        {
+            return null;
+        }
+
+        RevisionMap copied = KvCursor.Parse(sent.Cursor).Revisions;
+        foreach (ViewPart part in view)
+        {
+            ulong before = copied.Within(KeyInterval.Of(part.Start.Span, part.End.Span)).Max(span => span.Revision);
+            if (part.Revision > before + RecoveryJumpMin && part.Region.Epoch.ConfVersion >= Epoch.RecoveryStep)
+            {
+                return "the primary has had an unsafe recovery, and may have lost writes that the standby has; "
+                    + "promote the standby, which keeps them";
+            }
+
+            // Later writes raise the revision again, but not the stamp.
+            if (part.Revision < before || part.Opened.Standby?.Stamp < sent.ViewStamp)
+            {
+                return "the primary has lost writes that the standby has, as after a start from older directories; "
+                    + "promote the standby, which keeps them";
+            }
+        }
+
+        return null;
+    }
+}
