@@ -49,6 +49,8 @@ scans       | KV_TEST_SCANS        | 300     | *.ScanFaultTests.*               
 differential | KV_TEST_BACKUP_MB   | 1024    | *.Differential_OfFewRegions*            | MiB in 200 regions, of which 10 are written
 undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
 standby     | KV_TEST_PROMOTIONS   | 30      | *.ManyPromotions_*                      | promotions of a standby under faults
+switchover  | KV_TEST_SWITCHOVERS  | 30      | *.ManySwitchovers_*                     | switchovers under faults, with writers at both sites
+replay      | KV_TEST_STEPS        | 20000   | *.ManyWaitingSteps_*                    | waiting steps, promoted by this build and by 0.5.0
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
 watch       | KV_TEST_WATCH        | 300     | *.Copies_UnderKills*                    | seconds of ten watchers under faults
@@ -110,6 +112,7 @@ if [[ "$name" = undo || "$name" = differential ]]; then
   eng/publish.sh kvctl
   export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
 fi
+[ "$name" != replay ] || eng/release.sh 0.5.0
 if [ "$name" = upgrade ]; then
   released_versions | xargs -n 1 eng/release.sh
 fi

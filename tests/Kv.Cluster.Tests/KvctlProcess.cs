@@ -37,7 +37,7 @@ internal static class KvctlProcess
     public static Process Start(IReadOnlyList<string> seeds, params string[] args) =>
         Start(Programs.KvCtl, seeds, args);
 
-    private static Process Start(string program, IReadOnlyList<string> seeds, string[] args)
+    public static Process Start(string program, IReadOnlyList<string> seeds, string[] args)
     {
         ProcessStartInfo start = OwnSession.Of(program, args);
         start.RedirectStandardInput = true;

@@ -147,7 +147,8 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
             "RecordStandby" => [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
             "Routes" => [(With(), Has(user, AccessRight.Any))],
-            "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" => [(With(), user == "ann")],
+            "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" or "WriteMode" =>
+                [(With(), user == "ann")],
             var name => [(With(), Has(user, "List Show Get Status Explain Hot Survey Diagnose".Split(' ')
                 .Any(name.Contains) ? AccessRight.Monitor : AccessRight.Operate))],
         };

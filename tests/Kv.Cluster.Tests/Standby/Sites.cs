@@ -17,7 +17,7 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
     /// <summary>The client of the primary.</summary>
     public KvClient Writer => writer;
 
-    /// <summary>The client of the standby.</summary>
+    /// <summary>The client of the standby. It can write there as the services do.</summary>
     public KvClient Reader => reader;
 
     public string PrimarySeeds => string.Join(',', primary.Seeds);
@@ -27,7 +27,14 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
         TestCluster[] both =
             await Task.WhenAll(
                 TestCluster.StartAsync(stores, regions, settings), TestCluster.StartAsync(1, 2, settings));
-        return new Sites(both[0], both[1], await both[0].ConnectAsync(), await both[1].ConnectAsync());
+        return await ConnectAsync(both[0], both[1]);
+    }
+
+    public static async Task<Sites> ConnectAsync(TestCluster primary, TestCluster standby)
+    {
+        KvClient writer = await primary.ConnectAsync();
+        KvClientOptions service = writer.Options with { Seeds = standby.Seeds, IsStandbyService = true };
+        return new Sites(primary, standby, writer, await KvClient.ConnectAsync(service));
     }
 
     /// <summary>Every key outside the standby's own, with its value, and whether it has a TTL.</summary>
@@ -41,15 +48,17 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
     public Task<KvctlResult> RunAsync(params string[] words) =>
         KvctlProcess.RunAsync(standby.Seeds, ["standby", .. words, "--timeout", "1m"]);
 
-    public async Task InitAsync() => (await RunAsync("init", "--primary", PrimarySeeds, "--allow-open")).Succeeded();
+    public async Task InitAsync() => (await RunAsync("init", "--primary", PrimarySeeds)).Succeeded();
 
     public Process StartSend() => Start(standby.Seeds, "send", "--primary", PrimarySeeds, "--pause-percent", "20");
 
     public Process StartApply(params string[] options) => Start(standby.Seeds, ["apply", .. options]);
 
-    public Process Start(IReadOnlyList<string> seeds, params string[] words)
+    public Process Start(IReadOnlyList<string> seeds, params string[] words) => StartWith(Programs.KvCtl, seeds, words);
+
+    public Process StartWith(string kvctl, IReadOnlyList<string> seeds, params string[] words)
     {
-        Process service = KvctlProcess.Start(seeds, ["standby", .. words]);
+        Process service = KvctlProcess.Start(kvctl, seeds, ["standby", .. words]);
         var log = new System.Collections.Concurrent.ConcurrentQueue<string?>();
         service.ErrorDataReceived += (_, line) => log.Enqueue(line.Data);
         service.BeginErrorReadLine();

@@ -32,22 +32,27 @@ public sealed class StandbyTests
         await first.PutIfAbsentAsync("claim", "data under a lease", Hour);
         long number = (await first.NextSequenceAsync("orders", 5)).Start + 4;
         await sites.WaitEqualAsync();
-        await using KvLock held = await first.LockAsync("leader");
+        await using KvLock held = await first.LockAsync("leader", TimeSpan.FromSeconds(10));
 
         await first.PutAsync("last", "write");
         (await sites.RunAsync("promote", "--primary", sites.PrimarySeeds, "--yes")).Succeeded();
 
-        Assert.Equal(
-            ["before", "claim", "large", "last"], await second.ScanAsync().Select(row => row.KeyText).ToListAsync());
         Assert.InRange((await second.GetWithRevisionAsync("before"))!.Value.TimeToLive!.Value.TotalHours, 1.5, 2.01);
         Assert.InRange((await second.NextSequenceAsync("orders", 1)).Start, number + 1_000_000, number + 1_000_001);
         await using (KvLock next = await second.LockAsync("leader"))
         {
             Assert.True(next.Token > held.Token);
+            Assert.False(held.IsHeld);
         }
 
+        Assert.Equal(
+            ["before", "claim", "large", "last"], await second.ScanAsync().Select(row => row.KeyText).ToListAsync());
         await held.DisposeAsync();
         await second.PutAsync("after", "the switchover");
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => first.PutAsync("stray", "at the old site").AsTask());
+        string[] lift = ["cluster", "read-only", "off"];
+        (await KvctlProcess.RunAsync(sites.Primary.Seeds, lift)).FailedWith(1, "a switchover", "--force");
+        (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. lift, "--force"])).Succeeded();
         await first.PutAsync("stray", "at the old site");
         string[] back = ["--primary", sites.Standby.Seeds[0]];
         (await KvctlProcess.RunAsync(
@@ -56,6 +61,8 @@ public sealed class StandbyTests
         sites.Start(sites.Primary.Seeds, "apply");
         await sites.WaitEqualAsync();
         Assert.Null(await first.GetAsync("stray"));
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => first.PutAsync("stray", "at the standby").AsTask());
+        (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. lift, "--force"])).FailedWith(1, "is a standby");
     }
 
     [Fact]
@@ -79,7 +86,7 @@ public sealed class StandbyTests
 
         (await sites.RunAsync("promote", "--at", "2020-01-01T00:00:00Z", "--yes"))
             .FailedWith(1, "its earliest time is");
-        (await sites.RunAsync("promote", "--at", before)).FailedWith(2, "add --yes");
+        (await sites.RunAsync("promote", "--at", before)).FailedWith(2, "gives the primary's state of", "add --yes");
         (await sites.RunAsync("promote", "--at", before, "--yes")).Succeeded();
 
         Assert.True(UnixSignal.Send(apply.Id, Continue));
@@ -256,9 +263,11 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public async Task Switchover_FailsWhileKeysAreDeleted_AndLosesNothingAfterAnInterruptedReturnInTime()
+    public async Task SwitchoverFromAPrimaryOf050_FailsWhileKeysAreDeleted_AndLosesNothingAfterAnInterruptedReturnInTime()
     {
-        await using Sites sites = await Sites.StartAsync();
+        TestCluster old = TestCluster.PrepareWith(Release.Program("0.5.0", "kvserver"), 1, []);
+        await old.FoundAsync(regions: 4);
+        await using Sites sites = await Sites.ConnectAsync(old, await TestCluster.StartAsync(1, 2));
         await Task.WhenAll(Enumerable.Range(0, 6_000).Select(i => sites.Writer.PutAsync($"key/{i}", "").AsTask()));
         await sites.InitAsync();
         sites.StartSend();
@@ -271,7 +280,8 @@ public sealed class StandbyTests
             await Task.Delay(100, TestContext.Current.CancellationToken);
         }
 
-        (await rejected).FailedWith(1, "still receives writes");
+        Assert.Equal(1, (await rejected).ExitCode);
+        Assert.Matches("(?s)warning: the primary stays writable.*still receives writes", (await rejected).Error);
         StandbyRole role = StandbyRecords.Parse<StandbyRole>("", await sites.Reader.GetAsync(StandbyKeys.Role))!;
         StandbyRole interrupted = role with { Phase = StandbyPhase.Promoting, At = DateTimeOffset.UtcNow };
         await sites.Writer.PutAsync("last", "write");
@@ -295,7 +305,10 @@ public sealed class StandbyTests
         await sites.Reader.DeleteAsync((await sites.Reader.ScanAsync(
             new ScanOptions { Start = StandbyKeys.Steps }).FirstAsync()).Key);
 
-        (await sites.RunAsync("promote", "--yes")).FailedWith(1, "it is missing", "init --replace");
+        (await sites.RunAsync("promote")).FailedWith(1, "it is missing");
+        KvctlResult promotion = await sites.RunAsync("promote", "--yes");
+        Assert.Equal(1, promotion.ExitCode);
+        Assert.Matches("it is missing.*init --replace", promotion.Error);
 
         (await sites.RunAsync("init", "--allow-open", "--primary", sites.PrimarySeeds, "--replace", "--yes"))
             .Succeeded();
@@ -315,7 +328,6 @@ public sealed class StandbyTests
         Task<KvctlResult> ReversedAsync(params string[] words) =>
             KvctlProcess.RunAsync(sites.Primary.Seeds, ["standby", .. words]);
 
-        (await sites.RunAsync("init", "--primary", sites.PrimarySeeds)).FailedWith(1, "--allow-open");
         (await sites.RunAsync([.. init, sites.Standby.Seeds[0]])).FailedWith(1, "the same cluster");
         (await ReversedAsync([.. init, sites.Standby.Seeds[0], "--replace", "--yes"]))
             .FailedWith(1, "that of --primary is empty");

@@ -1,0 +1,86 @@
+using Kv.Client;
+using Kv.Cluster.Tests.Foreign;
+using Kv.Cluster.Tests.Releases;
+
+namespace Kv.Cluster.Tests.Standby;
+
+/// <summary>kvctl cluster read-only, on real stores.</summary>
+public sealed class ReadOnlyTests
+{
+    private static readonly byte[] Far = [0xf0];
+
+    [Fact]
+    public async Task ReadOnlyCluster_RejectsEveryWrite_ServesEveryRead_AndLetsKeysExpire()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2);
+        await using KvClient client = await cluster.ConnectAsync();
+        await client.PutAsync("a", "1");
+        await client.PutIfAbsentAsync("brief", "", new PutOptions { TimeToLive = TimeSpan.FromSeconds(1) });
+
+        await SetAsync(cluster, "on");
+
+        Func<Task>[] writes =
+        [
+            async () => await client.PutAsync("a", "2"),
+            async () => await client.DeleteRangeAsync("a", "b"),
+            async () => await client.BatchAsync(new WriteBatch().Put("a", "2").Put(Far, Far)),
+            async () => await client.LockAsync("lock"),
+            () => client.TransactAsync(async tx => tx.Put("a", $"{await tx.GetAsync(Far)}")),
+            () => client.TransactAsync(async tx => tx.Put("a", $"{await tx.ScanAsync(KvRange.Prefix("a"))}")),
+        ];
+        foreach (Func<Task> write in writes)
+        {
+            KvException error = await Assert.ThrowsAnyAsync<KvException>(write);
+            Assert.False(error.MaybeApplied);
+            Assert.Contains("maintenance", Assert.IsType<KvReadOnlyException>(error.GetBaseException()).Message);
+        }
+
+        Assert.Equal("1", await client.TransactAsync(async tx => await tx.GetAsync(Far) + await tx.GetTextAsync("a")));
+        await Wait.UntilAsync(async () => await client.GetAsync("brief") is null ? null : "the key has not expired");
+        Assert.Contains("maintenance", (await Kvctl.RunAsync(cluster.Seeds, "cluster", "check")).Succeeded().Output);
+        Assert.Contains("maintenance", await SetAsync(cluster, "status"));
+        await SetAsync(cluster, "off");
+        await client.PutAsync("a", "3");
+    }
+
+    [Long]
+    [Fact]
+    public async Task StoreThatWasAway_RejectsWritesAsTheLeader_ThroughEveryPortAndClient()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 3, regions: 1, Examples.WithApi);
+        await using KvClient client = await cluster.ConnectAsync();
+        ulong away = (await client.StoresAsync()).Single(store => store.ClientAddress == cluster.Seeds[2]).Id;
+        await cluster.KillAsync(2);
+        await SetAsync(cluster, "on");
+        await cluster.KillAsync(0);
+        await cluster.KillAsync(1);
+        cluster.Cluster.Start();
+        await cluster.WaitReadyAsync();
+        string region = $"{(await client.RegionsAsync())[0].Id}";
+        (await Kvctl.RunAsync(cluster.Seeds, "region", "transfer-leader", region, $"{away}")).Succeeded();
+        (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "text:m")).Succeeded();
+
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => client.PutAsync("z", "").AsTask());
+        foreach (string version in (string[])["0.1.0", "0.3.0", "0.5.0"])
+        {
+            (await KvctlProcess.RunAsync(Release.Program(version, "kvctl"), cluster.Seeds, [], ["put", "a", "1"]))
+                .FailedWith(version == "0.1.0" ? 2 : 1, "read-only");
+        }
+
+        Assert.Matches(
+            "(?s)403.*kv-read-only: true.*maintenance",
+            await Examples.RunAsync("bash", "curl -si -X PUT $KVAPI/keys/a -d 1", cluster.Stores[2]));
+        string python = $"""
+            import kvstore
+            try:
+                kvstore.Client("{cluster.Seeds[2]}").transact(lambda tx: [tx.put("a", "1"), tx.put("z", "1")])
+            except kvstore.ReadOnlyError as error:
+                print(error)
+            """;
+        Assert.Contains("maintenance", await Examples.RunAsync("python", python, cluster.Stores[2]));
+        Assert.Empty(await client.ScanAsync().ToListAsync());
+    }
+
+    private static async Task<string> SetAsync(TestCluster cluster, string word) =>
+        (await Kvctl.RunAsync(cluster.Seeds, "cluster", "read-only", word)).Succeeded().Output;
+}
