@@ -86,7 +86,7 @@ internal static class GetCommand
             List<Cell> row = [Cell.Data(keys[i]), Cell.Data(value.Value)];
             if (withRevision)
             {
-                row.Add(Cell.Id(value.Revision));
+                row.Add(Cell.Revision(value.Revision));
             }
 
             list.Rows.Add(row);

@@ -23,7 +23,7 @@ internal static class GetPutCommand
                 .Fact("put", "key", Cell.Data(keyBytes))
                 .Fact("existed before", "existed", Cell.Of(before is not null))
                 .Fact("value before", "value", before is { } old ? Cell.Data(old.Value) : Cell.None)
-                .Fact("revision before", "revision", before is { } one ? Cell.Id(one.Revision) : Cell.None));
+                .Fact("revision before", "revision", before is { } one ? Cell.Revision(one.Revision) : Cell.None));
             return ExitCode.Success;
         });
         return command;

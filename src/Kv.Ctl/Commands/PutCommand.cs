@@ -44,7 +44,7 @@ internal static class PutCommand
                     throw ExpectOptions.Failure(keyBytes, receipt);
                 }
 
-                report.Fact("revision", "revision", Cell.Id(receipt.Revision));
+                report.Fact("revision", "revision", Cell.Revision(receipt.Revision));
             }
             else if (context.Parsed.GetValue(ttl) is { } timeToLive)
             {

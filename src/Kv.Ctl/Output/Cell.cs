@@ -15,6 +15,9 @@ internal sealed record Cell(string Table, string Plain, Action<Utf8JsonWriter> W
     /// </summary>
     public string? Encoding { get; private init; }
 
+    /// <summary>Whether JSON repeats the number as a string, in the property NAME_string.</summary>
+    public bool HasString { get; private init; }
+
     /// <summary>The end of the year 9999, the last that can be written.</summary>
     private const ulong UnixMsMax = 253_402_300_799_999;
 
@@ -67,6 +70,9 @@ internal sealed record Cell(string Table, string Plain, Action<Utf8JsonWriter> W
 
     /// <summary>An identifier: a number without separators.</summary>
     public static Cell Id(ulong id) => new(Bare(id), Bare(id), json => json.WriteNumberValue(id));
+
+    /// <summary>A revision, which JavaScript would round after a restore or promotion.</summary>
+    public static Cell Revision(ulong revision) => Id(revision) with { HasString = true };
 
     public static Cell Ids(IReadOnlyList<ulong> ids) => List(ids.Select(Bare)) with
     {

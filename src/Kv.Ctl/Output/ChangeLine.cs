@@ -40,6 +40,7 @@ internal static class ChangeLine
             }
 
             json.WriteNumber("revision", change.Revision);
+            json.WriteString("revision_string", $"{change.Revision}");
             json.WriteEndObject();
         }
 

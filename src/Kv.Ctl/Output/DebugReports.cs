@@ -125,7 +125,7 @@ internal static class DebugReports
                     Cell.Of(string.Create(
                         CultureInfo.InvariantCulture, $"{region.Epoch.ConfVersion}.{region.Epoch.Version}")),
                     StoreIds(region), Cell.Of(peer.Life),
-                    Cell.Id(peer.AppliedIndex), Cell.Id(peer.AppliedTerm), Cell.Id(peer.Revision),
+                    Cell.Id(peer.AppliedIndex), Cell.Id(peer.AppliedTerm), Cell.Revision(peer.Revision),
                     log is { } known ? Cell.Id(known.TruncatedIndex + 1) : Cell.None,
                     log is { } last ? Cell.Id(last.LastIndex) : Cell.None,
                     log is { } hard ? Cell.Id(hard.HardState.Commit) : Cell.None,

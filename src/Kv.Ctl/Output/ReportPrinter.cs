@@ -206,6 +206,11 @@ internal static class ReportPrinter
     {
         json.WritePropertyName(name);
         cell.WriteJson(json);
+        if (cell.HasString)
+        {
+            json.WriteString(name + "_string", cell.Plain);
+        }
+
         if (cell.Encoding is { } encoding)
         {
             json.WriteString(name + RowJson.EncodingSuffix, encoding);

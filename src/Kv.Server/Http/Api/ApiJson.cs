@@ -107,7 +107,7 @@ internal static class ApiJson
                 json.WriteBytes("value", row.Value);
             }
 
-            json.WriteNumber("revision", row.Revision);
+            json.WriteRevision(row.Revision);
             if (row.TtlMs > 0)
             {
                 json.WriteNumber("ttl_ms", row.TtlMs);

@@ -15,7 +15,7 @@ internal static class BatchRoutes
     private const int RowsMax = 10_000;
 
     private static readonly string[] OperationFields =
-        ["op", "key", "key_encoding", "value", "value_encoding", "revision", "absent", "by", "ttl_ms"];
+        ["op", "key", "key_encoding", "value", "value_encoding", "revision", "revision_string", "absent", "by", "ttl_ms"];
 
     private static readonly string[] RangeFields = ["op", "key", "key_encoding", "end", "end_encoding"];
 
@@ -77,7 +77,7 @@ internal static class BatchRoutes
         }
 
         var one = new JsonFields(element, $"operations[{index}]", OperationFields);
-        (ByteString? value, long? revision) = (one.Bytes("value"), one.Number("revision", 1));
+        (ByteString? value, long? revision) = (one.Bytes("value"), RevisionOf(one));
         (long? by, long? ttl) = (one.Number("by", long.MinValue), one.Number("ttl_ms", 1));
         Mutation mutation = (one.Text("op"), value, revision, one.Flag("absent"), by, ttl) switch
         {
@@ -98,6 +98,13 @@ internal static class BatchRoutes
 
         static Mutation Check(Expectation expected) => new() { Kind = MutationKind.Check, Expected = expected };
     }
+
+    private static long? RevisionOf(JsonFields operation) =>
+        (operation.Revision("revision"), operation.Revision("revision_string")) switch
+        {
+            ({ }, { }) => throw operation.Error("give only one of revision and revision_string"),
+            var (number, text) => number ?? text,
+        };
 
     private static Mutation ToRangeCheck(JsonFields range)
     {

@@ -70,6 +70,11 @@ internal readonly struct JsonFields
         : field.ValueKind == JsonValueKind.Number && field.TryGetInt64(out long number) && number >= min ? number
         : throw Error($"{name} must be a whole number from {min} to {long.MaxValue}");
 
+    /// <summary>Reads a number, or a string with its digits.</summary>
+    public long? Revision(string name) => Find(name) is not { } field ? null
+        : RevisionText.Parse(field.ValueKind is JsonValueKind.Number or JsonValueKind.String ? field.ToString() : "")
+            ?? throw Error($"{name} must be a whole number from 1 to {long.MaxValue}");
+
     public bool Flag(string name) => Find(name)?.ValueKind switch
     {
         null or JsonValueKind.False => false,

@@ -55,7 +55,7 @@ internal static class KeyRoutes
         await request.Http.RespondAsync(json =>
         {
             json.WriteNumber("value", long.Parse(added.Write.Results[0].Value.Span, CultureInfo.InvariantCulture));
-            json.WriteNumber("revision", added.Write.Revision);
+            json.WriteRevision(added.Write.Revision);
         });
     }
 

@@ -34,7 +34,7 @@ internal static class LockRoutes
         var wanted = new RoutedLock(call, put, queue);
         if (await wanted.AcquireAsync(waitMs == 0 ? new CancellationToken(true) : patience.Token) is { } token)
         {
-            await request.Http.RespondAsync(json => json.WriteNumber("token", token));
+            await request.Http.RespondAsync(json => json.WriteToken(token));
             return;
         }
 
@@ -79,7 +79,9 @@ internal static class LockRoutes
     private static ulong? TtlOf(ApiRequest request) => (ulong?)request.Number("ttl_ms", 1, TtlMsMax);
 
     private static ulong TokenOf(ApiRequest request) =>
-        (ulong)(request.Number("token", 1) ?? throw GatewayException.Invalid("the parameter token is missing"));
+        (ulong)(RevisionText.Parse(
+            request.Text("token") ?? throw GatewayException.Invalid("the parameter token is missing"))
+            ?? throw GatewayException.Invalid($"token must be a whole number from 1 to {long.MaxValue}"));
 
     private static Task RespondAsync(ApiRequest request, bool wasHeld)
     {

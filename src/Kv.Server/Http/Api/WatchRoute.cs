@@ -113,7 +113,7 @@ internal static class WatchRoute
                 json.WriteBytes("value", change.Value);
             }
 
-            json.WriteNumber("revision", change.Revision);
+            json.WriteRevision(change.Revision);
         });
         json.WriteBoolean("is_current", batch.IsCurrent);
         json.WriteBoolean("is_folded", batch.IsFolded);
