@@ -16,6 +16,8 @@ if [ "$1" = configure ]; then
 
   # It will hold the bucket's credentials.
   [ -e /etc/default/kvbackup ] || install -g kvbackup -m 640 /dev/null /etc/default/kvbackup
+  # As a conffile, it would stop an unattended upgrade with a question wherever an operator has created the file.
+  [ -e /etc/default/kvstandby ] || install -g kvbackup -m 640 /usr/share/kvstore/kvstandby.default /etc/default/kvstandby
   [ -e /var/backups/kvstore ] || install -d -o kvbackup -g kvbackup -m 750 /var/backups/kvstore
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
 fi

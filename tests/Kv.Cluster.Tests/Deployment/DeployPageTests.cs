@@ -99,12 +99,52 @@ public sealed class DeployPageTests
         Assert.Equal("shop/1\tpaid", await lab.RunAsync("kvctl scan -o plain"));
     }
 
+    [Fact]
+    public async Task StandbyUnits_WithThePackagedSettings_CopyBetweenTwoSuchClusters()
+    {
+        Tools.Require("socat", "systemd-analyze", "dpkg-deb");
+        await using Lab lab = await Lab.StartAsync();
+        string deploy = string.Concat(Steps().Take(4));
+        await lab.RunAsync($"""
+            for n in 1 2 3 4 5 6; do add_machine 10.0.0.$n; done
+            echo '# from an earlier release' >/run/10.0.0.2/etc/default/kvstandby
+            {deploy}
+            grep earlier /run/10.0.0.2/etc/default/kvstandby
+            kvctl cert client standby
+            kvctl user add standby --certificate standby --role backup
+            kvctl put greeting hello
+            mv certs primary
+            {deploy.Replace("10.0.0.1", "10.0.0.4").Replace("10.0.0.2", "10.0.0.5").Replace("10.0.0.3", "10.0.0.6")}
+            """);
+
+        await lab.RunAsync("""
+            kvctl cert client standby
+            kvctl role grant follower write --all
+            kvctl user add standby --certificate standby --role follower --role monitor
+            kvctl standby init --primary 10.0.0.1:7400 --primary-ca primary/ca.crt \
+              --primary-cert primary/admin.crt --primary-key primary/admin.key
+            for host in 10.0.0.1 10.0.0.4; do
+              ssh root@$host mkdir /etc/kvstore/{primary,standby}
+              scp primary/{ca.crt,standby.*} root@$host:/etc/kvstore/primary
+              scp certs/{ca.crt,standby.*} root@$host:/etc/kvstore/standby
+              sed -i "s/^#\([A-Z]\)/\1/; s/=10.0.1.1.*/=$KVCTL_SEEDS/" /run/$host/etc/default/kvstandby
+              ssh root@$host "$(grep -o 'chown .*' /run/$host/etc/default/kvstandby)"
+            done
+            ssh root@10.0.0.1 systemctl enable --now kvstandby-send &
+            ssh root@10.0.0.4 systemctl enable --now kvstandby-apply &
+            eventually kvctl get greeting 2>/dev/null
+            """);
+    }
+
+    private static IEnumerable<string> Steps() => FirstTenMinutesTests.Blocks("docs/operate/deploy.md", "bash").Select(
+        step => step.Replace(
+            "eng/dist.sh", $"'{Programs.RepositoryRoot}/eng/dist.sh' --built \"$PWD/artifacts/dist\""));
+
     private static async Task DeployAsync(Lab lab)
     {
-        foreach (string step in FirstTenMinutesTests.Blocks("docs/operate/deploy.md", "bash"))
+        foreach (string step in Steps())
         {
-            await lab.RunAsync(step.Replace(
-                "eng/dist.sh", $"'{Programs.RepositoryRoot}/eng/dist.sh' --built \"$PWD/artifacts/dist\""));
+            await lab.RunAsync(step);
         }
     }
 

@@ -9,7 +9,7 @@ mount -t tmpfs lab /run
 ip link set lo up
 ip link add name lab up type bridge
 ip address add 10.0.0.254/24 dev lab
-for number in 1 2 3 4 5; do
+for number in 1 2 3 4 5 6; do
   host=10.0.0.$number
   ip netns add "$host"
   ip link add "port$number" up master lab type veth peer name eth0 netns "$host"
@@ -54,10 +54,10 @@ make_base_image() {
 
 # A read-only root with one writable volume, which starts with the owner that it has in the image.
 add_container() {
-  local root=/run/$1 volume=$2
+  local root=/run/$1 volume=$2 image=/run/${3:-image}
   mkdir "$root"
-  cp -a "/run/image$volume" "$root.volume"
-  mount --bind -o ro /run/image "$root"
+  cp -a "$image$volume" "$root.volume"
+  mount --bind -o ro "$image" "$root"
   mount --bind "$root.volume" "$root$volume"
   mount_kernel "$root"
 }

@@ -15,8 +15,8 @@ setting() {
 }
 
 user=$(setting User)
-mapfile -t variables < <(setting Environment && cat "$(setting EnvironmentFile)" 2>/dev/null)
-read -ra command <<<"$(setting ExecStart)"
+mapfile -t variables < <(setting Environment && sed -E '/^(#|$)/d; s/="(.*)"$/=\1/' "$(setting EnvironmentFile)" 2>/dev/null)
+read -ra command <<<"$(env "${variables[@]}" bash -fc "echo $(setting ExecStart)")"
 command=(setpriv --reuid "$user" --regid "$user" --clear-groups --no-new-privs env "${variables[@]}" "${command[@]}")
 [ "$(setting Type)" = notify ] || exec "${command[@]}"
 
