@@ -64,10 +64,13 @@ spec:
             - |
               export KV_LABELS="host=$HOST${ZONE:+,zone=$ZONE}"
               [ ! -e /etc/kvstore/admin/token ] || export KV_CLUSTER_ADMINTOKENFILE=/etc/kvstore/admin/token
+              [ -z "$SITE" ] || export KV_ADVERTISE_CLIENT="$POD.$SITE:7400"
               exec kvserver
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: kvstore.$(NAMESPACE).svc }
+            # The domain under which another site reaches the stores; see site.yaml.
+            - { name: SITE, valueFrom: { configMapKeyRef: { name: kvstore-site, key: domain, optional: true } } }
             - { name: FOUNDERS, value: "kvstore-0.$(DOMAIN):7401,kvstore-1.$(DOMAIN):7401,kvstore-2.$(DOMAIN):7401" }
             - { name: KV_CLUSTER_FOUNDERS, value: $(FOUNDERS) }
             # A rollout deletes the next pod even while another is not ready. That pod then serves until it can stop.

@@ -1,16 +1,13 @@
-# The services of a standby; see docs/operate/standby.md. Apply each at its own site, by its label:
+# The services of a standby. Apply each at its own site, by its label; see docs/operate/containers.md. The secret
+# kvstore-standby has the standby's ca.crt and token, and kvstore-primary has those of the primary.
 #
-#   kubectl apply -f standby.yaml -l site=primary
-#   kubectl apply -f standby.yaml -l site=standby
-#
-# The secret kvstore-standby has the standby's ca.crt and token, and kvstore-primary has those of the primary. At the
-# primary's site, set KVCTL_SEEDS to addresses at which all stores of the standby are reachable.
+# Kubernetes restarts a container after any exit, also on an unreachable node whose pod it has replaced. Two pods would
+# then keep taking over from each other. So a pod whose service has exited with code 8 does not start it again.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: kvstore-standby-send, labels: { site: primary } }
 spec:
   replicas: 1
-  # Two processes would keep taking over from each other.
   strategy: { type: Recreate }
   selector: { matchLabels: { app: kvstore-standby-send } }
   template:
@@ -22,14 +19,29 @@ spec:
       containers:
         - name: send
           image: kvstore:0.6.0
-          command: [kvctl, standby, send]
+          command:
+            - sh
+            - -c
+            - |
+              if [ -e "$HOME/ended" ]; then
+                echo "taken over or halted; see kvctl standby status, and delete this pod to start again" >&2
+                exit 8
+              fi
+              kvctl standby "$0" "$@" &
+              trap 'kill $!; wait $!; exit $?' TERM
+              wait $!
+              code=$?
+              [ $code != 8 ] || : >"$HOME/ended"
+              exit $code
+            - send
           args:
             - --primary=kvstore.$(NAMESPACE).svc:7400
             - --primary-ca=/etc/kvstore/primary/ca.crt
             - --primary-token-file=/etc/kvstore/primary/token
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: KVCTL_SEEDS, value: "standby.example.com:7400" }
+            - { name: OTHER, valueFrom: { configMapKeyRef: { name: kvstore-site, key: other } } }
+            - { name: KVCTL_SEEDS, value: "kvstore-0.$(OTHER):7400,kvstore-1.$(OTHER):7400,kvstore-2.$(OTHER):7400" }
             - { name: KVCTL_CA, value: /etc/kvstore/standby/ca.crt }
             - { name: KVCTL_TOKEN_FILE, value: /etc/kvstore/standby/token }
           resources:
@@ -40,9 +52,11 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: home, mountPath: /var/lib/kvstore }
             - { name: standby, mountPath: /etc/kvstore/standby, readOnly: true }
             - { name: primary, mountPath: /etc/kvstore/primary, readOnly: true }
       volumes:
+        - { name: home, emptyDir: {} }
         - { name: standby, secret: { secretName: kvstore-standby } }
         - { name: primary, secret: { secretName: kvstore-primary } }
 ---
@@ -62,7 +76,21 @@ spec:
       containers:
         - name: apply
           image: kvstore:0.6.0
-          command: [kvctl, standby, apply]
+          command:
+            - sh
+            - -c
+            - |
+              if [ -e "$HOME/ended" ]; then
+                echo "taken over or halted; see kvctl standby status, and delete this pod to start again" >&2
+                exit 8
+              fi
+              kvctl standby "$0" "$@" &
+              trap 'kill $!; wait $!; exit $?' TERM
+              wait $!
+              code=$?
+              [ $code != 8 ] || : >"$HOME/ended"
+              exit $code
+            - apply
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: KVCTL_SEEDS, value: "kvstore.$(NAMESPACE).svc:7400" }
@@ -76,6 +104,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: home, mountPath: /var/lib/kvstore }
             - { name: standby, mountPath: /etc/kvstore/standby, readOnly: true }
       volumes:
+        - { name: home, emptyDir: {} }
         - { name: standby, secret: { secretName: kvstore-standby } }

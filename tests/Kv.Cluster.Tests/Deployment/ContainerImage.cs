@@ -38,6 +38,6 @@ internal static class ContainerImage
             .. variables.Select(one => $"{one.Key}={one.Value}"),
             "/usr/sbin/chroot", $"--userspec={Image["USER"].Single()}", $"/run/{root}", .. command,
         ];
-        return string.Join(' ', words.Select(word => $"'{word}'"));
+        return string.Join(' ', words.Select(word => $"'{word.Replace("'", @"'\''")}'"));
     }
 }

@@ -19,7 +19,12 @@ internal sealed class Kubelet(Lab lab)
 
     /// <summary>The command line of a container. Pod 3 has no zone, as before Kubernetes 1.35.</summary>
     public static string CommandOf(
-        V1Container container, int pod, Dictionary<string, string>? variables = null, string? root = null)
+        V1Container container,
+        int pod,
+        Dictionary<string, string>? variables = null,
+        string? root = null,
+        int? at = null,
+        IList<V1ConfigMap>? maps = null)
     {
         variables ??= [];
         variables["KUBERNETES_SERVICE_HOST"] = "10.0.0.254";
@@ -33,10 +38,22 @@ internal sealed class Kubelet(Lab lab)
         string Expand(string text) => Regex.Replace(text, @"\$\((\w+)\)", name => variables[name.Groups[1].Value]);
         foreach (V1EnvVar one in container.Env)
         {
-            variables[one.Name] = one.Value is null ? fields[one.ValueFrom.FieldRef.FieldPath] : Expand(one.Value);
+            if (one.ValueFrom?.ConfigMapKeyRef is not { } key)
+            {
+                variables[one.Name] = one.ValueFrom is { } from ? fields[from.FieldRef.FieldPath] : Expand(one.Value);
+            }
+            else if (maps?.SingleOrDefault(map => map.Name() == key.Name) is { } found)
+            {
+                variables[one.Name] = found.Data[key.Key];
+            }
+            else
+            {
+                Assert.True(key.Optional);
+            }
         }
 
-        return ContainerImage.Run(pod + 1, variables, container.Command.Select(Expand), root);
+        return ContainerImage.Run(
+            at ?? (pod + 1), variables, container.Command.Concat(container.Args ?? []).Select(Expand), root);
     }
 
     /// <summary>The command line of a container that takes its variables from a secret.</summary>

@@ -7,13 +7,13 @@ namespace Kv.Cluster.Tests.Deployment;
 
 /// <summary>The tasks of docs/operate/containers.md, against the real API server and controllers, under load.</summary>
 [Long]
-public sealed class KubernetesTests : IAsyncLifetime
+public sealed partial class KubernetesTests : IAsyncLifetime
 {
     private const string Apply = "kubectl apply -f config/kubernetes/kvstore.yaml";
 
     private static readonly string[] Pods = [.. Enumerable.Range(0, 4).Select(n => $"kvstore-{n}.kvstore.default.svc")];
     private static readonly string[] Steps = FirstTenMinutesTests.Blocks("docs/operate/containers.md", "bash");
-    private static readonly string Install = string.Concat(Steps[..^1]);
+    private static readonly string Install = string.Concat(Steps[..2]);
 
     private Lab _lab = null!;
     private Kubelet _kubelet = null!;
@@ -55,7 +55,18 @@ public sealed class KubernetesTests : IAsyncLifetime
         await LoseAVolumeAndUpgradeAsync();
         await CheckLoadAsync();
         await RunTheBackupJobAsync();
-        await _lab.RunAsync("kubectl apply --dry-run=server --validate=strict -f config/kubernetes/standby.yaml");
+    }
+
+    [Fact]
+    public async Task RestorePod_BringsBackWhatTheBackupJobSaved()
+    {
+        await RunAndSettleAsync(Install);
+        await _lab.RunAsync($"""
+            export KVCTL_TOKEN_FILE=root.token KVCTL_CA=certs/ca.crt KVCTL_SEEDS={Pods[0]}:7400
+            eventually kvctl put shop/1 paid
+            """);
+        await RunTheBackupJobAsync();
+        await RestoreAsync();
     }
 
     [Fact]
@@ -93,7 +104,7 @@ public sealed class KubernetesTests : IAsyncLifetime
               AWS_ACCESS_KEY_ID=backup AWS_SECRET_ACCESS_KEY=secret >restic.env
             restic() { env $(<restic.env) '{{tools}}/restic' --no-cache "$@"; }
             eventually restic init
-            {{Steps[^1]}}
+            {{Steps[2]}}
             kubectl create job first --from cronjob/kvstore-backup
             add_machine job
             install -D -t /run/job/opt/kvstore artifacts/native/* config/backup/kvbackup.sh '{{tools}}/restic'
@@ -117,6 +128,27 @@ public sealed class KubernetesTests : IAsyncLifetime
         Assert.All(fallback.Volumes, static volume => Assert.Null(volume.PersistentVolumeClaim));
         Assert.Contains("has recorded a backup", await _lab.RunAsync(
             await _kubelet.CommandWithSecretsAsync(fallback.Containers.Single(), at: 4, root: "job")));
+    }
+
+    /// <summary>The test stands in for <c>kubectl wait</c> and <c>kubectl exec</c>, which need a kubelet.</summary>
+    private async Task RestoreAsync()
+    {
+        string rows = await _lab.RunAsync("kvctl scan -o plain");
+        await _lab.RunAsync("kvctl delete-range --all --yes; mount -o remount,bind,rw /run/job");
+        await _lab.RunAsync(Steps[3].Split("kubectl wait pod/kvstore-restore")[0]);
+        V1PodSpec pod = (await _kubelet.GetAsync<V1Pod>("pod kvstore-restore")).Spec;
+        await _kubelet.MountSecretsAsync(pod, "job");
+        V1Container container = pod.Containers.Single();
+        container.Command = ["env", "--chdir", container.WorkingDir];
+        string exec = await _kubelet.CommandWithSecretsAsync(container, at: 4, root: "job");
+
+        await _lab.RunAsync($"""
+            mount -o remount,bind,ro /run/job
+            {exec} sh -c 'kvctl backup verify backups/kv-*'
+            {exec} {Steps[3].Split("kubectl exec kvstore-restore --")[1]}
+            """);
+
+        Assert.Equal(rows, await _lab.RunAsync("kvctl scan -o plain"));
     }
 
     /// <summary>The rollout deletes pod 2 before pod 0 has a volume again.</summary>

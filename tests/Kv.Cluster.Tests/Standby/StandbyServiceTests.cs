@@ -29,7 +29,7 @@ public sealed class StandbyServiceTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        _services.ForEach(service => service.Kill());
+        _services.ForEach(service => service.Kill(entireProcessTree: true));
         foreach (TestCluster site in _sites.Values)
         {
             await site.DisposeAsync();
@@ -80,7 +80,10 @@ public sealed class StandbyServiceTests : IAsyncLifetime
         foreach (V1Deployment deployment in KubernetesYaml.LoadAllFromString(manifest))
         {
             V1Container container = deployment.Spec.Template.Spec.Containers.Single();
-            var start = new ProcessStartInfo(Programs.KvCtl, [.. container.Command.Skip(1), .. container.Args ?? []]);
+            var start = new ProcessStartInfo("/bin/sh", [.. container.Command.Skip(1), .. container.Args ?? []])
+            {
+                Environment = { ["PATH"] = Path.GetDirectoryName(Programs.KvCtl), ["HOME"] = _folder.Path },
+            };
             container.Env.ToList().ForEach(variable => start.Environment[variable.Name] = variable.Value);
             Start(start);
         }
