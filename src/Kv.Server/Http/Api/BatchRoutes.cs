@@ -15,7 +15,9 @@ internal static class BatchRoutes
     private const int RowsMax = 10_000;
 
     private static readonly string[] OperationFields =
-        ["op", "key", "key_encoding", "value", "value_encoding", "revision", "revision_string", "absent", "by", "ttl_ms"];
+    [
+        "op", "key", "key_encoding", "value", "value_encoding", "revision", "revision_string", "absent", "by", "ttl_ms",
+    ];
 
     private static readonly string[] RangeFields = ["op", "key", "key_encoding", "end", "end_encoding"];
 
