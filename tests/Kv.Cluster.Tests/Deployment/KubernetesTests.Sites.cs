@@ -1,6 +1,5 @@
 // Two sites share the lab's API server, but all their pods see the namespace "default". Each site has its own CA and
 // its own hosts file, in which the same internal names mean its own pods. Load balancers are socat processes.
-using k8s;
 using k8s.Models;
 
 namespace Kv.Cluster.Tests.Deployment;
