@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Kv.Ctl.Backup;
-using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
 
@@ -39,22 +38,6 @@ internal sealed class BackupCopyOptions
         HelpName = "dir",
     };
 
-    /// <summary>The options for a differential of a full backup.</summary>
-    /// <param name="options">The other options.</param>
-    /// <param name="folder">The full backup.</param>
-    /// <param name="earlier">An earlier differential of it; null = none.</param>
-    public static BackupOptions WithBase(BackupOptions options, string folder, BackupManifest? earlier)
-    {
-        var full = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
-        if (full.Manifest is not { Base: null, Range: null })
-        {
-            throw CtlException.Failure($"{folder} is a {full.Manifest.Kind} backup; --base needs a full backup");
-        }
-
-        full.RequireFiles();
-        return options with { Base = full, Unchanged = new UnchangedRegions(full.Manifest, earlier) };
-    }
-
     public void AddTo(Command command)
     {
         Option[] options = [Base, _concurrency, PerRegion, _rate];
@@ -77,6 +60,6 @@ internal sealed class BackupCopyOptions
             IsPerRegion = parsed.GetValue(PerRegion),
             BytesPerSecond = (long)parsed.GetValue(_rate) * MiB,
         };
-        return parsed.GetValue(Base) is { } full ? WithBase(options, full, earlier: null) : options;
+        return parsed.GetValue(Base) is { } full ? options.WithBase(full, earlier: null) : options;
     }
 }

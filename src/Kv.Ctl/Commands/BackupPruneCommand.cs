@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Kv.Base;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
@@ -50,84 +49,16 @@ internal sealed class BackupPruneCommand
             throw CtlException.Usage("--remove-cluster removes all its backups: check with --dry-run, then add --yes");
         }
 
-        TimeProvider clock = TimeProvider.System;
-        var state = new ScheduleState(folder);
-        using IDisposable? held =
-            isDryRun ? null : await state.LockAsync(context.Environment.Error, clock, cancellationToken);
-        int keep = KeepOf(context, state);
-        var directory = new PointDirectory(new BackupFileSystem(new PosixFileSystem()), folder);
-        IReadOnlyList<StoredPoint> points = directory.ReadPoints();
         Func<string, string?> variable = context.Environment.Variable;
-        Bucket? bucket = Restic.IsConfigured(variable) ? new Bucket(new Restic(variable)) : null;
-        IReadOnlyList<BucketSnapshot> snapshots = bucket is null ? [] : await bucket.ReadAsync(cancellationToken);
-        StoredPoint[] uploaded = [.. snapshots.Select(static snapshot => snapshot.ToStoredPoint())];
-        StoredPoint[] all = [.. points, .. uploaded];
-
-        DateTimeOffset now = clock.GetUtcNow();
-        if (Retention.DescribeFutureDates(all, now) is { } future)
-        {
-            context.Warn(future);
-        }
-
-        ulong? current = Retention.FindNewest(all, now)?.ClusterId;
-        RequireEarlier(removedCluster, current, all);
-        IReadOnlyList<RetentionDecision> local = Decide(points, state.PolicyFor(points, keep));
-        IReadOnlyList<RetentionDecision> remote = Decide(uploaded, new RetentionPolicy(keep, HasPoints: true));
-        if (!isDryRun)
-        {
-            directory.Remove(Retention.Removed(local));
-        }
-
-        if (!isDryRun && bucket is not null)
-        {
-            await bucket.ForgetAsync(Retention.Removed(remote), cancellationToken);
-            await bucket.PruneAsync(cancellationToken);
-        }
-
-        context.Print(RetentionReports.Of(local, remote.Zip(snapshots), isDone: !isDryRun));
+        var pruning = new Pruning(
+            new PointDirectory(new BackupFileSystem(new PosixFileSystem()), folder),
+            new ScheduleState(folder),
+            Restic.IsConfigured(variable) ? new Bucket(new Restic(variable)) : null,
+            BackupCommands.OutputOf(context),
+            TimeProvider.System);
+        PruningResult result =
+            await pruning.RunAsync(context.Parsed.GetValue(_keep), removedCluster, isDryRun, cancellationToken);
+        context.Print(RetentionReports.Of(result.Local, result.Uploaded, isDone: !isDryRun));
         return ExitCode.Success;
-
-        IReadOnlyList<RetentionDecision> Decide(IReadOnlyList<StoredPoint> ofOnePlace, RetentionPolicy policy)
-        {
-            StoredPoint? newest = Retention.FindNewest(ofOnePlace.Where(point => point.ClusterId == current), now);
-            return Retention.Decide(ofOnePlace, newest, policy, removedCluster);
-        }
-    }
-
-    private static void RequireEarlier(ulong? removedCluster, ulong? currentCluster, StoredPoint[] all)
-    {
-        if (removedCluster is not { } id)
-        {
-            return;
-        }
-
-        if (!Array.Exists(all, point => point.ClusterId == id))
-        {
-            throw CtlException.Failure($"there is no backup of cluster {new ClusterId(id)}");
-        }
-
-        if (currentCluster is null || currentCluster == id)
-        {
-            throw CtlException.Failure(
-                $"cluster {new ClusterId(id)} has the newest backup, so nothing was removed; back up its successor "
-                    + "first");
-        }
-    }
-
-    private int KeepOf(CommandContext context, ScheduleState state)
-    {
-        if ((context.Parsed.GetValue(_keep) ?? state.Keep) is { } keep)
-        {
-            return keep;
-        }
-
-        const string Unknown = "no scheduled run has noted how many backups to keep here";
-        if (!context.Parsed.GetValue(_dryRun))
-        {
-            throw CtlException.Usage($"{Unknown}; give --keep");
-        }
-
-        context.Warn($"{Unknown}; this shows --keep {BackupRotateOptions.KeepPreset}");
-        return BackupRotateOptions.KeepPreset;
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
@@ -6,8 +7,6 @@ namespace Kv.Ctl.Commands;
 /// <summary>The command line of <c>kvctl backup rotate</c>.</summary>
 internal sealed class BackupRotateOptions
 {
-    public const int KeepPreset = 7;
-
     public Argument<string> Folder { get; } =
         BackupCommands.Folder("The directory whose subdirectories are the backups.");
 
@@ -19,7 +18,8 @@ internal sealed class BackupRotateOptions
             + "if RESTIC_REPOSITORY is set (default: a full backup).",
     };
 
-    public Option<int?> Keep { get; } = KeepOption($"(default: as in the last scheduled run, or {KeepPreset})");
+    public Option<int?> Keep { get; } =
+        KeepOption($"(default: as in the last scheduled run, or {RotationOptions.KeepPreset})");
 
     public Option<string?> MetricFile { get; } = new("--metric-file")
     {

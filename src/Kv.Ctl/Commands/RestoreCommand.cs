@@ -5,7 +5,6 @@ using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
@@ -61,7 +60,7 @@ internal static class RestoreCommand
         if (cluster is null && options.IsPartial(context.Parsed.CommandResult))
         {
             await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
-            ulong own = await BackupCommands.ClusterIdAsync(data, cancellationToken);
+            ulong own = await ClusterDescription.ReadIdAsync(data, cancellationToken);
             cluster = points.Any(point => point.ClusterId == own) ? own : null;
         }
 
@@ -75,48 +74,22 @@ internal static class RestoreCommand
     private static async Task<int> RestoreAllAsync(
         CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
     {
-        CtlEnvironment environment = context.Environment;
+        BackupOutput output = BackupCommands.OutputOf(context);
         bool isDryRun = context.Parsed.GetValue(options.DryRun);
         long? advance = context.Parsed.GetValue(options.AdvanceSequences);
-        CheckupResult checkup = await BackupCommands.RequireWholeAsync(context, backup, KvRange.All, cancellationToken);
+        CheckupResult checkup =
+            await new BackupVerifier(output).RequireWholeAsync(backup, KvRange.All, cancellationToken);
         await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
         await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
         await RequireClosedAsync(context, options, backup, cancellationToken);
 
-        var counters = new TransferCounters();
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
-        var runner = new RestoreRunner(
-            data, admin, backup, context.Parsed.GetValue(options.Concurrency), counters, environment.Error);
-        RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
-        checkup.Contents.RequireWithin(BackupCommands.LimitsOf(data));
-        if (backup.Manifest.RowCount == 0)
-        {
-            context.Warn($"{backup.Folder} holds no keys; 'kvctl backup list' shows the other backups");
-        }
-
-        long sequenceCount = checkup.Contents.SequenceCount;
-        if (advance is null && unfinished is not { SequenceAdvance: > 0 } && sequenceCount > 0)
-        {
-            context.Warn(
-                $"the backup holds {QuantityText.Of(sequenceCount, "sequence", "sequences")}: numbers that "
-                    + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
-        }
-
-        if (!isDryRun)
-        {
-            await TransferDisplay.RunAsync(
-                "restoring", counters, environment.Error, environment.IsErrorTerminal, clock,
-                async () =>
-                {
-                    await runner.RunAsync(advance ?? 0, cancellationToken);
-                    return true;
-                });
-        }
-
+        var restore = new FullRestore(data, admin, context.Parsed.GetValue(options.Concurrency), output);
+        long expiredCount = await restore.RunAsync(backup, checkup.Contents, advance, isDryRun, cancellationToken);
         context.Print(BackupReports
             .Describe(new Report().Fact("restored", "done", Cell.Of(!isDryRun)), backup.Folder, backup.Manifest)
-            .Fact("left out, since their time was over", "ended", Cell.Of((ulong)runner.EndedCount))
+            .Fact("left out, since their time was over", "ended", Cell.Of((ulong)expiredCount))
             .Fact("time", "ms", Cell.Ms((ulong)clock.GetElapsedTime(start).TotalMilliseconds)));
         return ExitCode.Success;
     }
@@ -125,8 +98,13 @@ internal static class RestoreCommand
     private static async Task RequireClosedAsync(
         CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
     {
-        if (backup.Manifest.IsClosed && !context.Parsed.GetValue(options.AllowOpen)
-            && !await BackupCommands.IsClosedAsync(context, cancellationToken))
+        if (!backup.Manifest.IsClosed || context.Parsed.GetValue(options.AllowOpen))
+        {
+            return;
+        }
+
+        await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
+        if (!await ClusterDescription.IsClosedAsync(admin, cancellationToken))
         {
             throw CtlException.Failure(
                 "the backup is of a cluster in access mode on, and this one is open to all: switch the mode on, or "

@@ -1,3 +1,5 @@
+using Kv.Engine.Files;
+
 namespace Kv.Ctl.Backup;
 
 internal sealed record BackupOptions
@@ -21,4 +23,19 @@ internal sealed record BackupOptions
 
     /// <summary>Most key and value bytes to read in a second; 0 = no limit.</summary>
     public long BytesPerSecond { get; init; }
+
+    /// <summary>The options for a differential of a full backup.</summary>
+    /// <param name="folder">The full backup.</param>
+    /// <param name="earlier">An earlier differential of it; null = none.</param>
+    public BackupOptions WithBase(string folder, BackupManifest? earlier)
+    {
+        var full = FinishedBackup.Open(new ReadOnlyFileSystem(), folder);
+        if (full.Manifest is not { Base: null, Range: null })
+        {
+            throw RecoveryException.Failure($"{folder} is a {full.Manifest.Kind} backup; --base needs a full backup");
+        }
+
+        full.RequireFiles();
+        return this with { Base = full, Unchanged = new UnchangedRegions(full.Manifest, earlier) };
+    }
 }

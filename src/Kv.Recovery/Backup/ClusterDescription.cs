@@ -1,4 +1,6 @@
+using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Ctl.Data;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Backup;
@@ -41,6 +43,30 @@ internal static class ClusterDescription
     public static async Task<long> EstimateBytesAsync(KvAdmin admin, CancellationToken cancellationToken) =>
         (await admin.RegionsAsync(cancellationToken)).Where(static region => !region.System)
             .Sum(static region => (long)region.Bytes);
+
+    /// <summary>Whether the cluster is in access mode on. Any user can find that out.</summary>
+    public static async Task<bool> IsClosedAsync(KvAdmin admin, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == AccessMode.On;
+        }
+        catch (KvAccessDeniedException)
+        {
+            // No other mode denies a call.
+            return true;
+        }
+    }
+
+    /// <summary>Any user can find that out, unlike the cluster's status.</summary>
+    public static async Task<ulong> ReadIdAsync(IKvData data, CancellationToken cancellationToken)
+    {
+        var lookup = new Client.Core.RoutesOperation { StoresOnly = true };
+        await KvClient.Inside(data.Client)!.RunAsync(lookup, cancellationToken);
+        return lookup.Routes!.ClusterId;
+    }
+
+    public static Protocol.Limits LimitsOf(IKvData data) => KvClient.Inside(data.Client)!.Limits;
 
     private static async Task<Rules> ReadRulesAsync(KvAdmin admin, CancellationToken cancellationToken) =>
         (await admin.GetRulesAsync(check: false, cancellationToken)).Rules;

@@ -7,6 +7,8 @@ internal sealed class PointDirectory(IFileSystem files, string folder)
 {
     public string Folder => folder;
 
+    public void Create() => files.CreateDirectory(folder);
+
     /// <summary>The finished backups that the schedule has taken.</summary>
     public IEnumerable<CatalogEntry> ReadScheduled() => ReadFinished().Where(static entry => IsScheduled(entry.Folder));
 

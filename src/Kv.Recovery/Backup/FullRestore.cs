@@ -1,0 +1,41 @@
+using Kv.Client.Admin;
+using Kv.Ctl.Data;
+using Kv.Ctl.Text;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>Checks that a verified backup fits a cluster, and has a <see cref="RestoreRunner"/> write it.</summary>
+internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, BackupOutput output)
+{
+    /// <summary>Returns the number of keys that were left out because they have expired.</summary>
+    public async Task<long> RunAsync(
+        FinishedBackup backup, BackupContents contents, long? sequenceAdvance, bool isDryRun,
+        CancellationToken cancellationToken)
+    {
+        var counters = new TransferCounters();
+        var runner = new RestoreRunner(data, admin, backup, concurrency, counters, output.Messages);
+        RestoreMark? unfinished = await runner.CheckAsync(cancellationToken);
+        contents.RequireWithin(ClusterDescription.LimitsOf(data));
+        if (backup.Manifest.RowCount == 0)
+        {
+            output.Warn($"{backup.Folder} holds no keys; 'kvctl backup list' shows the other backups");
+        }
+
+        long sequenceCount = contents.SequenceCount;
+        if (sequenceAdvance is null && unfinished is not { SequenceAdvance: > 0 } && sequenceCount > 0)
+        {
+            output.Warn(
+                $"the backup holds {QuantityText.Of(sequenceCount, "sequence", "sequences")}: numbers that "
+                    + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
+        }
+
+        if (!isDryRun)
+        {
+            await output.ShowAsync(
+                "restoring", counters, () => runner.RunAsync(sequenceAdvance ?? 0, cancellationToken));
+        }
+
+        return runner.EndedCount;
+    }
+}
