@@ -36,6 +36,11 @@ public abstract class FileCalls
     /// <summary>Makes the data durable, also in the drive's cache. It is never retried, and has no fallback.</summary>
     public abstract SystemError? SyncData(SafeFileHandle file);
 
+    /// <summary>
+    /// Like <see cref="SyncData"/>, but uses a weaker sync where the file system lacks that one. Never for a store.
+    /// </summary>
+    public virtual SystemError? SyncDataOrWeaker(SafeFileHandle file) => SyncData(file);
+
     public abstract SystemError? SyncDirectory(SafeFileHandle directory);
 
     public abstract SystemError? GetLength(SafeFileHandle file, out long length);

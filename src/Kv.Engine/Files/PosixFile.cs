@@ -11,14 +11,16 @@ internal sealed class PosixFile : IFile
 {
     private readonly FileCalls _calls = ThisSystem.Files;
     private readonly SafeFileHandle _handle;
+    private readonly bool _allowsWeakerSync;
 
     // Set once by the writer when an operation failed; read by every thread that uses the file.
     private volatile StorageException? _failure;
 
-    private PosixFile(string path, SafeFileHandle handle)
+    private PosixFile(string path, SafeFileHandle handle, bool allowsWeakerSync)
     {
         Path = path;
         _handle = handle;
+        _allowsWeakerSync = allowsWeakerSync;
     }
 
     public string Path { get; }
@@ -27,7 +29,7 @@ internal sealed class PosixFile : IFile
         ? throw new StorageException(Path, SyncSites.FileRead, error.ToString())
         : length;
 
-    public static PosixFile Open(string path, OpenMode mode, string site)
+    public static PosixFile Open(string path, OpenMode mode, string site, bool allowsWeakerSync = false)
     {
         Invariant.Require(!path.Contains('\0', StringComparison.Ordinal));
         if (ThisSystem.Files.Open(path, mode, out SafeFileHandle handle) is { } error)
@@ -36,7 +38,7 @@ internal sealed class PosixFile : IFile
             throw new StorageException(path, site, error.ToString());
         }
 
-        return new PosixFile(path, handle);
+        return new PosixFile(path, handle, allowsWeakerSync);
     }
 
     /// <summary>
@@ -118,7 +120,7 @@ internal sealed class PosixFile : IFile
     public void SyncData(string site)
     {
         ThrowIfDead();
-        Check(_calls.SyncData(_handle), site);
+        Check(_allowsWeakerSync ? _calls.SyncDataOrWeaker(_handle) : _calls.SyncData(_handle), site);
     }
 
     /// <summary>For a file that was opened as a directory.</summary>

@@ -15,6 +15,9 @@ public sealed class PosixFileSystem : IFileSystem
     /// <summary>How the error for a locked directory begins.</summary>
     public const string InUse = "the directory is in use by process";
 
+    /// <summary>Whether files use <see cref="FileCalls.SyncDataOrWeaker"/>. Only backups may.</summary>
+    public bool AllowsWeakerSync { get; init; }
+
     public void CreateDirectory(string path)
     {
         string full = Path.GetFullPath(path);
@@ -64,8 +67,8 @@ public sealed class PosixFileSystem : IFileSystem
     }
 
     public IFile Open(string path, bool create) => create
-        ? PosixFile.Open(path, OpenMode.CreateNew, SyncSites.FileCreate)
-        : PosixFile.Open(path, OpenMode.ReadWrite, SyncSites.FileOpen);
+        ? PosixFile.Open(path, OpenMode.CreateNew, SyncSites.FileCreate, AllowsWeakerSync)
+        : PosixFile.Open(path, OpenMode.ReadWrite, SyncSites.FileOpen, AllowsWeakerSync);
 
     public void Rename(string from, string to)
     {

@@ -12,7 +12,7 @@ internal sealed partial class LinuxFiles : UnixFiles
 
     public override SystemError? SyncData(SafeFileHandle file) => Libc.Check(SyncFileData(file));
 
-    public override SystemError? SyncDirectory(SafeFileHandle directory) => Libc.Check(SyncFile(directory));
+    public override SystemError? SyncDirectory(SafeFileHandle directory) => Libc.Check(Libc.Sync(directory));
 
     public override SystemError? Allocate(SafeFileHandle file, long length)
     {
@@ -39,9 +39,6 @@ internal sealed partial class LinuxFiles : UnixFiles
 
     [LibraryImport(Libc.Library, EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int SyncFileData(SafeFileHandle file);
-
-    [LibraryImport(Libc.Library, EntryPoint = "fsync", SetLastError = true)]
-    private static partial int SyncFile(SafeFileHandle file);
 
     [LibraryImport(Libc.Library, EntryPoint = "fallocate", SetLastError = true)]
     private static partial int AllocateBlocks(SafeFileHandle file, int mode, long offset, long length);

@@ -67,6 +67,13 @@ internal abstract class UnixFiles : FileCalls
 
     public override SystemError? SetLength(SafeFileHandle file, long length) => Libc.Check(Libc.Truncate(file, length));
 
+    /// <summary>On macOS, most SMB mounts lack F_FULLFSYNC. A sync that was tried and has failed is final.</summary>
+    public override SystemError? SyncDataOrWeaker(SafeFileHandle file)
+    {
+        SystemError? error = SyncData(file);
+        return error?.Name == SystemError.NotSupported ? Libc.Check(Libc.Sync(file)) : error;
+    }
+
     public override SystemError? TryLock(SafeFileHandle file, bool isExclusive) =>
         Libc.Check(Libc.Lock(file, (isExclusive ? LockExclusive : LockShared) | LockNoWait));
 

@@ -8,6 +8,11 @@ namespace Kv.Ctl.Backup;
 /// </summary>
 internal sealed class BackupFileSystem(IFileSystem files) : IFileSystem
 {
+    public BackupFileSystem()
+        : this(new PosixFileSystem { AllowsWeakerSync = true })
+    {
+    }
+
     public void CreateDirectory(string path)
     {
         string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));

@@ -41,7 +41,7 @@ internal sealed class BackupRunner(
         _finished.AddRange(manifest.Regions);
         _nextNumber = _finished.Select(static region => region.Number + 1).DefaultIfEmpty(0).Max();
         _keptAt = clock.GetTimestamp();
-        using var writer = BackupWriter.Begin(new BackupFileSystem(new PosixFileSystem()), options.Folder, manifest);
+        using var writer = BackupWriter.Begin(new BackupFileSystem(), options.Folder, manifest);
         try
         {
             await Parallel.ForEachAsync(

@@ -1,5 +1,7 @@
 using System.Globalization;
 using Kv.Ctl.Text;
+using Kv.Os;
+using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Ctl.Backup.Schedule;
 
@@ -13,9 +15,6 @@ internal sealed class ScheduleState(string folder)
     private const string KeepName = ".keep";
     private const string FullIsDueName = ".full-is-due";
     private const string BucketPruneIsDueName = ".prune-is-due";
-
-    /// <summary>The error number of a lock that another process holds.</summary>
-    private const int WouldBlock = 11;
 
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(200);
 
@@ -60,40 +59,41 @@ internal sealed class ScheduleState(string folder)
     {
         for (int attempt = 0; ; attempt++)
         {
-            try
+            // Any other error is that of a network share without locks, which still takes backups.
+            SafeFileHandle file = OpenLock();
+            if (ThisSystem.Files.TryLock(file, isExclusive: true) is not { Name: SystemError.WouldBlock })
             {
-                return OpenLock();
+                return file;
             }
-            catch (IOException e) when (e.HResult == WouldBlock)
-            {
-                if (attempt == 0)
-                {
-                    await messages.WriteLineAsync(MessageText.OneLine($"waiting for another run in {folder}"));
-                }
 
-                await Task.Delay(LockRetry, clock, cancellationToken);
-            }
-            catch (UnauthorizedAccessException e)
+            file.Dispose();
+            if (attempt == 0)
             {
-                throw RecoveryException.Failure($"cannot lock {folder}: {e.Message} Run as the directory's owner", e);
+                await messages.WriteLineAsync(MessageText.OneLine($"waiting for another run in {folder}"));
             }
+
+            await Task.Delay(LockRetry, clock, cancellationToken);
         }
     }
 
     /// <summary>NFS locks only a file that is open for writing. One that root has created is read-only.</summary>
-    private FileStream OpenLock()
+    private SafeFileHandle OpenLock()
     {
         string path = Path.Combine(folder, LockName);
-        try
+        if (ThisSystem.Files.Open(path, OpenMode.OpenOrCreate, out SafeFileHandle file) is not { } error)
         {
-            var held = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             ReplacedFile.LetAllRead(path);
-            return held;
+            return file;
         }
-        catch (UnauthorizedAccessException) when (File.Exists(path))
+
+        if (error.Name is not ("EACCES" or "EPERM"))
         {
-            return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.None);
+            throw RecoveryException.Failure($"cannot lock {folder}: {error}");
         }
+
+        return ThisSystem.Files.Open(path, OpenMode.Read, out file) is null
+            ? file
+            : throw RecoveryException.Failure($"cannot lock {folder}: {error}. Run as the directory's owner");
     }
 
     private long? ReadNumber(string name)
