@@ -8,7 +8,7 @@ namespace Kv.Ctl.Commands;
 
 /// <summary>The form of <c>kvctl restore</c> that writes some keys into a live cluster.</summary>
 internal sealed class PartialRestoreCommand(
-    CommandContext context, FinishedBackup backup, PartialRestoreOptions options)
+    CommandContext context, FinishedBackup backup, PartialRestoreOptions options, string? moment)
 {
     /// <param name="isDryRun">Only counts.</param>
     /// <param name="isConfirmed">The user has agreed to changes and deletes.</param>
@@ -24,8 +24,11 @@ internal sealed class PartialRestoreCommand(
         bool needsConfirmation = options.Mode == RestoreMode.Replace && !isConfirmed && !isDryRun;
         bool writes = !isDryRun && !needsConfirmation;
         var writer = new ConditionalWriter(data.Client, TimeProvider.System);
-        RestorePlan plan = await new PartialRestoreRunner(data, writer, options, output, TimeProvider.System)
-            .RunAsync(backup, range, writes, cancellationToken);
+        var runner = new PartialRestoreRunner(data, writer, options, output, TimeProvider.System)
+        {
+            Announcement = needsConfirmation ? null : moment,
+        };
+        RestorePlan plan = await runner.RunAsync(backup, range, writes, cancellationToken);
         context.Print(BackupReports.Partial(backup, plan, writer, isDone: writes && writer.ConflictCount == 0));
         return Conclude(plan, writer, needsConfirmation);
     }
@@ -39,7 +42,8 @@ internal sealed class PartialRestoreCommand(
 
         if (needsConfirmation)
         {
-            throw CtlException.Usage("--replace changes and deletes keys: check the counts, then add --yes");
+            const string Advice = "--replace changes and deletes keys: check the counts, then add --yes";
+            throw CtlException.Usage(moment is null ? Advice : $"{moment}; {Advice}");
         }
 
         if (plan.SkippedLocks.Count > 0 && !options.IncludesLocks)

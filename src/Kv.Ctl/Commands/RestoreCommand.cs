@@ -39,7 +39,8 @@ internal static class RestoreCommand
         }
 
         await RequireClosedAsync(context, options, backup, cancellationToken);
-        return await new PartialRestoreCommand(context, backup, options.Partial(parsed))
+        string? moment = MomentOf(parsed, options, backup);
+        return await new PartialRestoreCommand(context, backup, options.Partial(parsed), moment)
             .RunAsync(parsed.GetValue(options.DryRun), parsed.GetValue(options.Yes), cancellationToken);
     }
 
@@ -67,9 +68,13 @@ internal static class RestoreCommand
         PointCandidate chosen = await PointOptions.ChoiceIn(context, folder).ChooseAsync(points, time, cluster);
         var backup = FinishedBackup.Open(files, chosen.Name);
         await context.Environment.Error.WriteLineAsync(
-            MessageText.OneLine($"the restore point is {backup.Folder}, of {backup.Manifest.PointText}"));
+            MessageText.OneLine(RestoreMoment.DescribeChosen(files, backup, folder, time)));
         return backup;
     }
+
+    /// <summary>Null = the choice by --at has named the moment already.</summary>
+    private static string? MomentOf(ParseResult parsed, RestoreOptions options, FinishedBackup backup) =>
+        parsed.GetValue(options.At) is null ? RestoreMoment.DescribeNamed(new ReadOnlyFileSystem(), backup) : null;
 
     private static async Task<int> RestoreAllAsync(
         CommandContext context, RestoreOptions options, FinishedBackup backup, CancellationToken cancellationToken)
@@ -85,7 +90,10 @@ internal static class RestoreCommand
 
         TimeProvider clock = TimeProvider.System;
         long start = clock.GetTimestamp();
-        var restore = new FullRestore(data, admin, context.Parsed.GetValue(options.Concurrency), output);
+        var restore = new FullRestore(data, admin, context.Parsed.GetValue(options.Concurrency), output)
+        {
+            Announcement = MomentOf(context.Parsed, options, backup),
+        };
         long expiredCount = await restore.RunAsync(backup, checkup.Contents, advance, isDryRun, cancellationToken);
         context.Print(BackupReports
             .Describe(new Report().Fact("restored", "done", Cell.Of(!isDryRun)), backup.Folder, backup.Manifest)

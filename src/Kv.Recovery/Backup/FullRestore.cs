@@ -8,6 +8,9 @@ namespace Kv.Ctl.Backup;
 /// <summary>Checks that a verified backup fits a cluster, and has a <see cref="RestoreRunner"/> write it.</summary>
 internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, BackupOutput output)
 {
+    /// <summary>What the user reads after the checks and before the first write; null = nothing.</summary>
+    public string? Announcement { get; init; }
+
     /// <summary>Returns the number of keys that were left out because they have expired.</summary>
     public async Task<long> RunAsync(
         FinishedBackup backup, BackupContents contents, long? sequenceAdvance, bool isDryRun,
@@ -28,6 +31,12 @@ internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, 
             output.Warn(
                 $"the backup holds {QuantityText.Of(sequenceCount, "sequence", "sequences")}: numbers that "
                     + "were allocated after the backup will be allocated again; --advance-sequences N skips N numbers");
+        }
+
+        // A resumed restore can give no other moment any more.
+        if (Announcement is not null && unfinished is null)
+        {
+            output.Note(Announcement);
         }
 
         if (!isDryRun)

@@ -56,14 +56,14 @@ internal sealed class ProgressingView : IAsyncDisposable
         long seen;
         do
         {
-            seen = counters.Rows;
+            seen = counters.RowsEver;
             await Task.Delay(StallMax, clock, _done.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_done.IsCancellationRequested)
             {
                 return;
             }
         }
-        while (counters.Rows != seen);
+        while (counters.RowsEver != seen);
 
         _hasStalled = true;
         await View.DisposeAsync();

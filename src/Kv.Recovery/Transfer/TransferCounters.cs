@@ -4,12 +4,16 @@ namespace Kv.Ctl.Transfer;
 internal sealed class TransferCounters
 {
     private long _rows;
+    private long _earlierRows;
     private long _bytes;
     private long _position;
     private long _positionMax;
 
     /// <summary>Rows that are done.</summary>
-    public long Rows => Interlocked.Read(ref _rows);
+    public long Rows => Interlocked.Read(ref _rows) - Interlocked.Read(ref _earlierRows);
+
+    /// <summary>The rows of all passes. It never falls.</summary>
+    public long RowsEver => Interlocked.Read(ref _rows);
 
     /// <summary>Key and value bytes of those rows.</summary>
     public long Bytes => Interlocked.Read(ref _bytes);
@@ -24,6 +28,14 @@ internal sealed class TransferCounters
     {
         Interlocked.Increment(ref _rows);
         Interlocked.Add(ref _bytes, bytes);
+    }
+
+    /// <summary>Begins another pass over the same rows, while no worker runs.</summary>
+    public void Restart()
+    {
+        Interlocked.Exchange(ref _earlierRows, RowsEver);
+        Interlocked.Exchange(ref _bytes, 0);
+        MoveTo(0);
     }
 
     public void MoveTo(long position) => Interlocked.Exchange(ref _position, position);

@@ -10,6 +10,9 @@ internal sealed class PartialRestoreRunner(
 {
     private readonly TransferCounters _counters = new();
 
+    /// <summary>What the user reads after the checks and before the first write; null = nothing.</summary>
+    public string? Announcement { get; init; }
+
     /// <summary>The files of the range must have been verified.</summary>
     public async Task<RestorePlan> RunAsync(
         FinishedBackup backup, RestoredRange range, bool writes, CancellationToken cancellationToken)
@@ -28,11 +31,20 @@ internal sealed class PartialRestoreRunner(
         {
             RestorePlan plan =
                 await output.ShowAsync("comparing", _counters, () => restore.PlanAsync(cancellationToken));
-            _counters.SetEnd(writes ? 2 * plan.Bytes : plan.Bytes);
+            _counters.SetEnd(plan.Bytes);
             if (!plan.IsEmpty)
             {
-                await output.ShowAsync(
-                    writes ? "restoring" : "checking", _counters, () => WriteAsync(restore, writes, cancellationToken));
+                await PassAsync("checking", restore, RequireRightsAsync, cancellationToken);
+            }
+
+            if (Announcement is not null)
+            {
+                output.Note(Announcement);
+            }
+
+            if (writes && !plan.IsEmpty)
+            {
+                await PassAsync("restoring", restore, writer.WriteAsync, cancellationToken);
             }
 
             return plan;
@@ -43,14 +55,14 @@ internal sealed class PartialRestoreRunner(
         }
     }
 
-    private async Task WriteAsync(PartialRestore restore, bool writes, CancellationToken cancellationToken)
+    private Task RequireRightsAsync(IReadOnlyList<RestoreStep> steps, CancellationToken token) =>
+        writer.RequireRightsAsync(steps.Select(static step => step.Key), token);
+
+    private Task PassAsync(
+        string title, PartialRestore restore, Func<IReadOnlyList<RestoreStep>, CancellationToken, Task> work,
+        CancellationToken cancellationToken)
     {
-        await restore.ForEachBatchAsync(
-            (steps, token) => writer.RequireRightsAsync(steps.Select(static step => step.Key), token),
-            cancellationToken);
-        if (writes)
-        {
-            await restore.ForEachBatchAsync(writer.WriteAsync, cancellationToken);
-        }
+        _counters.Restart();
+        return output.ShowAsync(title, _counters, () => restore.ForEachBatchAsync(work, cancellationToken));
     }
 }

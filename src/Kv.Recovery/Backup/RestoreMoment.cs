@@ -1,0 +1,68 @@
+using Kv.Ctl.Text;
+using Kv.Engine.Files;
+
+namespace Kv.Ctl.Backup;
+
+/// <summary>Names the moment that a restore gives, and the nearer backups that its user may prefer.</summary>
+internal static class RestoreMoment
+{
+    public static string Describe(FinishedBackup backup)
+    {
+        BackupManifest manifest = backup.Manifest;
+        return manifest.IsOneMoment
+            ? $"the restore point is {backup.Folder}, of {manifest.PointText}"
+            : $"{backup.Folder} shows each region at its own moment, from {TimeText.Format(manifest.Time)} to "
+                + manifest.PointText;
+    }
+
+    /// <summary>For a backup that the user has named.</summary>
+    public static string DescribeNamed(IFileSystem files, FinishedBackup backup)
+    {
+        // The keys that were saved before a range delete are in no later backup.
+        CatalogEntry? newest = backup.Manifest.Range is not null
+            ? null
+            : ReadLater(files, Path.GetFullPath(Path.Combine(backup.Folder, "..")), backup.Manifest)
+                .LastOrDefault(IsUsable);
+        return newest is null ? Describe(backup) : $"{Describe(backup)}; the newest beside it is {NameOf(newest)}";
+    }
+
+    /// <summary>For the point that was chosen among the backups in a directory by a time.</summary>
+    public static string DescribeChosen(IFileSystem files, FinishedBackup backup, string parent, DateTimeOffset at)
+    {
+        CatalogEntry[] later = ReadLater(files, parent, backup.Manifest);
+        string text = Describe(backup);
+        if (later.LastOrDefault(entry => !entry.Manifest!.IsRestorePoint && entry.Manifest.Date <= at) is { } skipped)
+        {
+            string why = skipped.Manifest!.Range is null ? "shows no single moment" : "holds only a range of keys";
+            text += $"; {NameOf(skipped)}, is nearer, but {why}";
+        }
+
+        return later.FirstOrDefault(entry => IsUsable(entry) && entry.Manifest!.Date > at) is { } next
+            ? $"{text}; the first after --at is {NameOf(next)}"
+            : text;
+    }
+
+    private static bool IsUsable(CatalogEntry entry) =>
+        entry is { Manifest.IsRestorePoint: true, Fault: null, IsMarkedCorrupt: false };
+
+    private static string NameOf(CatalogEntry entry) => $"{entry.Folder}, of {entry.Manifest!.PointText}";
+
+    /// <summary>The later backups of the same cluster, the oldest first.</summary>
+    private static CatalogEntry[] ReadLater(IFileSystem files, string parent, BackupManifest restored)
+    {
+        try
+        {
+            return
+            [
+                .. BackupCatalog.Read(files, parent)
+                    .Where(entry => entry.Manifest?.ClusterId == restored.ClusterId)
+                    .Where(entry => entry.Manifest!.PointTime > restored.PointTime),
+            ];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A restore needs no access to the directory around its backup.
+            return [];
+        }
+    }
+}
