@@ -35,7 +35,10 @@ items:
                   fsGroupChangePolicy: OnRootMismatch
                   seccompProfile: { type: RuntimeDefault }
               containers:
-                - command: [kvbackup.sh, --points, /var/lib/kvstore/backups, &keep "7"]
+                # Restic also keeps a lock whose process id is in use, and each container uses the same ids again.
+                # So unlock first, while they are free. A failure must not prevent the local backup.
+                - command: [sh, -c, 'timeout 60 restic unlock --quiet; exec "$@"', sh,
+                            kvbackup.sh, --points, /var/lib/kvstore/backups, &keep "7"]
                   <<: &container
                     name: kvbackup
                     image: kvstore-backup:0.6.0

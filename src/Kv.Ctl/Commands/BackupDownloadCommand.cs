@@ -2,7 +2,6 @@ using System.CommandLine;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
-using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
 
@@ -38,9 +37,10 @@ internal sealed class BackupDownloadCommand
         }
 
         var download = new PointDownload(
-            new Bucket(new Restic(context.Environment.Variable)),
-            new PointDirectory(new BackupFileSystem(new PosixFileSystem()), folder),
-            PointOptions.ChoiceIn(context, PointDownload.Place));
+            new Bucket(new Restic(context.Environment.Variable, context.Environment.Error), TimeProvider.System),
+            new PointDirectory(new BackupFileSystem(), folder),
+            PointOptions.ChoiceIn(context, PointDownload.Place),
+            BackupCommands.OutputOf(context));
         DateTimeOffset at = context.Parsed.GetValue(_at) ?? DateTimeOffset.MaxValue;
         (FinishedBackup backup, BucketSnapshot snapshot) =
             await download.RunAsync(at, context.Parsed.GetValue(_cluster), cancellationToken);

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
-using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
 
@@ -51,9 +50,11 @@ internal sealed class BackupPruneCommand
 
         Func<string, string?> variable = context.Environment.Variable;
         var pruning = new Pruning(
-            new PointDirectory(new BackupFileSystem(new PosixFileSystem()), folder),
+            new PointDirectory(new BackupFileSystem(), folder),
             new ScheduleState(folder),
-            Restic.IsConfigured(variable) ? new Bucket(new Restic(variable)) : null,
+            Restic.IsConfigured(variable)
+                ? new Bucket(new Restic(variable, context.Environment.Error), TimeProvider.System)
+                : null,
             BackupCommands.OutputOf(context),
             TimeProvider.System);
         PruningResult result =

@@ -3,7 +3,6 @@ using Kv.Client.Admin;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
-using Kv.Engine.Files;
 
 namespace Kv.Ctl.Commands;
 
@@ -37,7 +36,7 @@ internal static class BackupRotateCommand
         await using KvAdmin admin = context.OpenAdministration(BackupCommands.Patience);
         BackupOutput output = BackupCommands.OutputOf(context);
         TimeProvider clock = TimeProvider.System;
-        var directory = new PointDirectory(new BackupFileSystem(new PosixFileSystem()), folder);
+        var directory = new PointDirectory(new BackupFileSystem(), folder);
         var state = new ScheduleState(folder);
         var scheduled = new ScheduledBackup(
             directory, state, admin, token => context.OpenDataAsync(BackupCommands.Patience, token), output, clock);
@@ -66,12 +65,12 @@ internal static class BackupRotateCommand
             return null;
         }
 
-        var restic = new Restic(context.Environment.Variable);
+        var restic = new Restic(context.Environment.Variable, context.Environment.Error);
         if (restic.FindOpenPassword() is { } path)
         {
             context.Warn($"every user of this machine can read restic's password; run 'chmod 600 {path}'");
         }
 
-        return new Bucket(restic);
+        return new Bucket(restic, TimeProvider.System);
     }
 }

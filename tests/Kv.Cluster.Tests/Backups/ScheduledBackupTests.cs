@@ -9,7 +9,7 @@ namespace Kv.Cluster.Tests.Backups;
 public sealed class ScheduledBackupTests
 {
     /// <summary>Its paths are relative, as people type them.</summary>
-    private const string UseBucket = """
+    internal const string UseBucket = """
         export RESTIC_REPOSITORY=bucket RESTIC_PASSWORD_FILE=password RESTIC_CACHE_DIR=cache
         umask 077
         echo secret >password
@@ -150,8 +150,9 @@ public sealed class ScheduledBackupTests
             until [ -n "$(ls bucket/locks)" ]; do sleep 0.1; done
             # A wrong clock has postponed the next point by a year.
             echo $((EPOCHSECONDS + 365 * 86400)) >b/.next-point
-            if kvbackup.sh --points b 7 metric &>log 8>&-; then exit 1; fi
-            grep -o 'is good, but removing older snapshots has failed' log
+            kvbackup.sh --points b 7 metric &>log 8>&-
+            grep -o 'removing older snapshots is left to the next run' log
+            test -e b/.prune-is-due
             recorded
             stat -c %a metric
             echo done >&8; exec 8>&-; wait
@@ -168,7 +169,7 @@ public sealed class ScheduledBackupTests
 
         Assert.Equal(
             [
-                "is good, but not uploaded", "0", "is good, but removing older snapshots has failed", "1", "644", "1",
+                "is good, but not uploaded", "0", "removing older snapshots is left to the next run", "1", "644", "1",
                 "kv-TZ-diff", "has recorded a backup", "done\ttrue", "nothing is uploaded", "",
             ],
             said.Split('\n'));

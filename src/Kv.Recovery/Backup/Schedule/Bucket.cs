@@ -4,10 +4,13 @@ using Kv.Base;
 namespace Kv.Ctl.Backup.Schedule;
 
 /// <summary>The restore points in a repository of restic.</summary>
-internal sealed class Bucket(Restic restic)
+internal sealed class Bucket(Restic restic, TimeProvider clock)
 {
     /// <summary>Keeps the command line far below the system's limit.</summary>
     private const int ForgottenAtOnceMax = 1_000;
+
+    private static readonly TimeSpan LockPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LockRetry = TimeSpan.FromSeconds(10);
 
     /// <summary>Reads take no lock, so they work with read-only credentials and beside a dead machine's lock.</summary>
     public async Task<IReadOnlyList<BucketSnapshot>> ReadAsync(CancellationToken cancellationToken) =>
@@ -33,19 +36,31 @@ internal sealed class Bucket(Restic restic)
         }
 
         string[] names = baseName is null ? [point] : [point, baseName];
-        await restic.RunAsync([.. arguments, "--", .. names], folder, cancellationToken);
+        try
+        {
+            await RunLockingAsync([.. arguments, "--", .. names], folder, cancellationToken);
+        }
+        catch (RecoveryException e) when (e.InnerException is ResticException { Status: ResticException.Incomplete })
+        {
+            // Retention could keep this snapshot in place of a whole one.
+            IEnumerable<BucketSnapshot> incomplete = (await ReadAsync(cancellationToken))
+                .Where(snapshot => snapshot.ClusterId == clusterId && snapshot.Point == point);
+            await ForgetAsync(incomplete.Select(static snapshot => snapshot.ToStoredPoint()), cancellationToken);
+            throw;
+        }
     }
 
     public async Task ForgetAsync(IEnumerable<StoredPoint> points, CancellationToken cancellationToken)
     {
         foreach (string[] ids in points.Select(static point => point.Name).Chunk(ForgottenAtOnceMax))
         {
-            await RunAsync(["forget", "--quiet", .. ids], cancellationToken);
+            await RunLockingAsync(["forget", "--quiet", .. ids], folder: null, cancellationToken);
         }
     }
 
     /// <summary>Gives back the space of forgotten snapshots.</summary>
-    public Task PruneAsync(CancellationToken cancellationToken) => RunAsync(["prune", "--quiet"], cancellationToken);
+    public Task PruneAsync(CancellationToken cancellationToken) =>
+        RunLockingAsync(["prune", "--quiet"], folder: null, cancellationToken);
 
     public Task DownloadAsync(BucketSnapshot snapshot, string folder, CancellationToken cancellationToken) =>
         RunAsync(["restore", "--no-lock", "--quiet", "--target", folder, snapshot.Id], cancellationToken);
@@ -68,6 +83,25 @@ internal sealed class Bucket(Restic restic)
         string baseName, ulong clusterId, CancellationToken cancellationToken) => (await ReadAsync(cancellationToken))
         .Where(snapshot => snapshot.ClusterId == clusterId && snapshot.Folders.Contains(baseName))
         .MaxBy(static snapshot => snapshot.UploadTime);
+
+    /// <summary>Removals need the repository alone. Restic can wait by itself only since 0.16.</summary>
+    private async Task RunLockingAsync(
+        IReadOnlyList<string> arguments, string? folder, CancellationToken cancellationToken)
+    {
+        long start = clock.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                await restic.RunAsync(arguments, folder, cancellationToken);
+                return;
+            }
+            catch (ResticException e) when (e.IsLocked && clock.GetElapsedTime(start) < LockPatience)
+            {
+                await Task.Delay(LockRetry, clock, cancellationToken);
+            }
+        }
+    }
 
     private Task<string> RunAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken) =>
         restic.RunAsync(arguments, folder: null, cancellationToken);

@@ -58,8 +58,11 @@ internal sealed record BucketSnapshot(
     private static BucketSnapshot Parse(JsonElement snapshot) => new(
         snapshot.GetProperty("id").GetString()!,
         snapshot.GetProperty("time").GetDateTimeOffset(),
-        [.. TextsOf(snapshot, "paths").Select(static path => Path.GetFileName(path))],
+        [.. TextsOf(snapshot, "paths").Select(NameOf)],
         [.. TextsOf(snapshot, "tags")]);
+
+    /// <summary>A path has the separators of the system that uploaded it.</summary>
+    private static string NameOf(string path) => path[(path.AsSpan().LastIndexOfAny('/', '\\') + 1)..];
 
     private static IEnumerable<string> TextsOf(JsonElement snapshot, string name) =>
         snapshot.TryGetProperty(name, out JsonElement texts) && texts.ValueKind == JsonValueKind.Array

@@ -1,10 +1,11 @@
+using Kv.Ctl.Text;
 using Kv.Engine.Files;
 using Kv.Os;
 
 namespace Kv.Ctl.Backup.Schedule;
 
 /// <summary>Fetches one restore point, with its base, from a bucket into an empty directory.</summary>
-internal sealed class PointDownload(Bucket bucket, PointDirectory directory, PointChoice choice)
+internal sealed class PointDownload(Bucket bucket, PointDirectory directory, PointChoice choice, BackupOutput output)
 {
     public const string Place = "restic's repository";
 
@@ -13,10 +14,53 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
     {
         RequireEmpty(directory.Folder);
         Dictionary<PointCandidate, BucketSnapshot> snapshots = await ReadPointsAsync(cancellationToken);
-        BucketSnapshot snapshot = snapshots[await choice.ChooseAsync([.. snapshots.Keys], at, clusterId)];
-        directory.Create();
-        await bucket.DownloadAsync(snapshot, directory.Folder, cancellationToken);
-        return (FinishedBackup.Open(new ReadOnlyFileSystem(), directory.PathOf(snapshot.Point)), snapshot);
+        while (true)
+        {
+            PointCandidate chosen = await choice.ChooseAsync([.. snapshots.Keys], at, clusterId);
+            BucketSnapshot snapshot = snapshots[chosen];
+            directory.Create();
+            await bucket.DownloadAsync(snapshot, directory.Folder, cancellationToken);
+            string[] folders = [.. snapshot.Folders.Select(directory.PathOf)];
+            if (WhyIncomplete(folders) is not { } reason)
+            {
+                var backup = FinishedBackup.Open(new ReadOnlyFileSystem(), directory.PathOf(snapshot.Point));
+                output.Note(RestoreMoment.Describe(backup));
+                NoteNext(snapshots, chosen.ClusterId, at);
+                return (backup, snapshot);
+            }
+
+            clusterId = chosen.ClusterId;
+            snapshots.Remove(chosen);
+            if (!snapshots.Keys.Any(point => point.ClusterId == clusterId && point.Time <= at))
+            {
+                throw RecoveryException.Corrupt($"{chosen.Name} is incomplete, and there is no older one: {reason}");
+            }
+
+            output.Warn($"{chosen.Name} is nearer, but is skipped because it is incomplete: {reason}");
+            foreach (string folder in folders.Where(Directory.Exists))
+            {
+                Directory.Delete(folder, recursive: true);
+            }
+        }
+    }
+
+    /// <summary>Restic saves a snapshot even if it cannot read some files. Null = all files are there.</summary>
+    private static string? WhyIncomplete(string[] folders)
+    {
+        if (Array.Find(folders, static one => !File.Exists(Path.Combine(one, BackupFormat.ManifestName))) is { } bare)
+        {
+            return $"{Path.GetFileName(bare)} has no {BackupFormat.ManifestName}";
+        }
+
+        try
+        {
+            Array.ForEach(folders, static one => FinishedBackup.Open(new ReadOnlyFileSystem(), one).RequireFiles());
+            return null;
+        }
+        catch (DamagedBackupException e)
+        {
+            return e.Message;
+        }
     }
 
     private static void RequireEmpty(string folder)
@@ -26,6 +70,20 @@ internal sealed class PointDownload(Bucket bucket, PointDirectory directory, Poi
             .Any(static path => !CommonFiles.IsSystemEntry(Path.GetFileName(path)))))
         {
             throw RecoveryException.Failure($"{folder} is not empty; name another directory, or empty it");
+        }
+    }
+
+    /// <summary>A point that was uploaded after the wanted time may still show a moment before it.</summary>
+    private void NoteNext(Dictionary<PointCandidate, BucketSnapshot> snapshots, ulong clusterId, DateTimeOffset at)
+    {
+        PointCandidate? next = snapshots.Keys.Where(point => point.ClusterId == clusterId && point.Time > at)
+            .MinBy(static point => point.Time);
+        if (next is not null)
+        {
+            string begun = TimeText.Format(PointName.TimeOf(snapshots[next].Point)!.Value);
+            output.Note(
+                $"the next restore point is {next.Name}, begun at {begun}; to download it, give --at "
+                    + $"\"{TimeText.Format(next.Time)}\"");
         }
     }
 

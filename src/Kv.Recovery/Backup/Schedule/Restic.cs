@@ -1,29 +1,23 @@
 using System.Diagnostics;
 using Kv.Os;
+using static Kv.Ctl.Backup.Schedule.ResticVariables;
 
 namespace Kv.Ctl.Backup.Schedule;
 
 /// <summary>Runs restic with the user's variables. Its messages and its password prompt go to the user.</summary>
 internal sealed class Restic
 {
-    private const string Repository = "RESTIC_REPOSITORY";
-    private const string RepositoryFile = "RESTIC_REPOSITORY_FILE";
-    private const string PasswordFile = "RESTIC_PASSWORD_FILE";
-
-    /// <summary>An upload runs in another directory than the one that the user's relative paths start at.</summary>
-    private static readonly string[] PathVariables =
-    [
-        RepositoryFile, PasswordFile, "RESTIC_CACHE_DIR", "RESTIC_CACERT", "RESTIC_TLS_CLIENT_CERT", "TMPDIR",
-        "AWS_SHARED_CREDENTIALS_FILE", "GOOGLE_APPLICATION_CREDENTIALS", "RCLONE_CONFIG",
-    ];
+    private const string LockedText = "repository is already locked";
 
     private readonly string _program;
     private readonly Func<string, string?> _variable;
+    private readonly TextWriter _messages;
 
     /// <exception cref="RecoveryException">Restic is not installed.</exception>
-    public Restic(Func<string, string?> variable)
+    public Restic(Func<string, string?> variable, TextWriter messages)
     {
         _variable = variable;
+        _messages = messages;
         string path = variable("PATH") ?? "";
         _program = path.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
             .Select(static folder => Path.GetFullPath(Path.Combine(folder, ThisSystem.Platform.ProgramFile("restic"))))
@@ -45,6 +39,7 @@ internal sealed class Restic
     /// <param name="folder">Where it runs; null = here.</param>
     /// <param name="cancellationToken">Kills it. The next run removes its lock.</param>
     /// <exception cref="ResticException">It has failed, with this exit code.</exception>
+    /// <exception cref="RecoveryException">The same, where its code would be mistaken for one of kvctl.</exception>
     public async Task<string> RunAsync(
         IReadOnlyList<string> arguments, string? folder, CancellationToken cancellationToken)
     {
@@ -53,44 +48,46 @@ internal sealed class Restic
             WorkingDirectory = folder ?? "",
             UseShellExecute = false,
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
-        MakePathsAbsolute(start.Environment);
+        if (folder is not null)
+        {
+            MakePathsAbsolute(_variable, start.Environment);
+        }
+
         using Process process = Process.Start(start)!;
         await using CancellationTokenRegistration killing = cancellationToken.Register(process.Kill);
-        string output = await process.StandardOutput.ReadToEndAsync(cancellationToken);
-        await process.WaitForExitAsync(cancellationToken);
-        return process.ExitCode == 0 ? output : throw new ResticException(
-            process.ExitCode, $"'restic {arguments[0]}' has failed with exit code {process.ExitCode}; see its message");
+        Task<string> output = process.StandardOutput.ReadToEndAsync(cancellationToken);
+        Task<bool> isLocked = ForwardMessagesAsync(process.StandardError, cancellationToken);
+        await Task.WhenAll(output, isLocked, process.WaitForExitAsync(cancellationToken));
+        if (process.ExitCode == 0)
+        {
+            return await output;
+        }
+
+        string message = $"'restic {arguments[0]}' has failed with exit code {process.ExitCode}; see its message";
+        var failure = new ResticException(process.ExitCode, message) { IsLocked = await isLocked };
+        throw failure.Status is ResticException.Crashed or ResticException.Incomplete
+            ? RecoveryException.Failure(message, failure)
+            : failure;
     }
 
-    /// <summary>Other repositories begin with their kind, as in s3:host/bucket.</summary>
-    private static string WithAbsolutePath(string repository)
+    /// <summary>Returns whether restic has met a lock. Before 0.17, only its message says so.</summary>
+    private async Task<bool> ForwardMessagesAsync(StreamReader source, CancellationToken cancellationToken)
     {
-        const string Local = "local:";
-        if (repository.StartsWith(Local, StringComparison.Ordinal))
+        // Not by lines, since the password prompt does not end its line.
+        char[] buffer = new char[1024];
+        string recent = "";
+        bool isLocked = false;
+        while (await source.ReadAsync(buffer, cancellationToken) is > 0 and int count)
         {
-            return Local + Path.GetFullPath(repository[Local.Length..]);
+            string text = new(buffer, 0, count);
+            await _messages.WriteAsync(text);
+            await _messages.FlushAsync(cancellationToken);
+            recent = recent[Math.Max(0, recent.Length - LockedText.Length)..] + text;
+            isLocked |= recent.Contains(LockedText, StringComparison.Ordinal);
         }
 
-        // The colon may also be that of a drive.
-        bool hasKind =
-            repository.Split('/')[0].Contains(':', StringComparison.Ordinal) && !Path.IsPathRooted(repository);
-        return hasKind ? repository : Path.GetFullPath(repository);
-    }
-
-    private void MakePathsAbsolute(IDictionary<string, string?> environment)
-    {
-        foreach (string name in PathVariables)
-        {
-            if (_variable(name) is { Length: > 0 } path)
-            {
-                environment[name] = Path.GetFullPath(path);
-            }
-        }
-
-        if (_variable(Repository) is { Length: > 0 } repository)
-        {
-            environment[Repository] = WithAbsolutePath(repository);
-        }
+        return isLocked;
     }
 }

@@ -96,10 +96,13 @@ internal sealed class Rotation(
             await bucket.UploadAsync(directory.Folder, name, baseName, backup.Manifest.ClusterId, cancellationToken);
             return true;
         }
-        catch (ResticException e)
+        catch (Exception e) when (e is ResticException or RecoveryException)
         {
             _failures.ForEach(output.Warn);
-            throw new ResticException(e.Status, $"the backup {name} is good, but not uploaded: {e.Message}", e);
+            string message = $"the backup {name} is good, but not uploaded: {e.Message}";
+            throw e is ResticException restic
+                ? new ResticException(restic.Status, message, e)
+                : RecoveryException.Failure(message, e);
         }
     }
 
@@ -141,6 +144,10 @@ internal sealed class Rotation(
         try
         {
             await step();
+        }
+        catch (ResticException e) when (e.IsLocked)
+        {
+            output.Warn($"{what} is left to the next run: another process has locked restic's repository");
         }
         catch (Exception e) when (e is RecoveryException or ResticException or StorageException
             or IOException or UnauthorizedAccessException)
