@@ -144,6 +144,28 @@ public sealed partial class DataFormatTests : IDisposable
         await CheckRestoredRowsAsync(seeds, "standby-expected.jsonl");
     }
 
+    /// <summary>Two killed stores: a primary in maintenance, and its read-only standby with waiting steps.</summary>
+    [Long]
+    [Fact]
+    public async Task PairOfProtocol10_KeepsItsWriteModes_AndSwitchesOver()
+    {
+        await ExtractAsync("pair-protocol-10.tar.gz");
+        (LocalStoreAddresses first, LocalStoreAddresses second) =
+            (KvServerRun.FreeAddresses(), KvServerRun.FreeAddresses());
+        await using KvServerRun primary = KvServerRun.Start(KvServerRun.Arguments(_folder["primary"], first));
+        await using KvServerRun standby = KvServerRun.Start(KvServerRun.Arguments(_folder["standby"], second));
+        foreach ((string seed, string reason) in new[] { (first.Client, "maintenance"), (second.Client, "standby") })
+        {
+            await Wait.UntilAsync(async () =>
+                await Kvctl.RunAsync([seed], "scan") is { ExitCode: not 0 } failed ? failed.Error : null);
+            (await Kvctl.RunAsync([seed], "put", "a", "1")).FailedWith(1, "read-only", reason);
+        }
+
+        (await Kvctl.RunAsync([second.Client], "standby", "promote", "--primary", first.Client, "--yes")).Succeeded();
+
+        await CheckRestoredRowsAsync([second.Client]);
+    }
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Theory]
     [InlineData("data-0.2.0.tar.gz")]
