@@ -11,6 +11,9 @@ internal static class RaisedRevisions
     /// <summary>Behind what any region of the other cluster may have reached since.</summary>
     private const ulong Room = 1UL << 32;
 
+    /// <summary>During a switchover, the writers wait for all regions.</summary>
+    private const int AtOnceMax = 16;
+
     /// <summary>
     /// Above every revision that the other cluster has given or may still give, and above earlier choices.
     /// </summary>
@@ -36,10 +39,10 @@ internal static class RaisedRevisions
                 return;
             }
 
-            foreach (ulong region in left)
-            {
-                await admin.RaiseRevisionAsync(region, revision, cancellationToken);
-            }
+            await Parallel.ForEachAsync(
+                left,
+                new ParallelOptions { MaxDegreeOfParallelism = AtOnceMax, CancellationToken = cancellationToken },
+                async (region, token) => await admin.RaiseRevisionAsync(region, revision, token));
         }
     }
 }
