@@ -24,7 +24,7 @@ spec:
             - -c
             - |
               if [ -e "$HOME/ended" ]; then
-                echo "taken over or halted; see kvctl standby status, and delete this pod to start again" >&2
+                echo "taken over; see kvctl standby status, and delete this pod to start again" >&2
                 exit 8
               fi
               kvctl standby "$0" "$@" &
@@ -81,7 +81,7 @@ spec:
             - -c
             - |
               if [ -e "$HOME/ended" ]; then
-                echo "taken over or halted; see kvctl standby status, and delete this pod to start again" >&2
+                echo "taken over; see kvctl standby status, and delete this pod to start again" >&2
                 exit 8
               fi
               kvctl standby "$0" "$@" &
