@@ -124,7 +124,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         try
         {
             mode = await primary.Modes.FindAsync(cancellationToken);
-            WhyUnfenced = mode is null ? $"its upgrade to protocol {ProtocolVersion.WriteModes} is not finalized" : null;
+            WhyUnfenced = mode is null ? $"protocol {ProtocolVersion.WriteModes} is not active there" : null;
         }
         catch (KvAccessDeniedException)
         {

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Kv.Client;
 using Kv.Cluster.Tests.Monitoring;
 
 namespace Kv.Cluster.Tests.Standby;

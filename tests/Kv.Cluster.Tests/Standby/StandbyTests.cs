@@ -263,7 +263,7 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public async Task SwitchoverFromAPrimaryOf050_FailsWhileKeysAreDeleted_AndLosesNothingAfterAnInterruptedReturnInTime()
+    public async Task SwitchoverFrom050_FailsWhileKeysAreDeleted_AndLosesNothingAfterAnInterruptedReturnInTime()
     {
         TestCluster old = TestCluster.PrepareWith(Release.Program("0.5.0", "kvserver"), 1, []);
         await old.FoundAsync(regions: 4);
