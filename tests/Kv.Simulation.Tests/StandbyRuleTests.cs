@@ -23,6 +23,7 @@ public sealed class StandbyRuleTests : IPrimary
     private ulong _cluster = Cluster;
     private ulong _revision = 100;
     private ulong _confVersion = 1;
+    private ulong _successor;
     private bool _hasLostViews;
     private bool _isWritten;
     private TimeSpan _pause;
@@ -150,6 +151,20 @@ public sealed class StandbyRuleTests : IPrimary
     }
 
     [Fact]
+    public void IdlePrimaryThatSwitchesToAnotherStandby_IsAProblem_UntilThatIsUndone()
+    {
+        Send();
+        Pass(seconds: 5);
+        _successor = 9;
+        Pass(seconds: 31);
+        Assert.Contains("has given its writes", _standby.Progress!.Problem);
+
+        _successor = 0;
+        Pass(seconds: 31);
+        Assert.Empty(_standby.Progress.Problem);
+    }
+
+    [Fact]
     public void ServiceThatAnotherReplaces_EndsAsTakenOver()
     {
         _isWritten = true;
@@ -196,6 +211,8 @@ public sealed class StandbyRuleTests : IPrimary
             await _options.PauseAsync(TimeSpan.FromMilliseconds(500), cancellationToken);
         }
     }
+
+    Task<ulong> IPrimary.FindSuccessorAsync(CancellationToken cancellationToken) => Task.FromResult(_successor);
 
     Task<PrimaryView> IPrimary.OpenViewAsync(
         StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)

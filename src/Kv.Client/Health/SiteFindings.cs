@@ -26,8 +26,8 @@ internal static class SiteFindings
         if (progress.ReceivedUnixMs < oldestMs)
         {
             var received = DateTimeOffset.FromUnixTimeMilliseconds((long)progress.ReceivedUnixMs);
-            return $"the standby has received nothing after {received:u}, as far as it has recorded; see the logs of "
-                + "'kvctl standby send' and 'apply'";
+            return $"the standby has recorded no progress after {received:u}, so 'kvctl standby send' or 'apply' has "
+                + "stopped; see their logs";
         }
 
         if (progress.AppliedUnixMs == 0)

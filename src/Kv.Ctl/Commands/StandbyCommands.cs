@@ -33,7 +33,11 @@ internal static class StandbyCommands
     };
 
     /// <summary>Runs work that an interruption leaves half done, and says what to do then.</summary>
-    public static async Task ResumablyAsync(Func<Task> work, CancellationToken cancellationToken)
+    public static Task ResumablyAsync(Func<Task> work, CancellationToken cancellationToken) =>
+        ResumablyAsync(work, moreAdvice: "", cancellationToken);
+
+    /// <inheritdoc cref="ResumablyAsync(Func{Task}, CancellationToken)"/>
+    public static async Task ResumablyAsync(Func<Task> work, string moreAdvice, CancellationToken cancellationToken)
     {
         try
         {
@@ -42,7 +46,8 @@ internal static class StandbyCommands
         catch (Exception cause)
             when (cause is OperationCanceledException or KvException && cancellationToken.IsCancellationRequested)
         {
-            throw new CtlException(ExitCode.Interrupted, "stopped before it was done; run the command again", cause);
+            throw new CtlException(
+                ExitCode.Interrupted, $"stopped before it was done; run the command again{moreAdvice}", cause);
         }
     }
 
@@ -54,7 +59,8 @@ internal static class StandbyCommands
         { Description = "Lets the primary's keys replace all that the cluster holds." };
         var newer = new Option<bool>("--discard-newer")
         {
-            Description = "With --replace: also if the cluster was promoted or restored after the primary.",
+            Description = "With --replace: also if the cluster was promoted or restored after the primary, or follows "
+                + "the primary's predecessor.",
         };
         var yes = new Option<bool>("--yes") { Description = "Confirms --replace." };
         var open = new Option<bool>("--allow-open")

@@ -38,7 +38,11 @@ internal sealed class StandbyPromoteCommand
         own._primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            await StandbyCommands.ResumablyAsync(() => own.RunAsync(context, cancellationToken), cancellationToken);
+            string more = own._primary.IsGiven(context)
+                ? ", or undo it with 'kvctl standby cancel --primary'. Until then both sites may be read-only"
+                : "";
+            await StandbyCommands.ResumablyAsync(
+                () => own.RunAsync(context, cancellationToken), more, cancellationToken);
             return ExitCode.Success;
         });
         return command;
@@ -57,10 +61,15 @@ internal sealed class StandbyPromoteCommand
 
     private static string Outlook(StandbyState state, PromotionPlan plan, bool isTimeGiven)
     {
-        string gives = $"the promotion gives the primary's state of {TimeText.Format(plan.Moment)}";
+        string gives = $"the promotion gives the primary's state of {PromotionPlan.Format(plan.Moment)}";
+        if (state.WhyLeftBehind() is { } behind)
+        {
+            gives = $"warning: {behind}. Otherwise {gives}";
+        }
+
         if (plan.Last >= state.Sent.Number)
         {
-            bool mayFetch = state.Sent.Halted is null && state.Role.Phase != StandbyPhase.Promoted;
+            bool mayFetch = state.Sent is { Halted: null, Successor: 0 } && state.Role.Phase != StandbyPhase.Promoted;
             return gives + (mayFetch ? "; if the primary still runs, --primary fetches all later writes" : "");
         }
 
@@ -68,7 +77,7 @@ internal sealed class StandbyPromoteCommand
         string next = plan.NextMoment is { } moment
             ? $"; the next state within reach is --at {PromotionPlan.Format(moment)}"
             : "";
-        return $"{gives}, and the changes from then to {TimeText.Format(state.ReceivedAt!.Value)} will be "
+        return $"{gives}, and the changes from then to {PromotionPlan.Format(state.ReceivedAt!.Value)} will be "
             + $"discarded{reason}{next}";
     }
 

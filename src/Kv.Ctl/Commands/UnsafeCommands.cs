@@ -10,6 +10,9 @@ internal static class UnsafeCommands
     /// <summary>A recovered log may hold splits, and what came of them has to be recovered as well.</summary>
     private const int RoundsMax = 10;
 
+    private const string StandbyAdvice = "a standby of this cluster may have writes that a recovery loses: see 'kvctl "
+        + "standby status' there, and consider promoting it. After a recovery it halts, and keeps its data";
+
     private static readonly TimeSpan RoundPause = TimeSpan.FromSeconds(1);
 
     public static Command Build(CommandRunner runner) =>
@@ -63,13 +66,6 @@ internal static class UnsafeCommands
         UnsafeRecovery recovery = context.Environment.OpenRecovery(context.Connection);
         IReadOnlyList<string> seeds = context.Connection.Seeds;
         UnsafeRecoveryPlan plan = await recovery.PlanAsync(seeds, lost, surelyOff, cancellationToken);
-        if (plan.Steps.Count > 0)
-        {
-            context.Warn(
-                "if this cluster has a standby, it may have writes that the recovery loses: see 'kvctl standby status' "
-                    + "there, and consider promoting it instead. After the recovery it halts, and keeps its data");
-        }
-
         var done = new List<UnsafeRecoveryStep>(plan.Steps);
         if (isDone)
         {
@@ -108,6 +104,10 @@ internal static class UnsafeCommands
             await context.Environment.Error.WriteLineAsync(
                 "every remaining region has a quorum: there is nothing to recover, and no store is declared lost; "
                     + "placement re-creates the peers of dead stores");
+        }
+        else
+        {
+            context.Warn(StandbyAdvice);
         }
 
         return ExitCode.Success;

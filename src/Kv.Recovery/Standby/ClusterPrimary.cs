@@ -79,6 +79,12 @@ internal sealed class ClusterPrimary(IKvClient client) : IPrimary
         }
     }
 
+    public async Task<ulong> FindSuccessorAsync(CancellationToken cancellationToken)
+    {
+        await using KvView first = await client.OpenViewAsync(new KvRange("", "\0"), options: null, cancellationToken);
+        return PrimaryView.SuccessorOf(first.Reader);
+    }
+
     public async Task<PrimaryView> OpenViewAsync(
         StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)
     {

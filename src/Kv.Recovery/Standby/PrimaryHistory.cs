@@ -11,6 +11,18 @@ internal static class PrimaryHistory
     /// <summary>A recovery adds 2^32 to the revision of a replica that may have been behind.</summary>
     private const ulong RecoveryJumpMin = 1UL << 31;
 
+    /// <param name="successor">The cluster that has taken the primary's writes; 0 = none has.</param>
+    /// <param name="allowed">A cluster that may have.</param>
+    public static void RequireNoSuccessor(ulong successor, ulong allowed = 0)
+    {
+        if (successor != 0 && successor != allowed)
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --primary is read-only, and has given its writes to cluster "
+                    + $"{new Base.ClusterId(successor)}");
+        }
+    }
+
     /// <summary>Why the standby must not follow; null = it may.</summary>
     public static string? WhyLost(SentSteps sent, IEnumerable<ViewPart> view)
     {

@@ -117,6 +117,8 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         }
     }
 
+    private ulong OtherThanOwn(ulong cluster) => cluster == _standbyId ? 0 : cluster;
+
     private async Task TurnAsync(CancellationToken cancellationToken)
     {
         if (HasChanges)
@@ -145,7 +147,8 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         await MarkMismatchAsync(cancellationToken);
         if (!HasChanges)
         {
-            await CommitAsync(_sent with { CurrentAt = began }, [], cancellationToken);
+            ulong successor = await primary.FindSuccessorAsync(cancellationToken);
+            await CommitAsync(_sent with { CurrentAt = began, Successor = OtherThanOwn(successor) }, [], cancellationToken);
         }
     }
 
@@ -252,6 +255,12 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
     private async Task RequireSuccessorAsync(ViewReader view, CancellationToken cancellationToken)
     {
         _role.RequirePrimary(view.Cursor.ClusterId);
+        ulong successor = OtherThanOwn(PrimaryView.SuccessorOf(view));
+        if (successor != _sent.Successor)
+        {
+            await CommitAsync(_sent with { Successor = successor }, [], cancellationToken);
+        }
+
         if (await view.ReadKeysAsync([ByteString.CopyFromUtf8(StandbyKeys.Role)], sequences: false, cancellationToken)
             .AnyAsync(cancellationToken))
         {
@@ -301,7 +310,7 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         }
 
         bool isNews = sent.Halted is not null || sent.PrimaryLimits != _sent.PrimaryLimits
-            || sent.WholeAt != _sent.WholeAt;
+            || sent.WholeAt != _sent.WholeAt || sent.Successor != _sent.Successor;
         _sent = sent;
         if (isNews)
         {

@@ -141,6 +141,9 @@ internal sealed record SentSteps
     /// <summary>The primary's regions remember the step's view by this; 0 = they do not.</summary>
     public ulong ViewStamp { get; init; }
 
+    /// <summary>Another cluster that has taken the primary's writes; 0 = none has.</summary>
+    public ulong Successor { get; init; }
+
     /// <summary>Null = the sender is of 0.5.0, and cannot write to a read-only standby.</summary>
     public RowLimits? PrimaryLimits { get; init; }
 }

@@ -51,7 +51,7 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         StandbyState? state = await StandbyState.FindAsync(_standby, cancellationToken);
         if (Replaces || state?.Role is not { Phase: StandbyPhase.Following } role || role.Primary != primary.ClusterId)
         {
-            RequireNoOnlyCopy(state);
+            RequireNoOnlyCopy(state, primary.ClusterId);
             (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
             ulong raised = RaisedRevisions.Choose(clock.GetUtcNow(), HighestOf(primary));
             if (row is not null)
@@ -91,8 +91,19 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         cursor.Revisions.Within(KeyInterval.All).Max(static span => span.Revision);
 
     /// <summary>A promotion loses nothing, and after it an init can be undone.</summary>
-    private static void RequireNoOnlyCopy(StandbyState? state)
+    private void RequireNoOnlyCopy(StandbyState? state, ulong primary)
     {
+        // A promotion would make a second site writable beside the primary's successor.
+        if (state?.Sent.Successor == primary)
+        {
+            if (!DiscardsNewer)
+            {
+                throw RecoveryException.Failure(state.WhyLeftBehind()!);
+            }
+
+            return;
+        }
+
         if (state is { ReceivedAt: not null, IsStuck: false, Role.Phase: not StandbyPhase.Cancelled })
         {
             throw RecoveryException.Failure(
@@ -129,6 +140,8 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
                     + "that the applications use");
         }
 
+        PrimaryHistory.RequireNoSuccessor(
+            await new ClusterPrimary(primaryData.Client).FindSuccessorAsync(cancellationToken));
         if (status.ProtocolVersion < ProtocolVersion.Standby)
         {
             throw TooOld("standby");

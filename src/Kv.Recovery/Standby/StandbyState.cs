@@ -96,8 +96,8 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         { Phase: StandbyPhase.Following } => null,
         { Phase: StandbyPhase.Cancelled } => "the standby's init is being undone; 'kvctl standby cancel' finishes that",
         { Phase: StandbyPhase.Promoting, Switchover: not null } =>
-            "a switchover has not ended, and the primary may be read-only; 'kvctl standby promote --primary' finishes "
-                + "it, and 'kvctl standby cancel --primary' undoes it",
+            "a switchover has begun, so both sites may be read-only; if it was interrupted, 'kvctl standby promote "
+                + "--primary' finishes it, and 'kvctl standby cancel --primary' undoes it",
         _ => "the standby is being promoted; 'kvctl standby promote' finishes that",
     };
 
@@ -106,6 +106,12 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         ? $"the standby's step {Applied.Number + 1} is missing or corrupt; {Applied.DescribeWaysOut()}"
         : Sent.Halted;
 
+    /// <summary>Null = the primary has not given its writes to a third cluster.</summary>
+    public string? WhyLeftBehind() => Sent.Successor == 0
+        ? null
+        : $"the primary has given its writes to cluster {new Base.ClusterId(Sent.Successor)}, whose changes this "
+            + "standby lacks; follow that cluster with 'kvctl standby init --replace --discard-newer'";
+
     public StandbyProgress ToProgress() => new()
     {
         Id = Role.Id,
@@ -113,7 +119,7 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
         // The first step after an idle time is late only from its own time on.
         AppliedUnixMs = Applied.IsWhole ? (ulong)(OldestWaitingAt ?? AppliedAt)!.Value.ToUnixTimeMilliseconds() : 0,
         DelayMs = (ulong)Applied.Delay.TotalMilliseconds,
-        Problem = WhyNotFollowing() ?? WhyHalted() ?? Applied.Obstacle ?? LimitsProblem ?? "",
+        Problem = WhyNotFollowing() ?? WhyHalted() ?? WhyLeftBehind() ?? Applied.Obstacle ?? LimitsProblem ?? "",
     };
 
     /// <summary>Tells monitoring the state at once. A failure is only logged, since the lag then raises the alert.

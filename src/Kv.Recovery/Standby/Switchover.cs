@@ -1,6 +1,5 @@
 // Owns the move of the writes from a running primary to its standby. The standby's role alone decides: the standby
 // becomes writable only after the phase Promoted, and the primary again only before it (Switchover law).
-using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Ctl.Text;
@@ -31,19 +30,14 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
                     + "finish it without --primary, which prints the time of that data");
         }
 
-        if (state.Sent.Halted is { } reason)
-        {
-            throw RecoveryException.Failure($"{reason}: leave out --primary");
-        }
-
+        RequireNoLoss(state.Sent.Halted);
         WriteMode? mode = await FindPrimaryModeAsync(state.Role, cancellationToken);
-        if (mode is null)
-        {
-            return new BegunSwitchover(PrimaryBefore: null);
-        }
-
-        RequireNoOtherPrimary(mode, await standby.GetClusterIdAsync(cancellationToken));
-        return new BegunSwitchover(state.Role.Switchover?.PrimaryBefore ?? StoredMode.Of(mode));
+        ulong own = await standby.GetClusterIdAsync(cancellationToken);
+        await using PrimaryView view =
+            await primary.OpenViewAsync(new StandbyView { StandbyId = own }, static _ => { }, cancellationToken);
+        PrimaryHistory.RequireNoSuccessor(PrimaryView.SuccessorOf(view.Reader), own);
+        RequireNoLoss(PrimaryHistory.WhyLost(state.Sent, view.Reader.Parts));
+        return new BegunSwitchover(mode is null ? null : state.Role.Switchover?.PrimaryBefore ?? StoredMode.Of(mode));
     }
 
     /// <summary>Returns the primary's last moment. After a failure it undoes itself if it can.</summary>
@@ -82,6 +76,8 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
             state = await StandbyState.ReadAsync(standby, cancellationToken);
             if (state.Role.Phase == StandbyPhase.Following)
             {
+                // Nothing is left to undo here, but another standby may have taken the writes.
+                PrimaryHistory.RequireNoSuccessor(await primary.FindSuccessorAsync(cancellationToken));
                 return;
             }
 
@@ -106,12 +102,11 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         await StandbyState.ReportAsync(standby, options, cancellationToken);
     }
 
-    private static void RequireNoOtherPrimary(WriteMode mode, ulong own)
+    private static void RequireNoLoss(string? reason)
     {
-        if (mode.Kind == WriteModeKind.Standby || (mode.Kind == WriteModeKind.Demoted && mode.PrimaryClusterId != own))
+        if (reason is not null)
         {
-            throw RecoveryException.Failure(
-                $"the cluster of --primary has given its writes to cluster {new ClusterId(mode.PrimaryClusterId)}");
+            throw RecoveryException.Failure($"{reason}: leave out --primary");
         }
     }
 
@@ -164,7 +159,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
 
         StoredMode Demote(WriteMode current)
         {
-            RequireNoOtherPrimary(current, own);
+            PrimaryHistory.RequireNoSuccessor(current.PrimaryClusterId, own);
             return new StoredMode(WriteModeKind.Demoted, own);
         }
 
@@ -201,7 +196,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         try
         {
             await UndoAsync(cancellationToken);
-            return "The switchover is undone, and the primary keeps the writes";
+            return "The switchover is undone";
         }
         catch (Exception cause) when (cause is KvException or RecoveryException)
         {

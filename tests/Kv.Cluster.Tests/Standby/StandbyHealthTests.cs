@@ -3,7 +3,7 @@ using Kv.Cluster.Tests.Monitoring;
 
 namespace Kv.Cluster.Tests.Standby;
 
-/// <summary>What a standby does and reports when its primary goes back in history.</summary>
+/// <summary>What a standby does and reports when its primary goes back in history, or retires.</summary>
 [Long]
 public sealed class StandbyHealthTests
 {
@@ -24,6 +24,7 @@ public sealed class StandbyHealthTests
 
         await RestartPrimaryAsync(sites, "rm -r $0 && mv $0.old $0");
         await Task.WhenAll(Enumerable.Range(0, 1_000).Select(i => sites.Writer.PutAsync($"later/{i}", "").AsTask()));
+        (await sites.RunAsync("promote", "--primary", sites.PrimarySeeds)).FailedWith(1, "lost writes");
         await sites.StartSend().WaitForExitAsync();
 
         await RequireHaltedAsync(sites, "lost writes");
@@ -53,6 +54,36 @@ public sealed class StandbyHealthTests
         await send.WaitForExitAsync();
 
         await RequireHaltedAsync(sites, "unsafe recovery");
+    }
+
+    [Fact]
+    public async Task SecondStandby_AfterASwitchover_IsUnhealthy_AndFollowsTheNewPrimaryWithoutAPromotion()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await using TestCluster next = await TestCluster.StartAsync(stores: 1, regions: 1);
+        string[] old = ["--primary", sites.PrimarySeeds];
+        await sites.InitAsync();
+        Process send = sites.StartSend();
+        await sites.WaitReceivedAsync();
+        send.Kill();
+        (await Kvctl.RunAsync(next.Seeds, ["standby", "init", .. old])).Succeeded();
+        sites.Start(next.Seeds, ["send", .. old]);
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(next.Seeds, ["standby", "promote", .. old, "--yes"]) is { ExitCode: not 0 } early
+                ? early.Error
+                : null);
+
+        const string Reason = "has given its writes";
+        (await sites.RunAsync(["promote", .. old, "--yes"])).FailedWith(1, Reason);
+        (await sites.RunAsync(["cancel", .. old])).FailedWith(1, Reason);
+        (await sites.RunAsync(["init", .. old])).FailedWith(1, Reason);
+        sites.StartSend();
+        await Wait.UntilAsync(async () =>
+            (await sites.RunAsync("status", "--lag-max", "1h")).Error.Contains(Reason) ? null : "no problem");
+        (await sites.RunAsync("promote")).FailedWith(2, Reason);
+        string[] init = ["init", "--primary", next.Seeds[0], "--replace", "--yes"];
+        (await sites.RunAsync(init)).FailedWith(1, "--discard-newer");
+        (await sites.RunAsync([.. init, "--discard-newer"])).Succeeded();
     }
 
     private static async Task RestartPrimaryAsync(Sites sites, string meanwhile)

@@ -80,6 +80,15 @@ internal sealed class SimPrimary(ClientPump pump, EventQueue events, TimeProvide
         void Wake() => events.After(1_000, "standby watch", () => news.TrySetResult());
     }
 
+    public async Task<ulong> FindSuccessorAsync(CancellationToken cancellationToken)
+    {
+        OpenViewOperation first = await RunAsync(
+            done => new OpenViewOperation { Start = default, End = new byte[1], PauseMs = PauseMs, Completed = done },
+            cancellationToken);
+        pump.Submit(new TellViewOperation(first.Parts, keeps: false));
+        return first.Parts[0].Opened.WriteMode?.PrimaryClusterId ?? 0;
+    }
+
     public async Task<PrimaryView> OpenViewAsync(
         StandbyView? standby, Action<TimeSpan> onPause, CancellationToken cancellationToken)
     {

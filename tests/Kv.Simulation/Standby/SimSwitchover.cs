@@ -14,7 +14,7 @@ internal sealed class SimSwitchover(
     DeterministicRandom random, Action<string> problem)
 {
     private static readonly string[] ExpectedFailures =
-        ["taken the standby over", "promoted", "has settled", "writable again"];
+        ["taken the standby over", "promoted", "has settled", "writable again", "has given its writes"];
 
     private StandbyRole? Role => StandbyRecords.Parse<StandbyRole>(StandbyKeys.Role, standby.Find(StandbyKeys.Role));
 
