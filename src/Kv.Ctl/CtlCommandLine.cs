@@ -100,7 +100,8 @@ internal static class CtlCommandLine
             Keys and values are text, 0x… (hexadecimal), b64:… (base64), or text:… for text that looks like these.
             Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no such key (get, exists),
             4 outcome not known, 5 a condition failed or a lock is held, 6 corrupt (… verify),
-            7 unhealthy (cluster check, store can-stop, standby status), 130 stopped.
+            7 unhealthy (cluster check, store can-stop, standby status --lag-max),
+            8 taken over (standby send, apply), 130 stopped.
             """);
         for (int i = 0; i < root.Options.Count; i++)
         {

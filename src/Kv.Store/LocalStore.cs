@@ -390,6 +390,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             MultiGetCount = _door.Reads.MultiGets,
             GuardedMutations = _apply.MutationsByKind(),
             MarkedKeyCount = tally.MarkedKeyCount,
+            ReadOnlyCount = tally.ReadOnlyCount,
             KeyWaiterCount = _door.Queues.WaitingCount,
             IntentBytes = _memories.Sum(static memory => memory.IntentBytes),
             OutcomeBytes = _memories.Sum(static memory => memory.OutcomeBytes),

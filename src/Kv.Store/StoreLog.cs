@@ -105,7 +105,7 @@ internal static partial class StoreLog
     [LoggerMessage(2040, LogLevel.Information, "{Caller} asks to delete the range {Range}")]
     public static partial void RangeDelete(ILogger logger, string caller, string range);
 
-    [LoggerMessage(2041, LogLevel.Information, "{Caller} asks for the write mode {Mode}")]
+    [LoggerMessage(2049, LogLevel.Information, "{Caller} asks for the write mode {Mode}")]
     public static partial void WriteModeAsked(ILogger logger, string caller, string mode);
 
     [LoggerMessage(2050, LogLevel.Warning,

@@ -52,6 +52,9 @@ public sealed record StoreStatus
     /// <summary>Keys at which transactions have left something, in the regions led here.</summary>
     public int MarkedKeyCount { get; init; }
 
+    /// <summary>Peers whose write mode rejects writes.</summary>
+    public int ReadOnlyCount { get; init; }
+
     /// <summary>Requests that wait here for a key that a transaction holds.</summary>
     public int KeyWaiterCount { get; init; }
 

@@ -21,6 +21,8 @@ internal sealed class PeerTally(StoreContacts contacts, int votersMin)
     /// <summary>Keys with an intent, in the regions led here.</summary>
     public int MarkedKeyCount { get; private set; }
 
+    public int ReadOnlyCount { get; private set; }
+
     public ReplicationNumbers Replication(long leaderChangeCount) =>
         new(_underReplicatedCount, _withoutQuorumCount, leaderChangeCount, _lagEntries);
 
@@ -28,6 +30,7 @@ internal sealed class PeerTally(StoreContacts contacts, int votersMin)
     {
         RegionHandle region = peer.Handle;
         LeaderlessCount += region.Leader.Peer.IsNone ? 1 : 0;
+        ReadOnlyCount += region.WriteMode is { Kind: not WriteModeKind.Writable } ? 1 : 0;
         MarkedKeyCount += region.Leader.Peer == region.Self ? region.Holds?.Count ?? 0 : 0;
         _withoutQuorumCount += region.Descriptor.HasQuorum(_isHeard) ? 0 : 1;
         if (peer.Core.IsLeader)

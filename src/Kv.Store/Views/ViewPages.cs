@@ -30,8 +30,8 @@ internal sealed class ViewPages
 
     /// <summary>A page that does not fit the memory ends early, and must not be sent.</summary>
     public static ViewPage Read(RegionView view, ViewPageRequest asked, Limits limits, RequestMemory? memory) =>
-        asked.Keys.Count > 0
-            ? new ViewPages(view, asked).ReadListed(limits, memory)
+        asked.Keys.Count > 0 ? new ViewPages(view, asked).ReadListed(limits, memory)
+            : asked.LeasesOnly ? new ViewPages(view, asked).ReadLeases(limits, memory)
             : new ViewPages(view, asked).Read(limits, memory);
 
     private ViewPage ReadListed(Limits limits, RequestMemory? memory)
@@ -80,11 +80,6 @@ internal sealed class ViewPages
 
         int rowsMax = ReadLoop.Bound(_asked.Limit, limits.ScanPageRowsMax);
         int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
-        if (_asked.LeasesOnly)
-        {
-            return ReadLeases(start, end, bytesMax, memory);
-        }
-
         using IEngineIterator data = _view.Data.Reader.Walk(ColumnFamily.Data, start, end);
         if (_asked.PlansPages)
         {
@@ -145,9 +140,16 @@ internal sealed class ViewPages
     }
 
     /// <summary>Every lease has its end in aux, so keys without a TTL cost nothing.</summary>
-    private ViewPage ReadLeases(byte[] start, byte[] end, int bytesMax, RequestMemory? memory)
+    private ViewPage ReadLeases(Limits limits, RequestMemory? memory)
     {
         var page = new ViewPage();
+        (byte[] start, byte[] end) = _view.Region.Intersect(_asked.StartKey.Span, _asked.EndKey.Span);
+        if (start.AsSpan().SequenceCompareTo(end) >= 0)
+        {
+            return page;
+        }
+
+        int bytesMax = ReadLoop.Bound(_asked.BytesMax, limits.ScanPageBytesMax);
         using IEngineIterator beside = _view.Data.Reader.Walk(ColumnFamily.Aux, start, end);
         long readBytes = 0;
         for (beside.SeekToFirst(); beside.Valid && readBytes < bytesMax; beside.Next())

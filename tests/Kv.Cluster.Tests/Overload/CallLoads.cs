@@ -76,6 +76,8 @@ internal static class CallLoads
         {
             ViewPage = new() { ViewId = data.View.Id, Index = data.View.Index, StartKey = LargeScan.StartKey },
         })));
+        yield return Load.Pipeline(
+            Command.WriteMode, "write modes", 512, (data, _) => In(data, new() { WriteMode = new() }));
         yield return Load.Pipeline(Command.View, "views", 512, (data, i) => In(data, new()
         {
             View = new() { Kind = ViewStepKind.Open, ViewId = (ulong)i + 1, AgeSeconds = 2 },

@@ -14,6 +14,9 @@ public sealed class ReadOnlyTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2);
         await using KvClient client = await cluster.ConnectAsync();
+        using var folder = new TemporaryFolder();
+        await client.PutAsync("a", "0");
+        (await Kvctl.RunAsync(cluster.Seeds, "backup", folder["b"])).Succeeded();
         await client.PutAsync("a", "1");
         await client.PutIfAbsentAsync("brief", "", new PutOptions { TimeToLive = TimeSpan.FromSeconds(1) });
 
@@ -39,6 +42,12 @@ public sealed class ReadOnlyTests
         await Wait.UntilAsync(async () => await client.GetAsync("brief") is null ? null : "the key has not expired");
         Assert.Contains("maintenance", (await Kvctl.RunAsync(cluster.Seeds, "cluster", "check")).Succeeded().Output);
         Assert.Contains("maintenance", await SetAsync(cluster, "status"));
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", folder["b"], "--prefix", "a", "--replace", "--dry-run"))
+            .Succeeded();
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await Wait.UntilAsync(async () =>
+            (await http.GetStringAsync($"http://{cluster.Stores[0].Addresses.Http}/metrics"))
+                .Contains("\nkv_regions_read_only 2") ? null : "no metric");
         await SetAsync(cluster, "off");
         await client.PutAsync("a", "3");
     }

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Client;
 using Kv.Ctl.Data;
 using Kv.Ctl.Transfer;
 
@@ -34,7 +35,7 @@ internal sealed class PartialRestoreRunner(
             _counters.SetEnd(plan.Bytes);
             if (!plan.IsEmpty)
             {
-                await PassAsync("checking", restore, RequireRightsAsync, cancellationToken);
+                await PassAsync("checking", restore, writes ? RequireRightsAsync : ProbeAsync, cancellationToken);
             }
 
             if (Announcement is not null)
@@ -57,6 +58,19 @@ internal sealed class PartialRestoreRunner(
 
     private Task RequireRightsAsync(IReadOnlyList<RestoreStep> steps, CancellationToken token) =>
         writer.RequireRightsAsync(steps.Select(static step => step.Key), token);
+
+    /// <summary>A dry run also works on a read-only cluster, which checks rights before it rejects a write.</summary>
+    private async Task ProbeAsync(IReadOnlyList<RestoreStep> steps, CancellationToken token)
+    {
+        try
+        {
+            await RequireRightsAsync(steps, token);
+        }
+        catch (KvException cause) when (cause.GetBaseException() is KvReadOnlyException)
+        {
+            // Nothing will be written.
+        }
+    }
 
     private Task PassAsync(
         string title, PartialRestore restore, Func<IReadOnlyList<RestoreStep>, CancellationToken, Task> work,
