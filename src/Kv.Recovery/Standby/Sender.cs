@@ -148,7 +148,8 @@ internal sealed class Sender(IPrimary primary, IStandby standby, StandbyOptions 
         if (!HasChanges)
         {
             ulong successor = await primary.FindSuccessorAsync(cancellationToken);
-            await CommitAsync(_sent with { CurrentAt = began, Successor = OtherThanOwn(successor) }, [], cancellationToken);
+            await CommitAsync(
+                _sent with { CurrentAt = began, Successor = OtherThanOwn(successor) }, [], cancellationToken);
         }
     }
 
