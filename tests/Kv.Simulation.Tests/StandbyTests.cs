@@ -6,7 +6,7 @@ public sealed class StandbyTests
     [Fact]
     public void OneWorld_IsCopiedStepByStep_AndRepeatsItself()
     {
-        SimOptions world = SimOptions.Draw(seed: 2, stores: 3, regions: 3, faultSeconds: 8).WithStandby();
+        SimOptions world = SimOptions.Draw(seed: 4, stores: 3, regions: 3, faultSeconds: 8).WithStandby();
 
         SimReport report = Run(world);
 
