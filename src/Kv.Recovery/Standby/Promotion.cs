@@ -49,8 +49,9 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             if (!state.IsUntouched)
             {
                 throw RecoveryException.Failure(
-                    "apply has begun to replace the cluster's own keys, so the init cannot be undone; after the first "
-                        + "copy, 'kvctl standby promote' makes it an ordinary cluster with the primary's keys");
+                    "apply has begun to replace the cluster's own keys, under this init or an earlier one, so the init "
+                        + "cannot be undone; after the first copy, 'kvctl standby promote' makes it an ordinary "
+                        + "cluster with the primary's keys");
             }
 
             // It needs an administrator, which must not turn out half-way.

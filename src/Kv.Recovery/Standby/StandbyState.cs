@@ -110,7 +110,8 @@ internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSte
     public string? WhyLeftBehind() => Sent.Successor == 0
         ? null
         : $"the primary has given its writes to cluster {new Base.ClusterId(Sent.Successor)}, whose changes this "
-            + "standby lacks; follow that cluster with 'kvctl standby init --replace --discard-newer'";
+            + "standby lacks; 'kvctl standby init --replace --discard-newer' permanently discards this copy, and "
+            + "follows that cluster";
 
     public StandbyProgress ToProgress() => new()
     {
