@@ -10,7 +10,7 @@ public sealed class StoreLoggersTests
     public void RangeDeletes_AreWrittenAtLevelError_AndDisplaceNoOtherEvent()
     {
         using var text = new StringWriter();
-        var output = new LogOutput(text);
+        var output = new LogOutput(text, TimeSpan.FromSeconds(60));
         using var lines = new LoggerFactory(
             [new StderrLoggerProvider(output, LogLevel.Trace, asJson: false, TimeProvider.System)]);
         using var loggers = new StoreLoggers(lines, LogLevel.Error, TimeProvider.System);

@@ -1,7 +1,7 @@
 // Owns the way of log lines to stderr: a bounded queue and one thread, so that a reader of stderr who stops reading
 // never stops a loop. What does not fit, or cannot be written, is counted, and the count is told when that has ended.
+using System.Collections.Concurrent;
 using System.Globalization;
-using System.Threading.Channels;
 
 namespace Kv.Server.Logging;
 
@@ -11,15 +11,16 @@ internal sealed class LogOutput : IDisposable
     private const int LinesWaitingMax = 10_000;
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(2);
 
-    private readonly Channel<string> _lines = Channel.CreateBounded<string>(
-        new BoundedChannelOptions(LinesWaitingMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
+    // A channel would wake the thread through the thread pool, and the log must work while that is starved.
+#pragma warning disable CA2213 // The thread may outlive Dispose, and the collection holds no handle.
+    private readonly BlockingCollection<string> _lines = new(LinesWaitingMax);
+#pragma warning restore CA2213
 
     private readonly TextWriter _writer;
     private readonly TimeSpan _closePatience;
     private readonly Thread _thread;
     private long _dropped;
     private long _droppedTold;
-    private volatile bool _isClosed;
 
     /// <param name="writer">Written to by one thread only; stays the caller's.</param>
     /// <param name="closePatience">Null = as long as the end of a process may wait for a reader of its log.</param>
@@ -36,37 +37,40 @@ internal sealed class LogOutput : IDisposable
 
     public void Write(string line)
     {
-        // What is said behind the last word is nobody's loss, and the last word stays the last.
-        if (!_lines.Writer.TryWrite(line) && !_isClosed)
+        try
         {
-            Interlocked.Increment(ref _dropped);
+            if (!_lines.TryAdd(line))
+            {
+                Interlocked.Increment(ref _dropped);
+            }
+        }
+        catch (InvalidOperationException) when (_lines.IsAddingCompleted)
+        {
+            // What is said behind the last word is nobody's loss, and the last word stays the last.
         }
     }
 
     public void Dispose()
     {
-        _isClosed = true;
-        if (_lines.Writer.TryComplete())
+        if (!_lines.IsAddingCompleted)
         {
+            _lines.CompleteAdding();
             _thread.Join(_closePatience);
         }
     }
 
     private void Run()
     {
-        ChannelReader<string> reader = _lines.Reader;
-        while (WaitToRead(reader))
+        foreach (string line in _lines.GetConsumingEnumerable())
         {
-            while (reader.TryRead(out string? line))
+            if (!TryWrite(line))
             {
-                if (!TryWrite(line))
-                {
-                    Interlocked.Increment(ref _dropped);
-                }
+                Interlocked.Increment(ref _dropped);
             }
 
             long untold = DroppedCount - _droppedTold;
             if (untold > 0
+                && _lines.Count == 0
                 && TryWrite(string.Create(CultureInfo.InvariantCulture, $"{untold} log lines were dropped\n")))
             {
                 _droppedTold += untold;
@@ -88,13 +92,5 @@ internal sealed class LogOutput : IDisposable
             // .NET reports a closed descriptor as a denial, and a file at its size limit as an argument out of range.
             return false;
         }
-    }
-
-    private static bool WaitToRead(ChannelReader<string> reader)
-    {
-        ValueTask<bool> ready = reader.WaitToReadAsync();
-#pragma warning disable VSTHRD002 // This is the thread's own wait; there is no synchronisation context.
-        return ready.IsCompleted ? ready.GetAwaiter().GetResult() : ready.AsTask().GetAwaiter().GetResult();
-#pragma warning restore VSTHRD002
     }
 }
