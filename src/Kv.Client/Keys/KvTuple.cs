@@ -11,7 +11,8 @@ public static class KvTuple
     /// <summary>Encodes values as a key.</summary>
     /// <param name="values">
     /// Each is null, bytes as for a <see cref="KvBytes"/>, a string, an integer of up to 64 bits, a double, a boolean
-    /// or a <see cref="Guid"/>. A null array stands for one null.
+    /// or a <see cref="Guid"/>. An enum becomes its number. A time or a date becomes its microseconds since 1970 in
+    /// UTC, and a duration or a time of day its microseconds. A null array stands for one null.
     /// </param>
     /// <returns>The key.</returns>
     /// <exception cref="ArgumentException">A value has another type.</exception>

@@ -1,25 +1,30 @@
 """Keys made of several values, in FoundationDB's tuple encoding.
 
 Keys sort by their first value, then by the second, and so on. Values of different types sort in this order: None,
-bytes, str, int, float, bool, UUID.
+bytes, str, int, float, bool, UUID. An enum is packed as its value. A datetime or a date is packed as its microseconds
+since 1970 in UTC, and a timedelta or a time as its microseconds.
 """
 
 import math
 import struct
+from datetime import UTC, date, datetime, time, timedelta
+from enum import Enum
 from uuid import UUID
 
 from ._values import KeyRange
 
-__all__ = ["Value", "pack", "range_of", "unpack"]
+__all__ = ["Packable", "Value", "pack", "range_of", "unpack"]
 
 Value = None | bytes | bytearray | str | int | float | bool | UUID
+Packable = Value | Enum | datetime | date | time | timedelta
 
 _NONE, _BYTES, _TEXT, _ZERO, _DOUBLE, _FALSE, _TRUE, _UUID = 0x00, 0x01, 0x02, 0x14, 0x21, 0x26, 0x27, 0x30
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _SIGN_BIT = 1 << 63
 _ALL_BITS = (1 << 64) - 1
 
 
-def pack(*values: Value) -> bytes:
+def pack(*values: Packable) -> bytes:
     """Encodes the values as a key. An integer is from -2**63 to 2**64 - 1."""
     return b"".join(map(_encode, values))
 
@@ -37,13 +42,13 @@ def unpack(key: bytes) -> tuple[Value, ...]:
     return tuple(values)
 
 
-def range_of(*values: Value) -> KeyRange:
+def range_of(*values: Packable) -> KeyRange:
     """The range of all longer tuples that begin with these values. Pass it in the place of a prefix."""
     prefix = pack(*values)
     return KeyRange(prefix + b"\x00", prefix + b"\xff")
 
 
-def _encode(value: Value) -> bytes:
+def _encode(value: Packable) -> bytes:
     match value:
         case None:
             return bytes([_NONE])
@@ -61,7 +66,27 @@ def _encode(value: Value) -> bytes:
             return bytes([_DOUBLE]) + (bits ^ (_SIGN_BIT if bits < _SIGN_BIT else _ALL_BITS)).to_bytes(8, "big")
         case UUID():
             return bytes([_UUID]) + value.bytes
-    raise TypeError(f"a tuple takes None, bytes, str, int, float, bool and UUID, not {type(value).__name__}")
+        case Enum():
+            return _encode(value.value)
+        case date() | time() | timedelta():
+            return _encode_integer(_as_duration(value) // timedelta(microseconds=1))
+    raise TypeError(
+        f"a tuple takes None, bytes, str, int, float, bool, UUID, enums and times, not {type(value).__name__}"
+    )
+
+
+def _as_duration(value: date | time | timedelta) -> timedelta:
+    if isinstance(value, datetime):
+        if value.utcoffset() is None:
+            raise ValueError("a datetime in a tuple has no time zone; use datetime.now(UTC), or give it a tzinfo")
+        return value - _EPOCH
+    if isinstance(value, date):
+        return value - _EPOCH.date()
+    if isinstance(value, time):
+        if value.tzinfo is not None:
+            raise ValueError("a time of day in a tuple takes no time zone; use a datetime")
+        return datetime.combine(_EPOCH, value, UTC) - _EPOCH
+    return value
 
 
 def _escape(code: int, data: bytes) -> bytes:

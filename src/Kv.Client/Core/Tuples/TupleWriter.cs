@@ -13,17 +13,34 @@ internal static class TupleWriter
         var key = new List<byte>();
         for (int i = 0; i < values.Length; i++)
         {
-            if (!TryWrite(key, values[i]))
+            if (!TryWrite(key, Reduce(values[i])))
             {
                 throw new ArgumentException(
                     $"value {i} of the tuple is a {values[i]!.GetType().Name}; a tuple takes null, bytes, strings, "
-                        + "integers, doubles, booleans and GUIDs",
+                        + "integers, doubles, booleans, GUIDs, enums, times, dates and durations",
                     nameof(values));
             }
         }
 
         return [.. key];
     }
+
+    /// <summary>FoundationDB's encoding has no types for enums and times, so they become integers.</summary>
+    private static object? Reduce(object? value) => value switch
+    {
+        Enum named => Convert.ChangeType(named, named.GetTypeCode(), CultureInfo.InvariantCulture),
+        DateTime { Kind: DateTimeKind.Unspecified } => throw new ArgumentException(
+            "a DateTime in a tuple has no time zone; use DateTime.SpecifyKind, a DateTimeOffset or a DateOnly"),
+        DateTime time => UnixMicroseconds(time.ToUniversalTime()),
+        DateTimeOffset time => UnixMicroseconds(time.UtcDateTime),
+        DateOnly day => UnixMicroseconds(day.ToDateTime(TimeOnly.MinValue)),
+        TimeOnly time => time.Ticks / TimeSpan.TicksPerMicrosecond,
+        TimeSpan duration => duration.Ticks / TimeSpan.TicksPerMicrosecond,
+        _ => value,
+    };
+
+    private static long UnixMicroseconds(DateTime utc) =>
+        (utc.Ticks / TimeSpan.TicksPerMicrosecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMicrosecond);
 
     private static bool TryWrite(List<byte> key, object? value)
     {
