@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Kv.Client.Core;
+using static Kv.Client.Core.JsonValues;
 
 namespace Kv.Client;
 

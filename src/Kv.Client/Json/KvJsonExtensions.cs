@@ -1,18 +1,17 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Kv.Client.Core;
+using static Kv.Client.Core.JsonValues;
 
 namespace Kv.Client;
 
 /// <summary>
 /// Reads and writes values as JSON, by default with <see cref="JsonSerializerOptions.Web"/>. The overloads that take a
-/// <see cref="JsonTypeInfo{T}"/> also work in trimmed and ahead-of-time compiled programs.
+/// <see cref="JsonTypeInfo{T}"/> also work in trimmed and ahead-of-time compiled programs. Reads match names
+/// regardless of case, underscores and hyphens.
 /// </summary>
 public static partial class KvJsonExtensions
 {
-    private const string Reflects = "JSON of types that are found at run time; give a JsonTypeInfo<T> instead.";
-
     /// <summary>Reads the value of a key as JSON.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="client">The client.</param>
@@ -71,7 +70,7 @@ public static partial class KvJsonExtensions
 
     /// <summary>
     /// Replaces a JSON value with the result of a function, using compare-and-swap. The function runs again after a
-    /// conflict, so it must have no side effects.
+    /// conflict, so it must have no side effects. Stored fields that the type does not read are kept.
     /// </summary>
     /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="client">The client.</param>
@@ -103,6 +102,41 @@ public static partial class KvJsonExtensions
         CancellationToken cancellationToken = default) =>
         client.UpdateJsonAsync(key, change, TypeOf<T>(options), cancellationToken);
 
+    /// <summary>
+    /// Changes a JSON value in a transaction. Unlike a get and a put, it keeps stored fields that the type does not
+    /// read.
+    /// </summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="change">
+    /// Computes the new value from the current one, which is the default if the key does not exist.
+    /// </param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <returns>The new value.</returns>
+    public static async ValueTask<T> UpdateJsonAsync<T>(
+        this KvTransaction transaction, KvBytes key, Func<T?, T> change, JsonTypeInfo<T> type,
+        PutOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        ArgumentNullException.ThrowIfNull(type);
+        T changed = default!;
+
+        // The change is a part of the transaction's function, so it runs in that function's context.
+        byte[]? held = await transaction.GetAsync(key);
+        transaction.Put(key, Update(held, value => changed = change(value), type), options);
+        return changed;
+    }
+
+    /// <inheritdoc cref="UpdateJsonAsync{T}(KvTransaction, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T> UpdateJsonAsync<T>(
+        this KvTransaction transaction, KvBytes key, Func<T?, T> change, JsonSerializerOptions? serializer = null,
+        PutOptions? options = null) =>
+        transaction.UpdateJsonAsync(key, change, TypeOf<T>(serializer), options);
+
     private static async ValueTask<T> ChangeAsync<T>(
         IKvClient client,
         KvBytes key,
@@ -116,30 +150,9 @@ public static partial class KvJsonExtensions
         T changed = default!;
         await client.UpdateAsync(
             key,
-            held => Write(changed = change(Read(held, type)), type),
+            held => Update(held, value => changed = change(value), type),
             options,
             cancellationToken).ConfigureAwait(false);
         return changed;
-    }
-
-    /// <summary>The JSON of a task would replace the value with the task's properties.</summary>
-    private static byte[] Write<T>(T value, JsonTypeInfo<T> type) => PendingWork.HasAwaitable(value)
-        ? throw new ArgumentException(
-            $"the value is or holds a task ({PendingWork.NameOf(value!.GetType())}); await it first", nameof(value))
-        : JsonSerializer.SerializeToUtf8Bytes(value, type);
-
-    private static T? Read<T>(byte[]? value, JsonTypeInfo<T> type)
-    {
-        ArgumentNullException.ThrowIfNull(type);
-        return value is null ? default : JsonSerializer.Deserialize(value, type);
-    }
-
-    [RequiresUnreferencedCode(Reflects)]
-    [RequiresDynamicCode(Reflects)]
-    private static JsonTypeInfo<T> TypeOf<T>(JsonSerializerOptions? options)
-    {
-        options ??= JsonSerializerOptions.Web;
-        options.MakeReadOnly(populateMissingResolver: true);
-        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
     }
 }

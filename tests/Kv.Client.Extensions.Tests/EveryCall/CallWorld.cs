@@ -133,6 +133,11 @@ internal sealed class CallWorld : IAsyncDisposable
             nameof(KvRegistration) => await client.RegisterAsync("svc/cart", "cart:80", Hour),
             nameof(KvRange) => KvRange.Prefix("m"),
             nameof(KvBytes) => (object)(KvBytes)"12345",
+            nameof(KeyValueEntry) => await client.ScanAsync().FirstAsync(),
+            nameof(KvPage) => await client.ScanPageAsync(KvRange.Prefix("m")),
+            nameof(KvChange) => new KvChange { Value = (KvBytes)"1" },
+            _ when Receiver == typeof(IReadOnlyList<byte[]>) => new[] { await client.GetAsync("m") },
+            _ when Receiver == typeof(IReadOnlyList<ValueWithRevision?>) => await client.MultiGetAsync(["m"]),
             _ => null,
         };
         if (_receiver is IAsyncDisposable and not IKvClient)
@@ -181,7 +186,7 @@ internal sealed class CallWorld : IAsyncDisposable
         new[] { "m" }, new ReadOnlyMemory<byte>[] { "m"u8.ToArray() }, new WriteBatch().Put("m", "2"),
         new GetOptions(), new PutOptions { TimeToLive = Hour }, new ScanOptions { Prefix = "m" }, new KvViewOptions(),
         new KvWatchOptions(), new KvLockOptions(), new KvBytes[] { "m" }, JsonSerializerOptions.Web,
-        (JsonTypeInfo<int>)JsonSerializerOptions.Web.GetTypeInfo(typeof(int)),
+        (JsonTypeInfo<int>)JsonSerializerOptions.Web.GetTypeInfo(typeof(int)), new[] { "m"u8.ToArray() },
     }.Select(WithItsMeaning).FirstOrDefault((Nullable.GetUnderlyingType(type) ?? type).IsInstanceOfType)
         ?? throw new NotSupportedException($"no argument of type {type} is known");
 

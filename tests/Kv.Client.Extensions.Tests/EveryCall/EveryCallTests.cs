@@ -130,7 +130,7 @@ public sealed class EveryCallTests
         });
     }
 
-    private static bool IsLocal(MethodInfo method) => method.Name is "WithPrefix"
+    private static bool IsLocal(MethodInfo method) => method.Name is "WithPrefix" or "ReadJson"
         || CallRows.ReceiverOf(method).Name is "KvRange" or "KvTuple" or "KvBytes" or "KvExpectation" or "KvCursor"
             or "ScanOptions";
 

@@ -1,0 +1,110 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Kv.Client.Core;
+
+/// <summary>Relates the parts of a JSON document to the serializer's metadata of a type.</summary>
+internal static class JsonContract
+{
+    /// <summary>The metadata that governs a value: that of its derived type, if the value names one.</summary>
+    public static JsonTypeInfo? Of(JsonElement value, JsonTypeInfo? declared)
+    {
+        if (declared is not null && Nullable.GetUnderlyingType(declared.Type) is { } underlying)
+        {
+            return Find(declared.Options, underlying);
+        }
+
+        if (value.ValueKind == JsonValueKind.Object && declared?.PolymorphismOptions is { } family
+            && value.TryGetProperty(family.TypeDiscriminatorPropertyName, out JsonElement tag))
+        {
+            JsonDerivedType derived = family.DerivedTypes.FirstOrDefault(one => $"{one.TypeDiscriminator}" == $"{tag}");
+            return Find(declared.Options, derived.DerivedType) ?? declared;
+        }
+
+        return declared;
+    }
+
+    /// <summary>Null = a converter of the application's own decides.</summary>
+    public static JsonTypeInfo? Of(JsonPropertyInfo property) =>
+        property.CustomConverter is null ? Find(property.Options, property.PropertyType) : null;
+
+    public static JsonTypeInfo? OfItems(JsonTypeInfo collection) => Find(collection.Options, collection.ElementType);
+
+    public static bool IsObject(JsonElement value, JsonTypeInfo type) =>
+        type.Kind == JsonTypeInfoKind.Object && value.ValueKind == JsonValueKind.Object;
+
+    /// <summary>The elements of a list, or the values of a dictionary.</summary>
+    public static IEnumerable<JsonElement> ItemsOf(JsonElement value, JsonTypeInfo type) =>
+        (type.Kind, value.ValueKind) switch
+        {
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) => value.EnumerateArray(),
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Object) when value.TryGetProperty("$values", out var items) =>
+                ItemsOf(items, type),
+            (JsonTypeInfoKind.Dictionary, JsonValueKind.Object) =>
+                value.EnumerateObject().Select(static entry => entry.Value),
+            _ => [],
+        };
+
+    /// <summary>
+    /// The naming rule: a field belongs to the property of the same name. Otherwise it belongs to one that has no field
+    /// of its own, and differs only in case, or in underscores and hyphens between words.
+    /// </summary>
+    public static JsonPropertyInfo? Match(JsonElement owner, string name, JsonTypeInfo type)
+    {
+        StringComparison comparison = type.Options.PropertyNameCaseInsensitive
+            ? StringComparison.OrdinalIgnoreCase
+            : StringComparison.Ordinal;
+        IEnumerable<JsonPropertyInfo> properties = type.Properties
+            .Where(static one => !one.IsExtensionData && (one.Get is not null || one.Set is not null));
+        if (properties.FirstOrDefault(one => one.Name.Equals(name, comparison)) is { } exact)
+        {
+            return exact;
+        }
+
+        string letters = LettersOf(name);
+        return properties.FirstOrDefault(one => LettersOf(one.Name).Equals(letters, StringComparison.OrdinalIgnoreCase)
+            && !owner.EnumerateObject().Any(field => field.Name.Equals(one.Name, comparison)));
+    }
+
+    /// <summary>Whether the serializer gives the property its stored value.</summary>
+    public static bool IsRead(JsonPropertyInfo property, JsonTypeInfo owner) =>
+        property.Set is not null || property.AssociatedParameter is not null
+        || (property.ObjectCreationHandling ?? owner.PreferredPropertyObjectCreationHandling
+            ?? owner.Options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+
+    /// <summary>Whether the property holds state, and is not computed from others.</summary>
+    public static bool HoldsState(JsonPropertyInfo property) =>
+        property.AttributeProvider is PropertyInfo { GetMethod: { } getter } declared
+        && (declared.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute)));
+
+    /// <summary>Rejects a type, such as a tuple, whose whole state the serializer would leave out.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A field that was trimmed holds no data.")]
+    public static void CheckNotOnlyFields(JsonTypeInfo type)
+    {
+        if (type.Properties.Any(static one => one.Get is not null || one.Set is not null))
+        {
+            return;
+        }
+
+        FieldInfo? skipped = type.Type.GetFields(BindingFlags.Public | BindingFlags.Instance)
+            .FirstOrDefault(static field => !field.IsDefined(typeof(JsonIgnoreAttribute)));
+        if (skipped is not null && !type.Options.IncludeFields)
+        {
+            throw new JsonException(
+                $"{PendingWork.NameOf(type.Type)} has only fields, such as {skipped.Name}, which the serializer "
+                    + "skips: use a record or properties, or set IncludeFields");
+        }
+    }
+
+    private static JsonTypeInfo? Find(JsonSerializerOptions options, Type? type) =>
+        type is not null && options.TryGetTypeInfo(type, out JsonTypeInfo? found) ? found : null;
+
+    /// <summary>A leading underscore counts, since _id is not id.</summary>
+    private static string LettersOf(string name) => name is ['_' or '-', ..]
+        ? name
+        : name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal);
+}

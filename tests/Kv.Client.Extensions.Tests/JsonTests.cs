@@ -1,0 +1,170 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Kv.Client.Testing;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Kv.Client.Extensions.Tests;
+
+public sealed partial class JsonTests : IDisposable
+{
+    private static readonly Order Sample = new(7, [new("a", 1)], new() { ["Keep_me"] = new("b", 2) }, new Place(5));
+
+    private static readonly JsonSerializerOptions[] Styles =
+    [
+        JsonSerializerOptions.Web, JsonSerializerOptions.Default, JsonSerializerOptions.Strict, Plain.Default.Options,
+        new(JsonSerializerOptions.Default) { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower },
+        new(JsonSerializerOptions.Default) { PropertyNamingPolicy = JsonNamingPolicy.KebabCaseUpper },
+    ];
+
+    private readonly KvFake _fake = new(options => options.Clock = new FakeTimeProvider(DateTimeOffset.UtcNow));
+
+    private KvClient Kv => _fake.Client;
+
+    public void Dispose() => _fake.Dispose();
+
+    [Fact]
+    public async Task AnyStyle_ReadsAnyOther_AndAnUpdateKeepsTheStoredNames()
+    {
+        foreach (JsonSerializerOptions writer in Styles)
+        {
+            foreach (JsonSerializerOptions reader in Styles)
+            {
+                await Kv.PutJsonAsync("k", Sample, writer);
+                Assert.Equivalent(Sample, await Kv.GetJsonAsync<Order>("k", reader), strict: true);
+
+                await Kv.UpdateJsonAsync<Order>("k", Grow, reader);
+
+                Assert.Equal(JsonSerializer.Serialize(Grow(Sample), writer), await Kv.GetTextAsync("k"));
+            }
+        }
+
+        static Order Grow(Order? order) =>
+            order! with { OrderId = order.OrderId + 1, Lines = [.. order.Lines, new("c", 3)] };
+    }
+
+    [Fact]
+    public async Task Update_KeepsUnknownFields_AtEveryDepth() => Assert.Equal(
+        "{'orderId':8,'lines':[{'sku':'c','itemCount':9,'z':3},{'sku':'a','itemCount':1,'x':1}],"
+            + "'gifts':{'g':{'sku':'g','itemCount':0,'w':[]}},'shipTo':{'zipCode':1,'v':1.50},'_id':'e'}",
+        await UpdateAsync<Order>(
+            "{'_id':'e','orderId':7,'lines':[{'sku':'a','itemCount':1,'x':1},{'sku':'b','y':2},{'sku':'c','z':3}],"
+                + "'gifts':{'g':{'sku':'g','w':[]},'h':null},'shipTo':{'zipCode':1,'v':1.50}}",
+            order => order with
+            {
+                OrderId = 8,
+                Lines = [order.Lines[2] with { ItemCount = 9 }, order.Lines[0]],
+                Gifts = order.Gifts.Where(gift => gift.Key != "h").ToDictionary(),
+            }));
+
+    [Fact]
+    public async Task Update_ThatCannotPlaceAnUnreadField_WritesNothing()
+    {
+        JsonException list = await Assert.ThrowsAsync<JsonException>(
+            () => UpdateAsync<Line[]>("[{'sku':'a','note':1}]", _ => [new("b", 1)]));
+        JsonException hidden = await Assert.ThrowsAsync<JsonException>(
+            () => UpdateAsync<Counter>("{'count':7}", counter => counter.Increment()));
+
+        Assert.Contains("'note'", list.Message);
+        Assert.Contains("'count'", hidden.Message);
+        Assert.Equal("""{"count":7}""", await Kv.GetTextAsync("k"));
+    }
+
+    [Fact]
+    public async Task Update_FollowsTheSerializersOwnFeatures()
+    {
+        Assert.Equal(
+            "{'count':7,'hasName':false}",
+            await UpdateAsync<Counter>("{'count':7,'name':'x','hasName':true}", _ => new Counter()));
+        Assert.Equal("{'b':2}", await UpdateAsync<Open>("{'a':1,'b':2}", open => open.Rest.Remove("a") ? open : null!));
+        Assert.Equal(
+            "{'$type':'dog','bark_count':2,'x':1}",
+            await UpdateAsync<Pet>("{'$type':'dog','bark_count':1,'x':1}", pet => new Dog(((Dog)pet).BarkCount + 1)));
+        Assert.Equal("{}", await UpdateAsync<Pet>("{'$type':'dog','barkCount':1}", _ => new Pet()));
+        Assert.Equal("[{}]", await UpdateAsync<Pet[]>("[{'$type':'dog','barkCount':1}]", _ => [new Pet()]));
+        Assert.Equal("{'ZIPCODE':3}", await UpdateAsync<Place>("\uFEFF{'zipCode':1,'ZIPCODE':2}", _ => new(3)));
+    }
+
+    [Fact]
+    public async Task TypeWithOnlyFields_IsRejected_UnlessTheOptionsIncludeFields()
+    {
+        var withFields = new JsonSerializerOptions { IncludeFields = true };
+        await Assert.ThrowsAsync<JsonException>(() => Kv.PutJsonAsync("k", new List<(int, int)> { (1, 2) }).AsTask());
+        await Kv.PutJsonAsync("k", (1, 2), withFields);
+
+        await Assert.ThrowsAsync<JsonException>(() => Kv.GetJsonAsync<(int, int)>("k").AsTask());
+        Assert.Equal((1, 2), await Kv.GetJsonAsync<(int, int)>("k", withFields));
+    }
+
+    [Fact]
+    public async Task ContextThatOnlySerializes_StillWrites()
+    {
+        JsonTypeInfo<Line> type = WriteOnly.Default.Line;
+
+        await Kv.PutJsonAsync("k", new Line("{}", 1), type);
+
+        Assert.Equal(new Line("{}", 1), await Kv.GetJsonAsync<Line>("k"));
+    }
+
+    [Fact]
+    public async Task TupleRanges_GivePagesOfDocuments_InTheOrderOfTheirTimes()
+    {
+        DateTimeOffset[] times =
+            [DateTimeOffset.MinValue, new(1970, 1, 1, 1, 0, 0, TimeSpan.FromHours(2)), DateTimeOffset.UnixEpoch];
+        List<byte[]> keys = [.. times.Select(time => KvTuple.Pack(DayOfWeek.Monday, time))];
+        await Task.WhenAll(keys.Select((key, index) => Kv.PutJsonAsync(key, new Place(index)).AsTask()));
+        KvRange range = KvTuple.Range(DayOfWeek.Monday);
+
+        KvPage<Place> first = (await Kv.ScanPageAsync(range, limit: 2, reverse: true)).ReadJson<Place>();
+        KvPage<Place> last = (await Kv.ScanPageAsync(range, first.ContinuationToken, reverse: true)).ReadJson<Place>();
+
+        Assert.Equal([2, 1, 0], first.Items.Concat(last.Items).Select(place => place.ZipCode));
+        Assert.Null(last.ContinuationToken);
+        Assert.Equal(new Place(2), (await Kv.ScanAsync(range).LastAsync()).ReadJson<Place>());
+        Assert.Equal([new(0), new(1), new(2), null], (await Kv.MultiGetAsync(keys.Append([1]))).ReadJson<Place?>());
+        Assert.Equal([1L, -3_600_000_000L], KvTuple.Unpack(keys[1]));
+        Assert.Throws<ArgumentException>(() => KvTuple.Pack(new DateTime(2027, 1, 1)));
+    }
+
+    private async Task<string> UpdateAsync<T>(string stored, Func<T, T> change)
+    {
+        await Kv.PutAsync("k", stored.Replace('\'', '"'));
+        await Kv.TransactAsync(tx => tx.UpdateJsonAsync<T>("k", value => change(value!)));
+        return (await Kv.GetTextAsync("k"))!.Replace('"', '\'');
+    }
+
+    internal sealed record Order(int OrderId, Line[] Lines, Dictionary<string, Line> Gifts, Place? ShipTo);
+
+    internal sealed record Line(string Sku, int ItemCount);
+
+    internal record struct Place(int ZipCode);
+
+    [JsonDerivedType(typeof(Dog), "dog")]
+    private record Pet;
+
+    private sealed record Dog(int BarkCount) : Pet;
+
+    private sealed class Open
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement> Rest { get; set; } = [];
+    }
+
+    private sealed class Counter
+    {
+        public int Count { get; private set; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Name { get; set; }
+
+        public bool HasName => Name is not null;
+
+        public Counter Increment() => new() { Count = Count + 1 };
+    }
+
+    [JsonSerializable(typeof(Order))]
+    internal sealed partial class Plain : JsonSerializerContext;
+
+    [JsonSerializable(typeof(Line), GenerationMode = JsonSourceGenerationMode.Serialization)]
+    internal sealed partial class WriteOnly : JsonSerializerContext;
+}
