@@ -169,6 +169,10 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "renew" or "unlock" => Keys.Select(key => ($"key={Url(key)}&token=1", "", Writes(key))),
             "scan" or "watch" =>
                 Ranges.Select(at => ($"start={Url(at.A)}&end={Url(at.B)}", "", Has(user, AccessRight.Read, at))),
+            "delete_range" =>
+                from at in Ranges
+                let bounds = (at.A == "" ? "" : $"start={Url(at.A)}&") + (at.B == "" ? "" : $"end={Url(at.B)}")
+                select (bounds == "" ? "all" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
             "multi_get" => Keys.Select(
                 key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
             "transact" =>

@@ -97,6 +97,25 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
         Assert.Null(await store.Kv.GetTextAsync("bad", Token));
     }
 
+    [Theory]
+    [InlineData("prefix=gone/b", "", 204, "a c")]
+    [InlineData("start=gone/a&end=gone/c", "", 204, "c")]
+    [InlineData("", "", 400, "a b c")]
+    [InlineData("prefix=", "", 400, "a b c")]
+    [InlineData("start=gone/b&end=", "", 400, "a b c")]
+    [InlineData("start=gone/c&end=gone/a", "", 400, "a b c")]
+    [InlineData("prefix=gone/&all", "", 400, "a b c")]
+    [InlineData("prefix=gone/", "Idempotency-Key: k", 400, "a b c")]
+    [InlineData("prefix=gone/", "If-Match: 1", 400, "a b c")]
+    public async Task RangeDelete_DeletesOnlyTheNamedRange(string query, string headers, int status, string left)
+    {
+        await store.Kv.BatchAsync(new WriteBatch().Put("gone/a", "a").Put("gone/b", "b").Put("gone/c", "c"), Token);
+
+        Assert.Equal(status, (await SendAsync($"DELETE range?{query}", "", headers)).Status);
+
+        Assert.Equal(left.Split(' '), await store.Kv.ScanPrefixAsync("gone/").Select(r => r.ValueText).ToArrayAsync());
+    }
+
     [Fact]
     public async Task RejectedBody_DoesNotCostItsSenderTheResponse()
     {

@@ -93,6 +93,8 @@ internal static class CallLoads
         yield return Large(
             new Load("PUT /v1/keys/", "largest value", (_, _) => LargestValue.ToByteArray()) { Suffix = "sent/0" });
         yield return new Load("DELETE /v1/keys/", "longest key", null) { Suffix = new string('k', 8_192) };
+        yield return
+            new Load("DELETE /v1/range", "longest prefix", null) { Suffix = "?prefix=" + new string('k', 8_192) };
         yield return new Load("POST /v1/add/", "stored value", null) { Suffix = "large/00" };
         yield return new Load("POST /v1/sequences/", "longest key", null) { Suffix = new string('k', 8_192) };
         yield return Large(new Load("GET /v1/scan", "stored values", null) { Suffix = "?prefix=large/" });

@@ -23,6 +23,7 @@ internal sealed record ApiRoute(
         new("POST", "/v1/sequences/", "sequence", KeyRoutes.SequenceAsync, "count"),
         new("GET", "/v1/scan", "scan", BatchRoutes.ScanAsync,
             "prefix", "start", "end", "limit", "reverse", "keys_only", "continuation"),
+        new("DELETE", "/v1/range", "delete_range", BatchRoutes.DeleteRangeAsync, "prefix", "start", "end", "all"),
         new("POST", "/v1/multi-get", "multi_get", BatchRoutes.MultiGetAsync),
         new("POST", "/v1/transact", "transact", BatchRoutes.TransactAsync),
         new("POST", "/v1/locks/", "lock", LockRoutes.AcquireAsync, "ttl_ms", "wait_ms", "owner", "fair"),

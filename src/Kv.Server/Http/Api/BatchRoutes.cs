@@ -42,6 +42,24 @@ internal static class BatchRoutes
         });
     }
 
+    public static async Task DeleteRangeAsync(ApiRequest request)
+    {
+        // An unset variable in a script must not widen the range.
+        if (Array.Find(["prefix", "start", "end"], name => request.Bytes(name) is { IsEmpty: true }) is { } empty)
+        {
+            throw GatewayException.Invalid($"{empty} is empty; leave it out to open the range on that side");
+        }
+
+        (ByteString start, ByteString end) = request.Range;
+        if (request.Flag("all") != (start.IsEmpty && end.IsEmpty))
+        {
+            throw GatewayException.Invalid("give prefix, start or end; to delete every key, give only all");
+        }
+
+        await request.Call.WriteAsync([new Mutation { Kind = MutationKind.DeleteRange, Key = start, EndKey = end }]);
+        request.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
     public static async Task MultiGetAsync(ApiRequest request)
     {
         JsonFields body = await request.JsonAsync("keys", "key_encoding");
