@@ -109,6 +109,9 @@ public sealed class KvTransaction
     /// <summary>The same run, for the keys below a further prefix.</summary>
     internal KvTransaction Below(KeyPrefix prefix) => new(_state, _prefix.Then(prefix));
 
+    /// <summary>The same run, for the keys as another client of the cluster names them.</summary>
+    internal KvTransaction For(IKvClient client) => KeyPrefix.Of(client) is { } prefix ? new(_state, prefix) : this;
+
     private ByteString KeyOf(KvBytes key) => UnsafeByteOperations.UnsafeWrap(_prefix.Add(key.NotNull()));
 
     private Mutation NewMutation(MutationKind kind, KvBytes key, ReadOnlyMemory<byte> value) =>

@@ -18,17 +18,24 @@ public sealed partial class DocExampleTests
     /// <summary>What the examples take for granted.</summary>
     private const string Surroundings = """
         using System; using System.Linq; using System.Threading; using System.Threading.Tasks;
-        using Kv.Client; using Kv.Client.Admin; using Kv.Client.Testing;
+        using Kv.Client; using Kv.Client.Admin; using Kv.Client.Queues; using Kv.Client.Testing;
         using Microsoft.AspNetCore.Builder; using Microsoft.AspNetCore.Http; using Microsoft.AspNetCore.OutputCaching;
         using Microsoft.AspNetCore.DataProtection; using Microsoft.Extensions.DependencyInjection;
         using System.Security.Cryptography.X509Certificates;
 
         public record Shop(IKvClient Kv);
+        public record Order(int Id, string Status);
+        public class Mailer : IKvJobHandler
+        {
+            public Task HandleAsync(KvJob job, CancellationToken token) => Task.CompletedTask;
+        }
         public class Examples(IKvClient client)
         {
             string key = "k", changed = "v", data = "v", id = "1", user = "ann", today = "today", token = null;
             string[] args = [];
             long sum;
+            CancellationToken stop = new CancellationTokenSource(1_000).Token;
+            Task SendMailAsync(Order order, string key, CancellationToken token) => Task.CompletedTask;
             System.IO.TextWriter Console = new System.IO.StringWriter();
             IProgress<Kv.Protocol.V1.StoreStatus> progress;
             WebApplicationBuilder builder => WebApplication.CreateBuilder();

@@ -1,0 +1,283 @@
+// Owns what one worker knows of a queue: which jobs it could start, and when each lane is worth a scan. It does no IO,
+// and is only a hint: the claim decides who runs a job. Invariant: a job that it has seen and not offered has made its
+// lane due by the time at which the job can start. Thread-safe.
+using System.Security.Cryptography;
+
+namespace Kv.Client.Queues;
+
+/// <summary>A job that seems free to start.</summary>
+/// <param name="Row">Its key, value and revision.</param>
+/// <param name="Key">The parts of its key.</param>
+/// <param name="Record">Without an expired claim; null = the job is malformed.</param>
+internal sealed record OfferedJob(KeyValueEntry Row, JobKey Key, JobRecord? Record);
+
+internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProvider clock)
+{
+    /// <summary>The time after which offers are stale, and lanes without a watch are scanned again.</summary>
+    private const long FreshMs = 1_000;
+
+    /// <summary>Bounds the effect of a clock that is set forward.</summary>
+    private const long WaitMsMax = 60_000;
+
+    /// <summary>
+    /// For so long, a scan continues after the lane's last page. From the head it would step over all deleted jobs.
+    /// </summary>
+    private const long ContinueMs = 5_000;
+
+    private readonly Lock _lock = new();
+    private readonly long _begun = clock.GetTimestamp();
+    private readonly Lane[] _lanes = [.. Enumerable.Range(0, QueueKeys.LaneCount).Select(static _ => new Lane())];
+    private readonly Queue<OfferedJob> _offers = new();
+
+    // The jobs that are offered or running here.
+    private readonly HashSet<KvBytes> _own = [];
+    private int _lane = RandomNumberGenerator.GetInt32(QueueKeys.LaneCount);
+    private long _offeredMs;
+    private OfferedJob? _suspect;
+
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _own.Count == 0;
+            }
+        }
+    }
+
+    private long NowMs => (long)clock.GetElapsedTime(_begun).TotalMilliseconds;
+
+    public OfferedJob? Take()
+    {
+        lock (_lock)
+        {
+            if (NowMs - _offeredMs > FreshMs)
+            {
+                DropOffers();
+            }
+
+            return _offers.TryDequeue(out OfferedJob? job) ? job : null;
+        }
+    }
+
+    /// <summary>Returns the next lane that is due, in turn; null = none is.</summary>
+    public int? BeginScan(bool isWatched)
+    {
+        lock (_lock)
+        {
+            long nowMs = NowMs;
+            for (int step = 0; step < QueueKeys.LaneCount; step++)
+            {
+                _lane = (_lane + 1) % QueueKeys.LaneCount;
+                if (_lanes[_lane].DueMs <= nowMs)
+                {
+                    _lanes[_lane].BeginScan(nowMs, isWatched);
+                    return _lane;
+                }
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>The token of the lane's next page; null = its head.</summary>
+    public string? PositionOf(int lane) => _lanes[lane].Position;
+
+    /// <summary>Returns whether the scan should read another page.</summary>
+    public bool OnPage(int lane, KvPage page)
+    {
+        lock (_lock)
+        {
+            bool areDue = page.Rows.All(row => Consider(row, keys.Parse(row.Key.Span)!.Value, mayOffer: true));
+            _lanes[lane].Position = areDue ? page.ContinuationToken : null;
+            if (_lanes[lane].Position is null)
+            {
+                return false;
+            }
+
+            if (_offers.Count > 0)
+            {
+                ScanAfter(lane, 0);
+            }
+
+            return _offers.Count == 0;
+        }
+    }
+
+    /// <summary>A new job needs no scan if it can start at once, and no lane with older jobs is due.</summary>
+    public void OnChanges(KvChanges changes)
+    {
+        lock (_lock)
+        {
+            bool isIdle = UntilNextScan() > TimeSpan.Zero;
+            foreach (KvChange change in changes.Reverse().DistinctBy(static one => (KvBytes)one.Key).Reverse())
+            {
+                if (change.Kind is KvChangeKind.Reset or KvChangeKind.RangeDeleted)
+                {
+                    ScanAll();
+                }
+                else if (keys.Parse(change.Key.Span) is not { } key)
+                {
+                    continue;
+                }
+                else if (change.Kind == KvChangeKind.Delete)
+                {
+                    _lanes[key.Lane].Claims.Remove(change.Key);
+                }
+                else
+                {
+                    var row = new KeyValueEntry(change.Key, change.Value, change.Revision);
+                    Consider(row, key, mayOffer: isIdle && _own.Count < options.Concurrency);
+                }
+            }
+        }
+    }
+
+    /// <summary>A worker that meets another in a lane leaves it, and continues at a random one.</summary>
+    public void OnEnded(OfferedJob job, JobOutcome outcome)
+    {
+        lock (_lock)
+        {
+            Forget(job);
+            if (outcome != JobOutcome.Completed)
+            {
+                ScanAfter(job.Key.Lane, 0);
+            }
+
+            if (outcome == JobOutcome.Missed && (_offers.Count == 0 || _offers.Peek().Key.Lane == job.Key.Lane))
+            {
+                DropOffers();
+                _lane = RandomNumberGenerator.GetInt32(QueueKeys.LaneCount);
+            }
+        }
+    }
+
+    public void ScanAll()
+    {
+        lock (_lock)
+        {
+            Array.ForEach(_lanes, static lane => lane.DueMs = 0);
+        }
+    }
+
+    public TimeSpan UntilNextScan()
+    {
+        lock (_lock)
+        {
+            return TimeSpan.FromMilliseconds(Math.Clamp(_lanes.Min(static lane => lane.DueMs) - NowMs, 0, WaitMsMax));
+        }
+    }
+
+    /// <summary>False = the job is delayed, and so are those after it in its lane.</summary>
+    private bool Consider(KeyValueEntry row, JobKey key, bool mayOffer)
+    {
+        long delayMs = key.DueMs == 0 ? 0 : key.DueMs - clock.GetUtcNow().ToUnixTimeMilliseconds();
+        if (delayMs > 0)
+        {
+            ScanAfter(key.Lane, Math.Min(delayMs, WaitMsMax));
+            return false;
+        }
+
+        if (_own.Contains(row.Key))
+        {
+            return true;
+        }
+
+        JobRecord? record = key.Id is null ? null : JobRecord.Parse(row.Value);
+        long waitMs = 0;
+        if (record is { Claim: not null })
+        {
+            waitMs = record.ClaimMs - UnchangedMs(row, _lanes[key.Lane]);
+            record = record.Failed(JobRecord.ExpiredError);
+        }
+
+        if (waitMs <= 0 && _suspect is not null && IsSuspect(record))
+        {
+            waitMs = FreshMs;
+        }
+
+        if (waitMs > 0 || !mayOffer)
+        {
+            ScanAfter(key.Lane, waitMs);
+            return true;
+        }
+
+        var job = new OfferedJob(row, key, record);
+        _suspect = IsSuspect(record) ? job : _suspect;
+        _own.Add(row.Key);
+        _offers.Enqueue(job);
+        _offeredMs = NowMs;
+        return true;
+    }
+
+    /// <summary>
+    /// A job that kills its worker also ends the jobs beside it, and they all return together. A worker runs only one
+    /// such job at a time, so that the others keep their attempts.
+    /// </summary>
+    private bool IsSuspect(JobRecord? record) =>
+        record is { Error: JobRecord.ExpiredError } && record.Attempts >= Math.Min(2, options.AttemptsMax - 1);
+
+    /// <summary>How long this worker has seen the claim without a renewal. No other clock counts.</summary>
+    private long UnchangedMs(KeyValueEntry row, Lane lane)
+    {
+        SeenClaim? seen = lane.Claims.GetValueOrDefault(row.Key) ?? lane.EarlierClaims.GetValueOrDefault(row.Key);
+        if (seen?.Revision != row.Revision)
+        {
+            seen = new SeenClaim(row.Revision, NowMs);
+        }
+
+        lane.Claims[row.Key] = seen;
+        return NowMs - seen.SinceMs;
+    }
+
+    private void ScanAfter(int lane, long waitMs) => _lanes[lane].DueMs = Math.Min(_lanes[lane].DueMs, NowMs + waitMs);
+
+    private void DropOffers()
+    {
+        while (_offers.TryDequeue(out OfferedJob? job))
+        {
+            Forget(job);
+            ScanAfter(job.Key.Lane, 0);
+        }
+    }
+
+    private void Forget(OfferedJob job)
+    {
+        _own.Remove(job.Row.Key);
+        if (ReferenceEquals(_suspect, job))
+        {
+            _suspect = null;
+            ScanAll();
+        }
+    }
+
+    private sealed record SeenClaim(ulong Revision, long SinceMs);
+
+    private sealed class Lane
+    {
+        private long _headMs;
+
+        public long DueMs { get; set; }
+
+        public string? Position { get; set; }
+
+        public Dictionary<KvBytes, SeenClaim> Claims { get; private set; } = [];
+
+        /// <summary>Those before the last scan from the head. Claims that it does not find are forgotten.</summary>
+        public Dictionary<KvBytes, SeenClaim> EarlierClaims { get; private set; } = [];
+
+        /// <summary>Only a scan from the head finds all jobs, so the lane stays due after any other.</summary>
+        public void BeginScan(long nowMs, bool isWatched)
+        {
+            if (Position is null || nowMs - _headMs >= ContinueMs)
+            {
+                _headMs = nowMs;
+                Position = null;
+                DueMs = isWatched ? long.MaxValue : nowMs + FreshMs;
+                EarlierClaims = Claims;
+                Claims = [];
+            }
+        }
+    }
+}

@@ -1,0 +1,65 @@
+// Owns the value of a job, which all clients share: a line of JSON, then the payload (docs/internals/queues.md).
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Kv.Client.Queues;
+
+internal sealed record JobRecord
+{
+    public const string MalformedError = "the key or the value does not have the format of a job";
+    public const string ExpiredError = "the claim expired: its worker crashed, froze or lost the cluster";
+    public const int AttemptsMax = 1_000;
+    public const int ClaimMsMax = 3_600_000;
+
+    private const int ErrorLengthMax = 2_000;
+    private const int HeaderBytesMax = 32 << 10;
+
+    /// <summary>The attempts that have begun.</summary>
+    public int Attempts { get; init; }
+
+    /// <summary>A random mark of the attempt that holds the job; null = none does.</summary>
+    public string? Claim { get; init; }
+
+    public int ClaimMs { get; init; }
+
+    public string? Error { get; init; }
+
+    public string? Traceparent { get; init; }
+
+    [JsonIgnore]
+    public ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>Null = the value is malformed.</summary>
+    public static JobRecord? Parse(ReadOnlyMemory<byte> value)
+    {
+        int end = value.Span.IndexOf((byte)'\n');
+        if (end is < 0 or > HeaderBytesMax || value.Length - end - 1 > KvQueue.PayloadBytesMax)
+        {
+            return null;
+        }
+
+        try
+        {
+            JobRecord? header = JsonSerializer.Deserialize(value.Span[..end], JobJson.Default.JobRecord);
+            return header is { Attempts: >= 0 and <= AttemptsMax, ClaimMs: >= 0 and <= ClaimMsMax }
+                ? header with { Payload = value[(end + 1)..] }
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public JobRecord Failed(string error) =>
+        this with { Claim = null, ClaimMs = 0, Error = error[..Math.Min(error.Length, ErrorLengthMax)] };
+
+    public byte[] ToBytes() =>
+        [.. JsonSerializer.SerializeToUtf8Bytes(this, JobJson.Default.JobRecord), (byte)'\n', .. Payload.Span];
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
+[JsonSerializable(typeof(JobRecord))]
+internal sealed partial class JobJson : JsonSerializerContext;

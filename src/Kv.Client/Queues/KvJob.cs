@@ -1,0 +1,71 @@
+using System.Runtime.CompilerServices;
+
+namespace Kv.Client.Queues;
+
+/// <summary>One attempt at a job, as its handler sees it.</summary>
+public sealed class KvJob
+{
+    private readonly JobClaim _claim;
+
+    internal KvJob(string id, JobRecord record, JobClaim claim)
+    {
+        Id = id;
+        Attempt = record.Attempts;
+        Payload = record.Payload;
+        _claim = claim;
+    }
+
+    /// <summary>Gets the id, which all attempts share. Pass it to other systems as an idempotency key.</summary>
+    public string Id { get; }
+
+    /// <summary>Gets the number of this attempt, from 1.</summary>
+    public int Attempt { get; }
+
+    /// <summary>Gets the job's data.</summary>
+    public KvBytes Payload { get; }
+
+    /// <summary>
+    /// Completes the job in one transaction with other writes, which therefore commit exactly once. The function runs
+    /// again after a conflict, so it must have no side effects.
+    /// </summary>
+    /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The commit.</returns>
+    /// <exception cref="KvClaimLostException">The job is completed already, or another worker has it.</exception>
+    /// <exception cref="KvException">The transaction failed. Let the exception end the handler.</exception>
+    public Task CompleteAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return _claim.CompleteAsync(work, cancellationToken);
+    }
+
+    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task CompleteAsync(Func<KvTransaction, ValueTask> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return CompleteAsync(transaction => work(transaction).AsTask(), cancellationToken);
+    }
+
+    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public Task CompleteAsync<T>(Func<KvTransaction, ValueTask<T>> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return CompleteAsync(transaction => work(transaction).AsTask(), cancellationToken);
+    }
+
+    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
+    public Task CompleteAsync(Action<KvTransaction> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return CompleteAsync(
+            transaction =>
+            {
+                work(transaction);
+                return Task.CompletedTask;
+            },
+            cancellationToken);
+    }
+}

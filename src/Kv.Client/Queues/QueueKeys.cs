@@ -1,0 +1,81 @@
+// Owns the keys of a queue, which all clients share (docs/internals/queues.md).
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Kv.Client.Core;
+
+namespace Kv.Client.Queues;
+
+/// <summary>The parts of a job's key.</summary>
+/// <param name="Lane">The lanes of ready jobs come first, then those of delayed ones.</param>
+/// <param name="DueMs">The Unix time from which the job may run; 0 = at once.</param>
+/// <param name="Id">Null = the key is in a lane, but is not the key of a job.</param>
+internal readonly record struct JobKey(int Lane, long DueMs, string? Id);
+
+internal sealed partial class QueueKeys(string name)
+{
+    public const int LaneCount = 2 * LanesPerKind;
+
+    private const int LanesPerKind = 32;
+    private const int TimeDigits = 12;
+
+    private readonly string _prefix = name + "#queue/";
+    private readonly int _prefixBytes = TextBytes.Of(name + "#queue/", nameof(name)).Length;
+
+    public KvRange All => KvRange.Prefix(_prefix);
+
+    public KvRange DeadLetters => KvRange.Prefix(Dead(""));
+
+    public static string NewId(DateTimeOffset now) =>
+        $"{MsOf(now):x12}{RandomNumberGenerator.GetHexString(20, lowercase: true)}";
+
+    /// <summary>How long a job has been ready to run.</summary>
+    public static TimeSpan AgeOf(string id, long dueMs, long nowMs)
+    {
+        long readyMs = dueMs > 0 ? dueMs : Convert.ToInt64(id[..TimeDigits], 16);
+        return TimeSpan.FromMilliseconds(Math.Max(0, nowMs - readyMs));
+    }
+
+    public static bool IsId(string text) => text.Length == 32 && text.All(char.IsAsciiHexDigitLower);
+
+    public KvRange Lane(int lane) => KvRange.Prefix(LanePrefix(lane));
+
+    public string Ready(string id) => LanePrefix(LaneOf(id)) + id;
+
+    public string Delayed(string id, DateTimeOffset due) =>
+        $"{LanePrefix(LanesPerKind + LaneOf(id))}{MsOf(due.AddTicks(TimeSpan.TicksPerMillisecond - 1)):x12}/{id}";
+
+    public string Dead(string id) => $"{_prefix}dead/{id}";
+
+    /// <summary>Null = the key is in no lane.</summary>
+    public JobKey? Parse(ReadOnlySpan<byte> key)
+    {
+        Match match = InLane().Match(Encoding.UTF8.GetString(key[_prefixBytes..]));
+        if (!match.Success)
+        {
+            return null;
+        }
+
+        bool isDelayed = match.Groups["delayed"].Success;
+        Group due = match.Groups["due"];
+        Group id = match.Groups["id"];
+        int lane = int.Parse(match.Groups["lane"].ValueSpan, CultureInfo.InvariantCulture);
+        return new JobKey(
+            isDelayed ? LanesPerKind + lane : lane,
+            isDelayed && due.Success ? Convert.ToInt64(due.Value, 16) : 0,
+            id.Success && isDelayed == due.Success ? id.Value : null);
+    }
+
+    private static long MsOf(DateTimeOffset time) => Math.Max(0, time.ToUnixTimeMilliseconds());
+
+    private static int LaneOf(string id) => Convert.ToInt32(id[^2..], 16) % LanesPerKind;
+
+    [GeneratedRegex(
+        @"^(ready|(?<delayed>delayed))/(?<lane>[0-2][0-9]|3[01])/(((?<due>[0-9a-f]{12})/)?(?<id>[0-9a-f]{32})\z)?",
+        RegexOptions.ExplicitCapture)]
+    private static partial Regex InLane();
+
+    private string LanePrefix(int lane) =>
+        $"{_prefix}{(lane < LanesPerKind ? "ready" : "delayed")}/{lane % LanesPerKind:d2}/";
+}
