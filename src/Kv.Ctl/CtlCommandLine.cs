@@ -128,6 +128,7 @@ internal static class CtlCommandLine
         root.Add(ScanCommand.Build(runner));
         root.Add(WatchCommand.Build(runner));
         root.Add(SequenceCommands.Build(runner));
+        root.Add(QueueCommands.Build(runner));
         root.Add(ImportCommand.Build(runner));
         root.Add(ExportCommand.Build(runner));
         root.Add(BackupCommands.Build(runner));

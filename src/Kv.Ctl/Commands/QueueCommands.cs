@@ -1,0 +1,132 @@
+using System.CommandLine;
+using Kv.Client.Queues;
+using Kv.Ctl.Data;
+using Kv.Ctl.Output;
+using Kv.Ctl.Text;
+
+namespace Kv.Ctl.Commands;
+
+internal static class QueueCommands
+{
+    private const int ListedDefault = 100;
+    private const int ListedMax = 10_000;
+    private const int ChangesInFlight = 32;
+
+    public static Command Build(CommandRunner runner) =>
+        new("queue", "Shows a work queue, and retries or removes its dead letters.")
+        {
+            Status(runner),
+            Dead(runner),
+            Change(
+                runner, new Command("retry", "Makes dead letters jobs again, with all their attempts."), "retried",
+                static (queue, id, token) => queue.RetryDeadLetterAsync(id, token)),
+            Change(
+                runner, new Command("remove", "Deletes dead letters permanently."), "removed",
+                static (queue, id, token) => queue.RemoveDeadLetterAsync(id, token)),
+        };
+
+    private static Command Status(CommandRunner runner)
+    {
+        var command = new Command("status", "Counts the jobs of a queue, and names the oldest that is ready.");
+        return Attach(runner, command, static async (context, queue, cancellationToken) =>
+        {
+            KvQueueStatus status = await queue.GetStatusAsync(cancellationToken);
+            context.Print(new Report()
+                .Fact("ready or running", "ready", Cell.Of((ulong)status.Ready))
+                .Fact("delayed", "delayed", Cell.Of((ulong)status.Delayed))
+                .Fact("dead letters", "dead", Cell.Of((ulong)status.Dead))
+                .Fact("oldest job", "oldest_id", Cell.OfOrNone(status.OldestId ?? ""))
+                .Fact("ready for", "oldest_age_ms", Cell.Ms((ulong)status.OldestAge.TotalMilliseconds)));
+        });
+    }
+
+    private static Command Dead(CommandRunner runner)
+    {
+        var limit = new Option<int>("--limit")
+        {
+            Description = $"The most dead letters to list, up to {ListedMax}.",
+            HelpName = "n",
+            DefaultValueFactory = _ => ListedDefault,
+            CustomParser = result =>
+                CommandArguments.Parse(result, text => CommandArguments.Number(text, 1, ListedMax)),
+        };
+        var command = new Command("dead", "Lists the dead letters with their errors, oldest first.") { limit };
+        return Attach(runner, command, async (context, queue, cancellationToken) =>
+        {
+            Column[] columns =
+                [new("job", "id"), new("attempts", "attempts"), new("payload", "payload"), new("error", "error")];
+            var list = new ReportList("dead_letters", columns) { IsText = true };
+            await foreach (KvDeadLetter letter in queue.ReadDeadLettersAsync(cancellationToken))
+            {
+                if (list.Rows.Count == context.Parsed.GetValue(limit))
+                {
+                    context.Warn($"the queue has more than these {list.Rows.Count} dead letters; see --limit");
+                    break;
+                }
+
+                list.Rows.Add(
+                    [Text(letter.Id), Cell.Of((ulong)letter.Attempts), Cell.Data(letter.Payload), Text(letter.Error)]);
+            }
+
+            context.Print(new Report().List(list));
+        });
+
+        // Applications write these texts, so only JSON gets their control characters.
+        static Cell Text(string text) =>
+            new(MessageText.OneLine(text), MessageText.OneLine(text), json => json.WriteStringValue(text));
+    }
+
+    private static Command Change(
+        CommandRunner runner, Command command, string done, Func<KvQueue, string, CancellationToken, Task<bool>> change)
+    {
+        var ids = new Argument<string[]>("id") { Description = "The ids of dead letters." };
+        var all = new Option<bool>("--all") { Description = "Takes all dead letters of the queue." };
+        Attach(runner, command, async (context, queue, cancellationToken) =>
+        {
+            string[] named = [.. (context.Parsed.GetValue(ids) ?? []).Distinct()];
+            IAsyncEnumerable<string> wanted = named.Length > 0
+                ? named.ToAsyncEnumerable()
+                : queue.ReadDeadLettersAsync(cancellationToken).Select(static letter => letter.Id);
+            ulong count = 0;
+            string? missing = null;
+            await foreach (string[] some in wanted.Chunk(ChangesInFlight))
+            {
+                bool[] found = await Task.WhenAll(some.Select(id => change(queue, id, cancellationToken)));
+                count += (ulong)found.Count(static wasFound => wasFound);
+                missing ??= some.Where((_, index) => !found[index]).FirstOrDefault();
+            }
+
+            if (named.Length > 0 && missing is not null)
+            {
+                throw new CtlException(
+                    ExitCode.NotFound, $"{queue.Name} has no dead letter {missing}; {done} {count} of {named.Length}");
+            }
+
+            context.Print(new Report().Fact(done, done, Cell.Of(count)));
+        });
+        command.Add(ids);
+        command.Add(all);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(all) == result.GetValue(ids) is [_, ..])
+            {
+                result.AddError("give either the ids of dead letters, or --all");
+            }
+        });
+        return command;
+    }
+
+    private static Command Attach(
+        CommandRunner runner, Command command, Func<CommandContext, KvQueue, CancellationToken, Task> run)
+    {
+        var name = new Argument<string>("name") { Description = "The queue's name, with its client's prefix if any." };
+        command.Add(name);
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            await using IKvData data = await context.OpenDataAsync(cancellationToken);
+            await run(context, new KvQueue(data.Client, context.Parsed.GetRequiredValue(name)), cancellationToken);
+            return ExitCode.Success;
+        });
+        return command;
+    }
+}

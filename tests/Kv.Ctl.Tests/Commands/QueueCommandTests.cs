@@ -1,0 +1,45 @@
+using System.Text.Json.Nodes;
+using Kv.Client;
+using Kv.Client.Queues;
+using Kv.Ctl.Tests.Fakes;
+
+namespace Kv.Ctl.Tests.Commands;
+
+public sealed class QueueCommandTests
+{
+    private static readonly string[] Ids = [$"{1:x32}", $"{2:x32}", $"{3:x32}"];
+
+    private readonly CtlRun _ctl = new();
+
+    [Fact]
+    public async Task DeadLetters_AreListedRetriedAndRemoved()
+    {
+        await new KvQueue(_ctl.Data.Client, "mail").EnqueueAsync("later", TimeSpan.FromDays(1));
+        foreach (string id in Ids)
+        {
+            await _ctl.Data.Client.PutAsync(
+                $"mail#queue/dead/{id}", """{"attempts":4,"error":"a\n\u001bb"}""" + "\nhi");
+        }
+
+        CtlResult one = await _ctl.RunAsync("queue", "dead", "mail", "--limit", "1");
+        Assert.Equal($"{Ids[0]}\t4\thi\ta  b\n", one.Output);
+        Assert.Contains("more than", one.Error);
+        Assert.Equal("a\n\eb", $"{(await JsonAsync("dead", "mail"))[2]!["error"]}");
+        Assert.Equal(1, (int)(await JsonAsync("retry", "mail", Ids[1]))["retried"]!);
+        (await _ctl.RunAsync("queue", "remove", "mail", Ids[1])).FailedWith(3, "no dead letter", "removed 0 of 1");
+        Assert.Equal(2, (int)(await JsonAsync("remove", "mail", "--all"))["removed"]!);
+        Assert.StartsWith(
+            $"ready\t1\ndelayed\t1\ndead\t0\noldest_id\t{Ids[1]}\n",
+            (await _ctl.RunAsync("queue", "status", "mail")).Output);
+    }
+
+    [Theory]
+    [InlineData("remove mail", "either")]
+    [InlineData("retry mail 1 --all", "either")]
+    [InlineData("status mail#queue/", "no #")]
+    public async Task WrongUse_IsRejected(string words, string cause) =>
+        (await _ctl.RunAsync(["queue", .. words.Split(' ')])).FailedWith(2, cause);
+
+    private async Task<JsonNode> JsonAsync(params string[] words) =>
+        JsonNode.Parse((await _ctl.RunAsync(["queue", .. words, "--output", "json"])).Output)!;
+}
