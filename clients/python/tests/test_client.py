@@ -59,6 +59,18 @@ class ClientTests(unittest.TestCase):
         self.assertFalse(self.kv.compare_and_put(row.key, "x", expected=None))
         self.assertTrue(self.kv.compare_and_put(row.key, "x", expected=""))
 
+    def test_a_range_delete_in_doubt_is_not_sent_again(self):
+        self.kv.put("gone/1", "")
+        with self.assertRaises(kvstore.InDoubtError):
+            self.connect(self.proxy(iter([True, False]))).delete_range("gone/")
+        self.assertFalse(self.kv.exists("gone/1"))
+
+    def test_a_lost_previous_value_is_an_error(self):
+        self.kv.put("swapped", "x" * 1000)
+        with self.assertRaises(kvstore.ResultDroppedError):
+            self.connect(self.proxy(iter([True, False]))).get_and_put("swapped", "new")
+        self.assertEqual(b"new", self.kv.get_and_put("swapped", ""))
+
     def test_large_reads_continue_over_pages_and_regions(self):
         keys = [b"lz1", b"lz2", b"lz3", b"m1", b"m2", b"m3"]
         for key in keys:

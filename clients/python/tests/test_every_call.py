@@ -15,13 +15,32 @@ import kvstore
 # What a call may raise.
 DOCUMENTED = (kvstore.KvError, TypeError)
 
+NEAREST = {"read_from": "nearest", "max_staleness": 1}
+
 # The arguments of a valid call, and the value that it leaves in its key.
 ROWS = {
-    "get": ({"key": "KEY"}, b"1"),
-    "get_entry": ({"key": "KEY"}, b"1"),
-    "multi_get": ({"keys": ["KEY"]}, b"1"),
-    "put": ({"key": "KEY", "value": "2", "ttl": 600}, b"2"),
-    "compare_and_put": ({"key": "KEY", "value": "2", "expected": "1", "ttl": 600}, b"2"),
+    "get": ({"key": "KEY", **NEAREST}, b"1"),
+    "get_entry": ({"key": "KEY", **NEAREST}, b"1"),
+    "get_json": ({"key": "KEY", **NEAREST}, b"1"),
+    "exists": ({"key": "KEY", **NEAREST}, b"1"),
+    "peek": ({"key": "KEY"}, b"1"),
+    "multi_get": ({"keys": ["KEY"], **NEAREST}, b"1"),
+    "multi_get_entries": ({"keys": ["KEY"], **NEAREST}, b"1"),
+    "put": ({"key": "KEY", "value": "2", "ttl": 600, "keep_ttl": True}, b"2"),
+    "put_json": ({"key": "KEY", "document": None, "ttl": 600, "keep_ttl": True}, b"null"),
+    "compare_and_put": ({"key": "KEY", "value": "2", "expected": "1", "ttl": 600, "keep_ttl": True}, b"2"),
+    "get_and_put": ({"key": "KEY", "value": "2"}, b"2"),
+    "append": ({"key": "KEY", "more": "2"}, b"12"),
+    "touch": ({"key": "KEY", "expected": "1", "ttl": 600}, b"1"),
+    "batch": ({"batch": "BATCH"}, b"2"),
+    "compare_and_delete": ({"key": "KEY", "expected": "1"}, None),
+    "delete_range": ({"prefix": "KEY"}, None),
+    "get_sequence": ({"key": "KEY"}, b"1"),
+    "reset_sequence": ({"key": "KEY", "to": 5}, b"1"),
+    "scan_page": (
+        {"prefix": "KEY", "token": None, "start": "", "end": "", "reverse": True, "limit": 1, "keys_only": True},
+        b"1",
+    ),
     "delete": ({"key": "KEY"}, None),
     "add": ({"key": "KEY", "by": 1, "ttl": 600}, b"2"),
     "next_sequence": ({"key": "KEY", "count": 1}, b"1"),
@@ -50,6 +69,17 @@ MAY_BE_NONE = {
     "prefix",
     "start",
     "end",
+    "keep_ttl",
+    "document",
+    "token",
+}
+NEEDS_A_VALUE = {
+    ("lock", "ttl"),
+    ("touch", "ttl"),
+    ("touch", "expected"),
+    ("compare_and_delete", "expected"),
+    ("delete_range", "prefix"),
+    ("scan_page", "limit"),
 }
 
 
@@ -61,6 +91,7 @@ def arguments_of(owner, name, key):
     """The row's arguments that the method has; a transaction's methods lack some."""
     names = list(inspect.signature(getattr(owner, name)).parameters)[1:]
     values = {"KEY": key, "LOCK": key + "/lock", "FUNCTION": lambda tx: tx.put(key, "2")}
+    values["BATCH"] = kvstore.WriteBatch().put(key, "2")
     given = ROWS[name][0]
     return {one: [key] if one == "keys" else values.get(given[one], given[one]) for one in names}
 
@@ -109,7 +140,7 @@ class EveryCall(unittest.IsolatedAsyncioTestCase):
         self.assert_leaves(ROWS[name][1])
         for argument, valid in arguments.items():
             with self.subTest(method=name, argument=argument, value=None):
-                if argument in MAY_BE_NONE and (name, argument) != ("lock", "ttl"):
+                if argument in MAY_BE_NONE and (name, argument) not in NEEDS_A_VALUE:
                     await call(arguments | {argument: None})
                     self.assert_leaves(b"1" if argument == "expected" else ROWS[name][1])
                 else:

@@ -1,10 +1,13 @@
 """The Python client of KvStore."""
 
-from . import aio, tuples
+from . import aio, queues, tuples
+from ._batch import WriteBatch
 from ._client import Client
 from ._credentials import Tls
 from ._errors import (
     AccessDeniedError,
+    BatchError,
+    ClaimLostError,
     ConflictError,
     InDoubtError,
     InvalidRequestError,
@@ -12,17 +15,20 @@ from ._errors import (
     LockLostError,
     LockTimeoutError,
     ReadOnlyError,
+    ResultDroppedError,
     UnavailableError,
     WrongValueError,
 )
 from ._lock import Lock
 from ._transaction import Transaction
-from ._values import Batch, Change, Entry, KeyRange
+from ._values import Batch, Change, Entry, KeyRange, Page
 
 __all__ = [
     "AccessDeniedError",
     "Batch",
+    "BatchError",
     "Change",
+    "ClaimLostError",
     "Client",
     "ConflictError",
     "Entry",
@@ -33,11 +39,15 @@ __all__ = [
     "Lock",
     "LockLostError",
     "LockTimeoutError",
+    "Page",
     "ReadOnlyError",
+    "ResultDroppedError",
     "Tls",
     "Transaction",
     "UnavailableError",
+    "WriteBatch",
     "WrongValueError",
     "aio",
+    "queues",
     "tuples",
 ]

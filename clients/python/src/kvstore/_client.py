@@ -4,15 +4,16 @@ import math
 import sys
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from typing import Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from . import aio
+from ._batch import WriteBatch
 from ._credentials import Tls
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import Scan
 from ._transaction import Conflicts, Transaction
-from ._values import Batch, Data, Duration, Entry, KeyRange, to_range, to_seconds
+from ._values import Batch, Data, Duration, Entry, KeyRange, Page, ReadFrom, to_range, to_seconds
 from ._waiting import run_blocking
 from ._watch import Watch
 
@@ -52,31 +53,110 @@ class Client:
         """Closes the connections. Watches end, and operations in progress fail."""
         self._connection.close()
 
-    def get(self, key: Data) -> bytes | None:
-        """Returns the value; None = the key is absent."""
-        return run_blocking(self._operations.get(key))
+    def get(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bytes | None:
+        """Returns the value; None = the key is absent.
 
-    def get_entry(self, key: Data) -> Entry | None:
+        A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
+        """
+        return run_blocking(self._operations.get(key, read_from=read_from, max_staleness=max_staleness))
+
+    def get_entry(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Entry | None:
         """Returns the value with its revision and TTL; None = the key is absent."""
-        return run_blocking(self._operations.get_entry(key))
+        return run_blocking(self._operations.get_entry(key, read_from=read_from, max_staleness=max_staleness))
 
-    def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
+    def get_json(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Any:
+        """Returns the key's JSON document; None = the key is absent."""
+        return run_blocking(self._operations.get_json(key, read_from=read_from, max_staleness=max_staleness))
+
+    def exists(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bool:
+        """Returns whether the key exists, without transferring its value."""
+        return run_blocking(self._operations.exists(key, read_from=read_from, max_staleness=max_staleness))
+
+    def multi_get(
+        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
+    ) -> list[bytes | None]:
         """Returns the values in the order of the keys. Use a transaction to read them at one point in time."""
-        return run_blocking(self._operations.multi_get(keys))
+        return run_blocking(self._operations.multi_get(keys, read_from=read_from, max_staleness=max_staleness))
 
-    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> int:
-        """Sets the key, and returns its new revision."""
-        return run_blocking(self._operations.put(key, value, ttl=ttl))
+    def multi_get_entries(
+        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
+    ) -> list[Entry | None]:
+        """Returns the values with their revisions and TTLs, in the order of the keys."""
+        return run_blocking(self._operations.multi_get_entries(keys, read_from=read_from, max_staleness=max_staleness))
+
+    def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
+        """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
+        return run_blocking(self._operations.put(key, value, ttl=ttl, keep_ttl=keep_ttl))
+
+    def put_json(self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
+        """Sets the key to a JSON document, and returns its new revision."""
+        return run_blocking(self._operations.put_json(key, document, ttl=ttl, keep_ttl=keep_ttl))
 
     def compare_and_put(
-        self, key: Data, value: Data, *, expected: Entry | Data | None, ttl: Duration | None = None
+        self,
+        key: Data,
+        value: Data,
+        *,
+        expected: Entry | Data | None,
+        ttl: Duration | None = None,
+        keep_ttl: bool = False,
     ) -> bool:
         """Sets the key if it still has the entry's revision, has the expected value, or is absent (None)."""
-        return run_blocking(self._operations.compare_and_put(key, value, expected=expected, ttl=ttl))
+        return run_blocking(self._operations.compare_and_put(key, value, expected=expected, ttl=ttl, keep_ttl=keep_ttl))
+
+    def get_and_put(self, key: Data, value: Data) -> bytes | None:
+        """Sets the key, and returns its previous value; None = it was absent."""
+        return run_blocking(self._operations.get_and_put(key, value))
+
+    def append(self, key: Data, more: Data) -> int:
+        """Appends to the key's value, and returns its new length. The key keeps its TTL."""
+        return run_blocking(self._operations.append(key, more))
+
+    def touch(self, key: Data, *, expected: Entry | Data, ttl: Duration) -> bool:
+        """Restarts the key's TTL if it still has the entry's revision, or the expected value."""
+        return run_blocking(self._operations.touch(key, expected=expected, ttl=ttl))
 
     def delete(self, key: Data) -> None:
         """Deletes the key. A missing key is not an error."""
         run_blocking(self._operations.delete(key))
+
+    def compare_and_delete(self, key: Data, *, expected: Entry | Data) -> bool:
+        """Deletes the key if it still has the entry's revision, or the expected value."""
+        return run_blocking(self._operations.compare_and_delete(key, expected=expected))
+
+    def delete_range(self, prefix: Data | KeyRange) -> None:
+        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange(b"", b"") is all keys."""
+        run_blocking(self._operations.delete_range(prefix))
+
+    def batch(self, batch: WriteBatch) -> bool:
+        """Applies the batch. False = a condition failed, and nothing was written."""
+        return run_blocking(self._operations.batch(batch))
+
+    def get_sequence(self, key: Data) -> int:
+        """Returns the next number of the key's sequence, without allocating it."""
+        return run_blocking(self._operations.get_sequence(key))
+
+    def reset_sequence(self, key: Data, to: int = 0) -> int:
+        """Sets the next number of the key's sequence, and returns the previous one. Numbers may repeat."""
+        return run_blocking(self._operations.reset_sequence(key, to))
+
+    def scan_page(
+        self,
+        prefix: Data | KeyRange | None = b"",
+        *,
+        token: str | None = None,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int = 100,
+        keys_only: bool = False,
+    ) -> Page:
+        """Returns up to `limit` rows that follow the token of the previous page."""
+        return run_blocking(
+            self._operations.scan_page(
+                prefix, token=token, start=start, end=end, reverse=reverse, limit=limit, keys_only=keys_only
+            )
+        )
 
     def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""

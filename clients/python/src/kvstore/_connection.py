@@ -116,6 +116,24 @@ class Connection:
             raise InDoubtError(f"the write may have taken effect: {retries.reasons()}")
         raise retries.to_error(f"no store served the request within {retries.timeout:g} s")
 
+    async def delete_range(self, start: bytes, end: bytes) -> None:
+        """It takes no idempotency key, so it is not retried once in doubt: a late copy could delete later writes."""
+        delete = pb.Mutation(kind=pb.MUTATION_KIND_DELETE_RANGE, key=start, end_key=end)
+        body = pb.WriteRequest(mutations=[delete]).SerializeToString()
+        retries = Retries(self, self.timeout)
+        while (left := retries.deadline - time.monotonic()) > 0 and not self.closed.is_set:
+            seed = self.current
+            credentials = self.token.headers()
+            outcome = await seed.call("Write", body, credentials, left, left)
+            if isinstance(outcome, bytes):
+                return
+            retries.record(seed, outcome)
+            if outcome.kind == "in_doubt":
+                raise InDoubtError(f"the range may have been deleted, also in part: {retries.reasons()}")
+            retries.raise_if_final(outcome, credentials)
+            await retries.pause(outcome, retries.deadline)
+        raise retries.to_error(f"no store served the request within {retries.timeout:g} s")
+
     def _search_if_slow(self, began: float) -> None:
         if began >= self._next_search and time.monotonic() - began > 2 * NEAR_SECONDS and len(self.seeds) > 1:
             self._next_search = began + _SEARCH_SECONDS

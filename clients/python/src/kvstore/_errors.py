@@ -29,6 +29,16 @@ class InDoubtError(KvError):
     """The write may have taken effect, or still may."""
 
 
+class BatchError(InDoubtError):
+    """A large batch failed after its first `applied` mutations. The cause says whether the next part is in doubt."""
+
+    applied = 0
+
+
+class ResultDroppedError(InDoubtError):
+    """A get_and_put took effect, but its response was lost together with the previous value."""
+
+
 class ConflictError(KvError):
     """A transaction conflicted with other writes until the timeout. Nothing was written."""
 
@@ -39,3 +49,7 @@ class LockTimeoutError(KvError):
 
 class LockLostError(KvError):
     """The lock has expired, and another caller may hold it."""
+
+
+class ClaimLostError(KvError):
+    """The job is completed already, or its claim has expired. Nothing was written."""

@@ -4,17 +4,33 @@ import asyncio
 import inspect
 import os
 import time
+from itertools import chain
+from typing import Any
 
 from ._connection import Connection
 from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
 from ._leftovers import FunctionRun, current_task, is_running, returned_work
 from ._lock import Lock
+from ._own_writes import Writes, after_writes, replaces
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._read_set import ReadSet
 from ._transaction_scan import TransactionScan
 from ._unawaited import Reads
-from ._values import Data, Duration, Entry, KeyRange, put_of, to_bytes, to_range
+from ._values import (
+    Data,
+    Duration,
+    Entry,
+    KeyRange,
+    delete_of,
+    from_json,
+    put_of,
+    to_bytes,
+    to_entry,
+    to_json,
+    to_number,
+    to_range,
+)
 from ._waiting import back_off, run_blocking
 
 # A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
@@ -28,7 +44,7 @@ class BaseTransaction:
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._read_set = ReadSet()
-        self._writes: dict[bytes, pb.Mutation] = {}
+        self._writes: Writes = {}
         self._required: list[Lock] = []  # Checked at the commit too, in case the caller did not await the check.
         self._users = set[asyncio.Task[object]]()
         self._reads_to_await: Reads = []
@@ -36,22 +52,43 @@ class BaseTransaction:
         self._pid = os.getpid()
         self._has_ended = False
 
-    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
+    def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> None:
         """Sets the key at the commit."""
-        self._check_open()
-        self._writes[to_bytes(key)] = put_of(key, value, ttl)
+        self._write(put_of(key, value, ttl, keep_ttl))
+
+    def put_json(self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False) -> None:
+        """Sets the key to a JSON document at the commit."""
+        self.put(key, to_json(document), ttl=ttl, keep_ttl=keep_ttl)
 
     def delete(self, key: Data) -> None:
         """Deletes the key at the commit."""
-        self._check_open()
-        self._writes[to_bytes(key)] = pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key))
+        self._write(delete_of(key))
 
-    async def _get(self, key: Data) -> bytes | None:
+    def add(self, key: Data, by: int = 1) -> None:
+        """Adds to the key's decimal number at the commit. It reads nothing, so it causes no conflict."""
+        self._write(pb.Mutation(kind=pb.MUTATION_KIND_ADD, key=to_bytes(key), number=to_number(by)))
+
+    def append(self, key: Data, more: Data) -> None:
+        """Appends to the key's value at the commit. It reads nothing, so it causes no conflict."""
+        self._write(pb.Mutation(kind=pb.MUTATION_KIND_APPEND, key=to_bytes(key), value=to_bytes(more)))
+
+    def _write(self, write: pb.Mutation) -> None:
         self._check_open()
-        if (written := self._writes.get(to_bytes(key))) is not None:
-            return None if written.kind == pb.MUTATION_KIND_DELETE else written.value
-        read = await self._read(to_bytes(key))
-        return read.value if read.found else None
+        if replaces(write):
+            self._writes[write.key] = [write]
+        else:
+            self._writes.setdefault(write.key, []).append(write)
+
+    async def _get(self, key: Data, *, is_checked: bool = True) -> bytes | None:
+        self._check_open()
+        key = to_bytes(key)
+        writes = list(self._writes.get(key, ()))
+        row = None
+        if not writes or not replaces(writes[0]):
+            read = await (self._read(key) if is_checked or key in self._reads else self._connection.read(key))
+            row = to_entry(key, read) if read.found else None
+        row = after_writes(row, writes)
+        return row.value if row else None
 
     async def _scan(self, bounds: KeyRange, *, reverse: bool, limit: int | None, keys_only: bool) -> list[Entry]:
         self._check_open()
@@ -128,7 +165,7 @@ class BaseTransaction:
     async def _send(self) -> bool:
         if self._read_set.is_stale or (not self._writes and self._read_set.is_one_get):
             return not self._read_set.is_stale
-        request = pb.TransactRequest(mutations=[*self._read_set.to_checks(), *self._writes.values()])
+        request = pb.TransactRequest(mutations=[*self._read_set.to_checks(), *chain(*self._writes.values())])
         try:
             response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
         except (InvalidRequestError, AccessDeniedError) as error:
@@ -150,6 +187,14 @@ class Transaction(BaseTransaction):
     def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
         return run_blocking(self._get(key))
+
+    def get_json(self, key: Data) -> Any:
+        """Returns the key's JSON document; None = the key is absent."""
+        return from_json(self.get(key))
+
+    def peek(self, key: Data) -> bytes | None:
+        """Returns the value without checking it at the commit, so a later change causes no conflict."""
+        return run_blocking(self._get(key, is_checked=False))
 
     def scan(
         self,

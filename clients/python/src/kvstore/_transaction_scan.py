@@ -2,6 +2,7 @@
 
 from ._connection import Connection
 from ._errors import InvalidRequestError
+from ._own_writes import Writes, after_writes
 from ._proto import kv_pb2 as pb
 from ._read_set import ROWS_MAX, check_scan_limits
 from ._scan import Scan
@@ -22,12 +23,15 @@ class TransactionScan:
         self.protected = bounds
         self.stored: list[Entry] = []
 
-    async def read(self, connection: Connection, all_writes: dict[bytes, pb.Mutation]) -> list[Entry]:
+    async def read(self, connection: Connection, all_writes: Writes) -> list[Entry]:
         """The limit counts rows after the transaction's own writes."""
         writes = {key: write for key, write in all_writes.items() if self.protected.contains(key)}
-        deleted = {key for key, write in writes.items() if write.kind == pb.MUTATION_KIND_DELETE}
+        deleted = {key for key, write in writes.items() if write[-1].kind == pb.MUTATION_KIND_DELETE}
         await self._read_stored(connection, deleted)
-        rows = {row.key: row for row in self.stored} | {key: self._entry_of(write) for key, write in writes.items()}
+        rows = {row.key: row for row in self.stored}
+        for key, own in writes.items():
+            if changed := after_writes(rows.get(key), own, keys_only=self._keys_only):
+                rows[key] = changed
         found = [rows[key] for key in sorted(rows.keys() - deleted, reverse=self._reverse)][: self._limit]
         if len(found) == self._limit:
             start, end = self.protected
@@ -47,6 +51,3 @@ class TransactionScan:
                     kept += row.key not in deleted
                     byte_count += len(row.key) + len(row.value)
             check_scan_limits(1, len(self.stored), byte_count)
-
-    def _entry_of(self, write: pb.Mutation) -> Entry:
-        return Entry(write.key, b"" if self._keys_only else write.value, 0, write.ttl_ms / 1000 or None)

@@ -1,16 +1,18 @@
 """Results, and the conversion of arguments to messages."""
 
+import json
 import math
 import operator
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Literal, NamedTuple, SupportsFloat
+from typing import Any, Literal, NamedTuple, SupportsFloat
 
 from ._errors import InvalidRequestError
 from ._proto import kv_pb2 as pb
 
 Data = str | bytes
 Duration = float | timedelta
+ReadFrom = Literal["leader", "nearest"]
 ChangeKind = Literal["put", "delete", "range_deleted", "reset"]
 
 
@@ -32,6 +34,18 @@ class Entry:
     value: bytes
     revision: int
     ttl: float | None
+
+    def json(self) -> Any:
+        """Parses the value as JSON."""
+        return json.loads(self.value)
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """One page of a scan. `token` continues it in any process and client; None = this is the last page."""
+
+    rows: list[Entry]
+    token: str | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,11 +103,27 @@ def to_range(prefix: Data | KeyRange | None, start: Data, end: Data) -> KeyRange
     if not prefix:
         return KeyRange(to_bytes(start), to_bytes(end))
     if start or end:
-        raise InvalidRequestError("give either prefix, or start and end")
+        return narrowed(to_range(prefix, b"", b""), to_bytes(start), to_bytes(end))
     if isinstance(prefix, KeyRange):
         return KeyRange(*(b"" if bound is None else to_bytes(bound) for bound in prefix))
     stem = to_bytes(prefix).rstrip(b"\xff")
     return KeyRange(to_bytes(prefix), stem and stem[:-1] + bytes([stem[-1] + 1]))
+
+
+def narrowed(bounds: KeyRange, start: bytes, end: bytes) -> KeyRange:
+    """The keys that are in both ranges."""
+    start = max(bounds.start, start)
+    end = min(bounds.end or end, end or bounds.end)
+    return KeyRange(start, end and max(start, end))
+
+
+def to_json(document: object) -> bytes:
+    """NaN is not JSON, so other clients could not read it."""
+    return json.dumps(document, allow_nan=False, separators=(",", ":")).encode()
+
+
+def from_json(value: bytes | None) -> Any:
+    return None if value is None else json.loads(value)
 
 
 def to_entry(key: bytes, read: pb.GetResponse | pb.GetResult | pb.KeyValue) -> Entry:
@@ -106,9 +136,22 @@ def to_batch(response: pb.WatchResponse) -> Batch:
     return Batch(changes, response.cursor, response.is_current, response.is_folded)
 
 
-def put_of(key: Data, value: Data, ttl: Duration | None) -> pb.Mutation:
+def put_of(key: Data, value: Data, ttl: Duration | None, keep_ttl: bool = False) -> pb.Mutation:
     kind = pb.MUTATION_KIND_PUT if ttl is None else pb.MUTATION_KIND_PUT_EXPIRING
+    if keep_ttl:
+        kind = pb.MUTATION_KIND_PUT_KEEPING_TTL
     return pb.Mutation(kind=kind, key=to_bytes(key), value=to_bytes(value), ttl_ms=to_ttl_ms(ttl))
+
+
+def delete_of(key: Data) -> pb.Mutation:
+    return pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key))
+
+
+def condition_of(key: Data, expected: Entry | Data | None) -> pb.Mutation:
+    """Checks that the key has the entry's revision, has the value, or is absent (None)."""
+    if isinstance(expected, Entry):
+        return check_of(key, expected.revision)
+    return check_of(key, None if expected is None else to_bytes(expected))
 
 
 def check_of(key: Data, expected: Data | int | None) -> pb.Mutation:

@@ -6,13 +6,15 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from types import MethodType
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self, TypeVar
 
+from ._batch import WriteBatch, send_batch
 from ._connection import Connection
 from ._credentials import Tls, TokenSource
+from ._errors import InvalidRequestError, ResultDroppedError
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
-from ._scan import KEYS_PER_CALL, Scan
+from ._scan import Scan, read_many, read_page
 from ._transaction import BaseTransaction, Conflicts, checked_lock
 from ._unawaited import noting
 from ._values import (
@@ -21,10 +23,15 @@ from ._values import (
     Duration,
     Entry,
     KeyRange,
-    check_of,
+    Page,
+    ReadFrom,
+    condition_of,
+    delete_of,
+    from_json,
     put_of,
     to_bytes,
     to_entry,
+    to_json,
     to_number,
     to_range,
     to_seconds,
@@ -38,19 +45,27 @@ T = TypeVar("T")
 
 
 class Transaction(BaseTransaction):
-    """One run of a transaction's function. Await `get`, `scan` and `require`; `put` and `delete` buffer a write."""
+    """One run of a transaction's function. Await its reads and `require`; its writes are buffered."""
 
     if not TYPE_CHECKING:  # A type checker would accept every attribute name.
 
         def __getattribute__(self, name: str) -> object:
             """An `async def` runs no code until it is awaited, so it cannot note its own call."""
             found = super().__getattribute__(name)
-            is_read = name in ("get", "scan") and type(found) is MethodType
+            is_read = name in ("get", "get_json", "peek", "scan") and type(found) is MethodType
             return noting(found, self._reads_to_await) if is_read else found
 
     async def get(self, key: Data) -> bytes | None:
         """Returns the value, with this transaction's own writes; None = the key is absent."""
         return await self._get(key)
+
+    async def get_json(self, key: Data) -> Any:
+        """Returns the key's JSON document; None = the key is absent."""
+        return from_json(await self._get(key))
+
+    async def peek(self, key: Data) -> bytes | None:
+        """Returns the value without checking it at the commit, so a later change causes no conflict."""
+        return await self._get(key, is_checked=False)
 
     async def scan(
         self,
@@ -128,45 +143,137 @@ class Client:
         """Closes the connections. Watches end, and operations in progress fail."""
         self._connection.close()
 
-    async def get(self, key: Data) -> bytes | None:
-        """Returns the value; None = the key is absent."""
-        entry = await self.get_entry(key)
+    async def get(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bytes | None:
+        """Returns the value; None = the key is absent.
+
+        A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
+        """
+        entry = await self.get_entry(key, read_from=read_from, max_staleness=max_staleness)
         return entry.value if entry else None
 
-    async def get_entry(self, key: Data) -> Entry | None:
+    async def get_entry(
+        self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
+    ) -> Entry | None:
         """Returns the value with its revision and TTL; None = the key is absent."""
+        if (read_from, max_staleness) != ("leader", 0):
+            return (await self.multi_get_entries([key], read_from=read_from, max_staleness=max_staleness))[0]
         read = await self._connection.read(to_bytes(key))
         return to_entry(to_bytes(key), read) if read.found else None
 
-    async def multi_get(self, keys: Iterable[Data]) -> list[bytes | None]:
-        """Returns the values in the order of the keys. Use a transaction to read them at one point in time."""
-        if isinstance(keys, str):
-            raise TypeError("multi_get takes a list of keys")
-        wanted, values = list(map(to_bytes, keys)), list[bytes | None]()
-        while rest := wanted[len(values) : len(values) + KEYS_PER_CALL]:
-            response = await self._connection.call("MultiGet", pb.MultiGetRequest(keys=rest), pb.MultiGetResponse)
-            values += (read.value if read.found else None for read in response.results)
-        return values
+    async def get_json(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> Any:
+        """Returns the key's JSON document; None = the key is absent."""
+        return from_json(await self.get(key, read_from=read_from, max_staleness=max_staleness))
 
-    async def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> int:
-        """Sets the key, and returns its new revision."""
-        response = await self._connection.write(put_of(key, value, ttl))
+    async def exists(self, key: Data, *, read_from: ReadFrom = "leader", max_staleness: Duration = 0) -> bool:
+        """Returns whether the key exists, without transferring its value."""
+        entries = await read_many(self._connection, [key], read_from, max_staleness, exists_only=True)
+        return entries[0] is not None
+
+    async def multi_get(
+        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
+    ) -> list[bytes | None]:
+        """Returns the values in the order of the keys. Use a transaction to read them at one point in time."""
+        entries = await self.multi_get_entries(keys, read_from=read_from, max_staleness=max_staleness)
+        return [entry.value if entry else None for entry in entries]
+
+    async def multi_get_entries(
+        self, keys: Iterable[Data], *, read_from: ReadFrom = "leader", max_staleness: Duration = 0
+    ) -> list[Entry | None]:
+        """Returns the values with their revisions and TTLs, in the order of the keys."""
+        return await read_many(self._connection, keys, read_from, max_staleness)
+
+    async def put(self, key: Data, value: Data, *, ttl: Duration | None = None, keep_ttl: bool = False) -> int:
+        """Sets the key, and returns its new revision. With `keep_ttl`, only a new key gets `ttl`."""
+        response = await self._connection.write(put_of(key, value, ttl, keep_ttl))
         return response.revision
 
+    async def put_json(
+        self, key: Data, document: object, *, ttl: Duration | None = None, keep_ttl: bool = False
+    ) -> int:
+        """Sets the key to a JSON document, and returns its new revision."""
+        return await self.put(key, to_json(document), ttl=ttl, keep_ttl=keep_ttl)
+
     async def compare_and_put(
-        self, key: Data, value: Data, *, expected: Entry | Data | None, ttl: Duration | None = None
+        self,
+        key: Data,
+        value: Data,
+        *,
+        expected: Entry | Data | None,
+        ttl: Duration | None = None,
+        keep_ttl: bool = False,
     ) -> bool:
         """Sets the key if it still has the entry's revision, has the expected value, or is absent (None)."""
-        if isinstance(expected, Entry):
-            check = check_of(key, expected.revision)
-        else:
-            check = check_of(key, None if expected is None else to_bytes(expected))
-        response = await self._connection.write(check, put_of(key, value, ttl))
+        response = await self._connection.write(condition_of(key, expected), put_of(key, value, ttl, keep_ttl))
+        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+
+    async def get_and_put(self, key: Data, value: Data) -> bytes | None:
+        """Sets the key, and returns its previous value; None = it was absent."""
+        swap = pb.Mutation(kind=pb.MUTATION_KIND_GET_AND_PUT, key=to_bytes(key), value=to_bytes(value))
+        response = await self._connection.write(swap)
+        if response.results_dropped or response.results[0].value_dropped:
+            raise ResultDroppedError("the key was set, but its previous value is lost")
+        return response.results[0].value if response.results[0].found else None
+
+    async def append(self, key: Data, more: Data) -> int:
+        """Appends to the key's value, and returns its new length. The key keeps its TTL."""
+        append = pb.Mutation(kind=pb.MUTATION_KIND_APPEND, key=to_bytes(key), value=to_bytes(more))
+        response = await self._connection.write(append)
+        return response.results[0].start
+
+    async def touch(self, key: Data, *, expected: Entry | Data, ttl: Duration) -> bool:
+        """Restarts the key's TTL if it still has the entry's revision, or the expected value."""
+        touch = condition_of(key, expected)
+        touch.kind = pb.MUTATION_KIND_TOUCH
+        touch.ttl_ms = to_ttl_ms(to_seconds(ttl))
+        response = await self._connection.write(touch)
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
     async def delete(self, key: Data) -> None:
         """Deletes the key. A missing key is not an error."""
-        await self._connection.write(pb.Mutation(kind=pb.MUTATION_KIND_DELETE, key=to_bytes(key)))
+        await self._connection.write(delete_of(key))
+
+    async def compare_and_delete(self, key: Data, *, expected: Entry | Data) -> bool:
+        """Deletes the key if it still has the entry's revision, or the expected value."""
+        delete = condition_of(key, expected)
+        delete.kind = pb.MUTATION_KIND_COMPARE_AND_DELETE
+        response = await self._connection.write(delete)
+        return response.outcome == pb.WRITE_OUTCOME_APPLIED
+
+    async def delete_range(self, prefix: Data | KeyRange) -> None:
+        """Deletes the keys with a prefix or in a KeyRange, region by region. KeyRange(b"", b"") is all keys."""
+        bounds = to_range(prefix, b"", b"")
+        if not any(bounds) and prefix != KeyRange(b"", b""):
+            raise InvalidRequestError('this range is every key; pass KeyRange(b"", b"") if that is what you want')
+        await self._connection.delete_range(*bounds)
+
+    async def batch(self, batch: WriteBatch) -> bool:
+        """Applies the batch. False = a condition failed, and nothing was written."""
+        return await send_batch(self._connection, batch)
+
+    async def get_sequence(self, key: Data) -> int:
+        """Returns the next number of the key's sequence, without allocating it."""
+        return (await self.next_sequence(key, 0)).start
+
+    async def reset_sequence(self, key: Data, to: int = 0) -> int:
+        """Sets the next number of the key's sequence, and returns the previous one. Numbers may repeat."""
+        reset = pb.Mutation(kind=pb.MUTATION_KIND_SEQUENCE_RESET, key=to_bytes(key), number=to_number(to))
+        response = await self._connection.write(reset)
+        return response.results[0].start
+
+    async def scan_page(
+        self,
+        prefix: Data | KeyRange | None = b"",
+        *,
+        token: str | None = None,
+        start: Data = b"",
+        end: Data = b"",
+        reverse: bool = False,
+        limit: int = 100,
+        keys_only: bool = False,
+    ) -> Page:
+        """Returns up to `limit` rows that follow the token of the previous page."""
+        bounds = to_range(prefix, start, end)
+        return await read_page(self._connection, bounds, token, reverse=reverse, limit=limit, keys_only=keys_only)
 
     async def add(self, key: Data, by: int = 1, *, ttl: Duration | None = None) -> int:
         """Adds to the key's decimal number, and returns the sum. An absent key counts as 0, and gets the TTL."""

@@ -1,0 +1,7 @@
+"""Work queues, which share their jobs with those of .NET and `kvctl queue`."""
+
+from ._claim import Job
+from ._options import WorkerOptions
+from ._queue import AsyncQueue, Queue
+
+__all__ = ["AsyncQueue", "Job", "Queue", "WorkerOptions"]

@@ -1,0 +1,154 @@
+"""What one worker knows of a queue: which jobs it could start, and when each lane is worth a scan.
+
+It does no IO, and is only a hint: the claim decides who runs a job. A job that it has seen and not offered has made its
+lane due by the time at which the job can start.
+"""
+
+import math
+import random
+import time
+from collections import deque
+from typing import NamedTuple
+
+from .._values import Change, Entry
+from ._layout import EXPIRED_ERROR, LANE_COUNT, JobKey, Keys, Record, parse_record
+from ._options import WorkerOptions
+
+_FRESH_SECONDS = 1  # After this time offers are stale, and lanes without a watch are scanned again.
+_WAIT_SECONDS_MAX = 60  # Bounds the effect of a clock that is set forward.
+
+
+class Offer(NamedTuple):
+    row: Entry
+    key: JobKey
+    record: Record | None  # Without an expired claim; None = the job is malformed.
+
+
+class _SeenClaim(NamedTuple):
+    revision: int
+    since: float
+
+
+class Board:
+    def __init__(self, keys: Keys, options: WorkerOptions) -> None:
+        self._keys = keys
+        self._options = options
+        self._due = [0.0] * LANE_COUNT
+        self._claims: list[dict[bytes, _SeenClaim]] = [{} for _ in range(LANE_COUNT)]
+        # The claims of the lane that is being scanned. Those that the scan does not find again are forgotten.
+        self._earlier_claims: dict[bytes, _SeenClaim] = {}
+        self._offers = deque[Offer]()
+        self._offered = 0.0
+        self._own = set[bytes]()  # The jobs that are offered or running here.
+        self._lane = random.randrange(LANE_COUNT)
+        self._suspect: Offer | None = None
+
+    def take(self) -> Offer | None:
+        if time.monotonic() - self._offered > _FRESH_SECONDS:
+            self._drop_offers()
+        return self._offers.popleft() if self._offers else None
+
+    def begin_scan(self, *, is_watched: bool) -> int | None:
+        """Returns the next lane that is due, in turn."""
+        now = time.monotonic()
+        for _ in range(LANE_COUNT):
+            self._lane = (self._lane + 1) % LANE_COUNT
+            if self._due[self._lane] <= now:
+                self._due[self._lane] = math.inf if is_watched else now + _FRESH_SECONDS
+                self._earlier_claims = self._claims[self._lane]
+                self._claims[self._lane] = {}
+                return self._lane
+        return None
+
+    def on_page(self, lane: int, rows: list[Entry], *, has_more: bool) -> bool:
+        """Returns whether the scan should read another page."""
+        for row in rows:
+            if (key := self._keys.parse(row.key)) and not self._consider(row, key, may_offer=True):
+                return False
+        if has_more and self._offers:
+            self._scan_after(lane, 0)
+            return False
+        return has_more
+
+    def on_changes(self, changes: list[Change]) -> None:
+        """A new job needs no scan if it can start at once, and no lane with older jobs is due."""
+        if any(change.kind in ("reset", "range_deleted") for change in changes):
+            self.scan_all()
+            return
+        is_idle = self.until_next_scan() > 0
+        for change in {change.key: change for change in changes}.values():
+            if (key := self._keys.parse(change.key)) is None:
+                continue
+            if change.kind == "delete":
+                self._claims[key.lane].pop(change.key, None)
+            else:
+                row = Entry(change.key, change.value, change.revision, None)
+                self._consider(row, key, may_offer=is_idle and len(self._own) < self._options.concurrency)
+
+    def on_ended(self, job: Offer, outcome: str) -> None:
+        """A worker that meets another in a lane leaves it, and continues at a random one."""
+        self._forget(job)
+        if outcome != "completed":
+            self._scan_after(job.key.lane, 0)
+        if outcome == "missed" and (not self._offers or self._offers[0].key.lane == job.key.lane):
+            self._drop_offers()
+            self._lane = random.randrange(LANE_COUNT)
+
+    def scan_all(self) -> None:
+        self._due = [0.0] * LANE_COUNT
+
+    def until_next_scan(self) -> float:
+        return min(min(self._due) - time.monotonic(), _WAIT_SECONDS_MAX)
+
+    def _consider(self, row: Entry, key: JobKey, *, may_offer: bool) -> bool:
+        """False = the job is delayed, and so are those after it in its lane."""
+        if (delay := key.due - time.time()) > 0:
+            self._scan_after(key.lane, min(delay, _WAIT_SECONDS_MAX))
+            return False
+        if row.key in self._own:
+            return True
+        record = parse_record(row.value) if key.id else None
+        wait = 0.0
+        if record and record.claim is not None:
+            wait = record.claim_ms / 1000 - self._unchanged_seconds(row, key.lane)
+            record = record.failed(EXPIRED_ERROR)
+        if wait <= 0 and self._suspect and self._is_suspect(record):
+            wait = _FRESH_SECONDS
+        if wait > 0 or not may_offer:
+            self._scan_after(key.lane, wait)
+            return True
+        job = Offer(row, key, record)
+        if self._is_suspect(record):
+            self._suspect = job
+        self._own.add(row.key)
+        self._offers.append(job)
+        self._offered = time.monotonic()
+        return True
+
+    def _is_suspect(self, record: Record | None) -> bool:
+        """A job that kills its worker also ends those beside it. One such job runs at a time, to spare the others."""
+        attempts = min(2, self._options.attempts_max - 1)
+        return record is not None and record.error == EXPIRED_ERROR and record.attempts >= attempts
+
+    def _unchanged_seconds(self, row: Entry, lane: int) -> float:
+        """How long this worker has seen the claim without a renewal. No other clock counts."""
+        seen = self._claims[lane].get(row.key) or self._earlier_claims.get(row.key)
+        if seen is None or seen.revision != row.revision:
+            seen = _SeenClaim(row.revision, time.monotonic())
+        self._claims[lane][row.key] = seen
+        return time.monotonic() - seen.since
+
+    def _scan_after(self, lane: int, seconds: float) -> None:
+        self._due[lane] = min(self._due[lane], time.monotonic() + seconds)
+
+    def _drop_offers(self) -> None:
+        while self._offers:
+            job = self._offers.popleft()
+            self._forget(job)
+            self._scan_after(job.key.lane, 0)
+
+    def _forget(self, job: Offer) -> None:
+        self._own.discard(job.row.key)
+        if self._suspect is job:
+            self._suspect = None
+            self.scan_all()

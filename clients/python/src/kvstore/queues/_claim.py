@@ -1,0 +1,103 @@
+"""One attempt's hold on a job. Each write after the claim requires the value that the claim wrote (Claim law)."""
+
+import asyncio
+import inspect
+import json
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from .. import aio
+from .._batch import WriteBatch
+from .._errors import ClaimLostError, KvError
+from .._values import Data, Entry
+from ._layout import Record
+
+T = TypeVar("T")
+
+_USED_SHARE = 0.95  # The rest is left unused, since clocks run at different speeds.
+_RENEWALS_PER_TTL = 3
+_RETRIES_PER_TTL = 30
+
+
+class Claim:
+    def __init__(self, client: aio.Client, key: bytes, value: bytes, ttl: float) -> None:
+        self.is_completed = False
+        self.completion: asyncio.Task[Any] | None = None  # The handler's last call to complete the job.
+        self._client = client
+        self._key = key
+        self._value = value
+        self._ttl = ttl
+        self._renewed = 0.0
+
+    @property
+    def seconds_left(self) -> float:
+        return self._renewed + self._ttl * _USED_SHARE - time.monotonic()
+
+    async def try_write(self, expected: Entry | bytes) -> bool:
+        sent = time.monotonic()
+        is_held = await self._client.compare_and_put(self._key, self._value, expected=expected)
+        if is_held:
+            self._renewed = sent
+        return is_held
+
+    async def renew_during(self, handling: asyncio.Task[None]) -> bool:
+        """Returns when the handler has ended or has completed the job. False = the claim is lost."""
+        while True:
+            due = self._renewed + self._ttl / _RENEWALS_PER_TTL - time.monotonic()
+            await asyncio.wait([handling], timeout=max(due, self._ttl / _RETRIES_PER_TTL))
+            if handling.done() or self.is_completed:
+                return True
+            if self.seconds_left <= 0:
+                return False
+            with suppress(KvError, TimeoutError):
+                async with asyncio.timeout(self.seconds_left):
+                    is_held = await self.try_write(self._value)
+                # A completion in progress may have deleted the key.
+                if not is_held and (self.completion is None or self.completion.done()):
+                    return self.is_completed
+
+    async def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> T:
+        async def with_job(tx: aio.Transaction) -> T:
+            returned = function(tx)
+            result: T = await returned if inspect.isawaitable(returned) else returned
+            # The job is read last, so that renewals do not conflict with a slow function.
+            if await tx.get(self._key) != self._value:
+                raise ClaimLostError("the job is completed already, or its claim has expired. Nothing was written")
+            tx.delete(self._key)
+            return result
+
+        committed: T = await self._client.transact(with_job)
+        self.is_completed = True
+        return committed
+
+    async def try_delete(self) -> bool:
+        return await self._client.compare_and_delete(self._key, expected=self._value)
+
+    async def try_move(self, key: Data, value: bytes) -> bool:
+        """Ends the claim by giving the job another value, under the same key or another."""
+        return await self._client.batch(WriteBatch().require(self._key, self._value).delete(self._key).put(key, value))
+
+
+class Job:
+    """One attempt at a job. All attempts share `id`, so pass it to other systems as an idempotency key."""
+
+    def __init__(self, job_id: str, record: Record, claim: Claim) -> None:
+        self.id = job_id
+        self.attempt = record.attempts
+        self.payload = record.payload
+        self.traceparent = record.traceparent
+        self._claim = claim
+
+    def json(self) -> Any:
+        """Parses the payload as JSON."""
+        return json.loads(self.payload)
+
+    def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> Awaitable[T]:
+        """Completes the job in one transaction with the function's writes, which therefore commit exactly once.
+
+        Raises ClaimLostError if the job is completed already, or another worker has it.
+        """
+        self._claim.completion = asyncio.create_task(self._claim.complete(function))
+        return self._claim.completion

@@ -1,0 +1,48 @@
+"""The options of a worker."""
+
+import operator
+import random
+from dataclasses import dataclass
+
+from .._errors import InvalidRequestError
+from .._values import Duration, to_seconds
+from ._layout import ATTEMPTS_MAX, CLAIM_SECONDS_MAX, DELAY_SECONDS_MAX
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkerOptions:
+    """The options of a worker.
+
+    Args:
+        concurrency: how many jobs run at once.
+        attempts_max: the attempts before a job becomes a dead letter.
+        retry_delay: the delay of the first retry. It doubles with each attempt, up to `retry_delay_max`.
+        claim_ttl: the time after which the job of a dead worker returns. A living worker renews its claims.
+        shutdown_timeout: how long a stopping worker waits before it cancels its handlers.
+    """
+
+    concurrency: int = 16
+    attempts_max: int = 10
+    retry_delay: Duration = 1
+    retry_delay_max: Duration = 3600
+    claim_ttl: Duration = 30
+    shutdown_timeout: Duration = 20
+
+    def __post_init__(self) -> None:
+        _check("concurrency", operator.index(self.concurrency), 1, 1024)
+        _check("attempts_max", operator.index(self.attempts_max), 1, ATTEMPTS_MAX)
+        _check("retry_delay", to_seconds(self.retry_delay), 0, DELAY_SECONDS_MAX)
+        _check("retry_delay_max", to_seconds(self.retry_delay_max), 0, DELAY_SECONDS_MAX)
+        _check("claim_ttl", to_seconds(self.claim_ttl), 1, CLAIM_SECONDS_MAX)
+        _check("shutdown_timeout", to_seconds(self.shutdown_timeout), 0, 86400)
+
+
+def delay_after(attempt: int, options: WorkerOptions) -> float:
+    """Up to a quarter shorter, so that jobs which failed together return apart."""
+    seconds = to_seconds(options.retry_delay) * 2.0 ** (attempt - 1)
+    return min(seconds, to_seconds(options.retry_delay_max)) * random.uniform(0.75, 1)
+
+
+def _check(name: str, value: float, least: int, most: int) -> None:
+    if not least <= value <= most:
+        raise InvalidRequestError(f"{name} is from {least} to {most}, not {value}")

@@ -1,0 +1,119 @@
+import asyncio
+import json
+import logging
+import unittest
+import uuid
+
+from support import PATIENCE, SEEDS
+
+import kvstore
+from kvstore.queues import AsyncQueue, Queue, WorkerOptions
+
+
+class Queues(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        logging.disable(logging.ERROR)
+        self.addCleanup(logging.disable, logging.NOTSET)
+        self.kv = await self.enterAsyncContext(kvstore.aio.Client(SEEDS, timeout=PATIENCE))
+        self.name = f"queue/{uuid.uuid4()}"
+        self.queue = AsyncQueue(self.kv, self.name)
+        self.started = asyncio.Queue()
+
+    def start(self, handler, **options):
+        options = {"shutdown_timeout": 0, "claim_ttl": 3600, **options}
+        worker = asyncio.create_task(self.queue.run_worker(handler, WorkerOptions(**options)))
+        self.addAsyncCleanup(self.stop, worker)
+        return worker
+
+    async def stop(self, worker):
+        worker.cancel()
+        await asyncio.wait([worker])
+
+    async def hang(self, job):
+        self.started.put_nowait((job, asyncio.current_task()))
+        await asyncio.Event().wait()
+
+    async def rows(self, count, part=""):
+        async with asyncio.timeout(PATIENCE):
+            while len(rows := [row async for row in self.kv.scan(f"{self.name}#queue/{part}")]) != count:
+                await asyncio.sleep(0.01)
+        return rows
+
+    async def test_two_workers_run_each_job_once(self):
+        async def handle(job):
+            seen.append(job.json()["n"])
+            await job.complete(lambda tx: tx.add(self.name))
+
+        seen = []
+        with kvstore.Client(SEEDS, timeout=PATIENCE) as blocking:
+            Queue(blocking, self.name).enqueue({"n": 0}, delay=0.05)
+        self.start(handle)
+        self.start(handle)
+        await self.kv.transact(lambda tx: [self.queue.enqueue_in(tx, {"n": n}) for n in range(1, 50)])
+        await self.rows(0)
+        self.assertEqual((list(range(50)), b"50"), (sorted(seen), await self.kv.get(self.name)))
+
+    async def test_failures_end_as_dead_letters(self):
+        async def forgets_to_await(job):
+            job.complete(lambda tx: job.json())
+
+        await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", "[]\n")
+        await self.queue.enqueue("no JSON")
+        self.start(forgets_to_await, attempts_max=3, retry_delay=0.01)
+        malformed, failed = await self.rows(2, "dead/")
+        header = json.loads(failed.value.removesuffix(b"\nno JSON"))
+        self.assertEqual((b"[]\n", 3), (malformed.value, header["attempts"]))
+        self.assertIn("JSONDecodeError", header["error"])
+
+    async def test_a_lost_claim_cancels_the_handler_and_commits_nothing(self):
+        await self.queue.enqueue("job")
+        self.start(self.hang, claim_ttl=1, retry_delay=3600)
+        job, handling = await self.started.get()
+        [row] = await self.rows(1)
+        await self.kv.put(row.key, '{"claim":"other","claim_ms":3600000}\njob')
+        await asyncio.wait([handling])
+        with self.assertRaises(kvstore.ClaimLostError):
+            await job.complete(lambda tx: tx.put(self.name, ""))
+        self.assertEqual((True, None), (handling.cancelled(), await self.kv.get(self.name)))
+
+    async def test_the_job_of_a_dead_worker_returns(self):
+        await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", '{"attempts":1,"claim":"dead","claim_ms":50}\njob')
+        self.start(self.hang)
+        job, _ = await self.started.get()
+        self.assertEqual((2, b"job"), (job.attempt, job.payload))
+
+    async def test_a_shutdown_returns_a_cancelled_job_unchanged(self):
+        worker = self.start(self.hang)
+        await self.queue.enqueue("job")
+        await self.started.get()
+        await self.stop(worker)
+        self.assertEqual(b"{}\njob", (await self.rows(1))[0].value)
+
+    async def test_a_shutdown_waits_for_handlers(self):
+        async def handle(job):
+            worker.cancel()
+            await asyncio.sleep(0.05)
+
+        await self.queue.enqueue("job")
+        worker = self.start(handle, shutdown_timeout=PATIENCE)
+        await asyncio.wait([worker])
+        self.assertEqual([], (await self.kv.scan_page(self.name)).rows)
+
+    async def test_a_worker_ends_with_its_client(self):
+        worker = self.start(self.hang)
+        await self.queue.enqueue("job")
+        await self.started.get()
+        await self.kv.close()
+        with self.assertRaisesRegex(kvstore.UnavailableError, "closed"):
+            await worker
+
+    async def test_limits(self):
+        for arguments in ({"payload": bytes(65537)}, {"payload": "", "delay": float("nan")}):
+            with self.assertRaises(kvstore.InvalidRequestError):
+                await self.queue.enqueue(**arguments)
+        with self.assertRaisesRegex(TypeError, "async def"):
+            await self.queue.run_worker(print)
+        self.assertRaises(kvstore.InvalidRequestError, WorkerOptions, concurrency=0)
+        self.assertRaises(kvstore.InvalidRequestError, AsyncQueue, self.kv, "a#b")
+        self.assertRaises(TypeError, Queue, self.kv, "a")
