@@ -6,6 +6,7 @@
 using Kv.Client;
 using Kv.Client.Testing;
 using Kv.Recipes;
+using Kv.Recipes.Orders;
 
 string recipe = args.FirstOrDefault() ?? "";
 await using KvFake? fake = args.Length < 2 ? new KvFake() : null;
@@ -24,11 +25,11 @@ switch (recipe)
     case "index":
         await UserDirectory.RunAsync(kv, Console.Out);
         return 0;
-    case "queue":
-        await WorkQueue.RunAsync(kv, Console.Out);
+    case "large":
+        await LargeValues.RunAsync(kv, Console.Out);
         return 0;
-    case "worker":
-        await WorkQueue.WorkAsync(kv, Console.Out);
+    case "orders":
+        await OrderService.Build([], builder => builder.Services.AddSingleton<IKvClient>(kv)).RunAsync();
         return 0;
     case "cache":
         await PriceCache.RunAsync(kv, Console.Out);
@@ -45,6 +46,6 @@ switch (recipe)
         return 0;
     default:
         Console.Error.WriteLine(
-            "usage: Kv.Recipes repository|counter|accounts|index|queue|worker|cache|hybrid|web [HOST:PORT,...]");
+            "usage: Kv.Recipes repository|counter|accounts|index|large|orders|cache|hybrid|web [HOST:PORT,...]");
         return 2;
 }

@@ -9,11 +9,12 @@ using Kv.Cluster.Tests.Faults;
 using Kv.Cluster.Tests.Regions;
 using Kv.Protocol.V1;
 using Kv.Recipes;
+using Kv.Workers;
 
 namespace Kv.Cluster.Tests.Transactions;
 
 /// <summary>
-/// Bookings and the recipes' index and queue, while stores are killed and frozen, regions change and workers are
+/// Bookings, the recipes' index and a queue, while stores are killed and frozen, regions change and workers are
 /// killed. Every view must show a state that the transactions allow.
 /// </summary>
 [Long]
@@ -121,11 +122,12 @@ public sealed class ScanFaultTests(ITestOutputHelper output)
                 break;
             case < 7:
                 string job = $"{random.NextUInt64():x}";
-                await new WorkQueue(kv).AddAsync(number, job, Token);
+                await new ScannedQueue(kv).AddAsync(number, job, Token);
                 _addedJobs.Add(job);
                 break;
             default:
-                Count(await new WorkQueue(kv).TakeAsync(WorkQueue.Count, Token) is null ? "no job" : "jobs taken");
+                string? taken = await new ScannedQueue(kv).TakeAsync(ScannedQueue.Count, Token);
+                Count(taken is null ? "no job" : "jobs taken");
                 break;
         }
     }
@@ -144,9 +146,9 @@ public sealed class ScanFaultTests(ITestOutputHelper output)
 
     private async Task RunAndKillWorkerAsync(TestCluster cluster, DeterministicRandom random)
     {
-        string program = Path.ChangeExtension(typeof(WorkQueue).Assembly.Location, null);
+        string program = Path.ChangeExtension(typeof(ScannedQueue).Assembly.Location, null);
         using Process worker = TestScope.Start(
-            new ProcessStartInfo(program, ["worker", string.Join(',', cluster.Seeds)])
+            new ProcessStartInfo(program, ["scans", string.Join(',', cluster.Seeds)])
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,

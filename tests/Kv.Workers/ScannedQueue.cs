@@ -1,9 +1,9 @@
 using Kv.Client;
 
-namespace Kv.Recipes;
+namespace Kv.Workers;
 
-/// <summary>Jobs in the order of their priority, each taken by one worker.</summary>
-public sealed class WorkQueue(IKvClient kv)
+/// <summary>A load for scans in transactions: all workers compete for the first row of a range.</summary>
+public sealed class ScannedQueue(IKvClient kv)
 {
     /// <summary>Adds a job. The lowest priority is taken first.</summary>
     public async Task AddAsync(long priority, string job, CancellationToken ct = default) =>
@@ -25,25 +25,13 @@ public sealed class WorkQueue(IKvClient kv)
             },
             ct);
 
-    /// <summary>The work of this sample: it counts how often each job was done.</summary>
+    /// <summary>Counts how often each job was done.</summary>
     public static void Count(KvTransaction tx, string job) => tx.Add(KvTuple.Pack("done", job), 1);
-
-    internal static async Task RunAsync(IKvClient kv, TextWriter output)
-    {
-        var queue = new WorkQueue(kv);
-        await queue.AddAsync(10, "invoice");
-        await queue.AddAsync(-1, "refund");
-        await queue.AddAsync(2, "parcel");
-        while (await queue.TakeAsync(Count) is { } job)
-        {
-            await output.WriteLineAsync(job);
-        }
-    }
 
     /// <summary>Takes jobs until the process ends.</summary>
     internal static async Task WorkAsync(IKvClient kv, TextWriter output)
     {
-        var queue = new WorkQueue(kv);
+        var queue = new ScannedQueue(kv);
         while (true)
         {
             try
