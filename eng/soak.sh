@@ -30,6 +30,7 @@ fuzz        | KV_TEST_FUZZ_SECONDS | 600     | *.ParserFuzz*                    
 history     | KV_TEST_HISTORY      | 50000   | *.HistoryTests.*                        | operations under faults
 idle        |                      |         | *_AndWakeWithinThreeSeconds             | 200 and 1000 idle regions
 idle-many   | KV_TEST_IDLE_REGIONS | 10000   | *.IdleRegionsTests.ManyRegions*         | idle regions
+jobs        | KV_TEST_JOBS         | 100000  | *.Jobs_CommitTheirWrites*               | jobs of .NET and Python workers, with and without faults
 keyed       | KV_TEST_KEYED_WRITES | 2000000 | *.MillionsOfKeys_*                      | writes with idempotency keys
 kills       | KV_TEST_KILLS        | 100     | *.KillTests.*                           | kills under load
 large       | KV_TEST_LARGE_KEYS   | 20000000 | Kv.Bench                               | keys on three stores of 1 GiB, and a lost disk; needs root
@@ -42,6 +43,7 @@ pauses      | KV_TEST_PAUSES       | 20      | *.PauseTests.*                   
 placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedLoad_*  | MiB in 200 moving regions
 points      | KV_TEST_POINTS       | 50      | *.RestorePoints_Under*                  | restore points under faults
 power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                       | power cuts on ext4; needs root
+queues      | KV_TEST_JOBS         | 1000000 | Kv.Bench                                | jobs that pass or wait, and the other speeds of a queue
 recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
@@ -74,6 +76,7 @@ what="${variable:+${2:-$default} }$what"
 if [ "$tests" = Kv.Bench ]; then
   case "$name" in
     large) arguments=(--large "$KV_TEST_LARGE_KEYS") ;;
+    queues) arguments=(--queues "$KV_TEST_JOBS") ;;
     endurance)
       arguments=(--endurance loads --percent "$KV_TEST_PERCENT" --limit 600 --young 10)
       [ -z "${KV_TEST_BASELINE:-}" ] || arguments+=(--baseline "$KV_TEST_BASELINE")

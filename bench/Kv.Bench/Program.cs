@@ -16,6 +16,11 @@ if (args.Contains("--endurance"))
 {
     return await Kv.Bench.Endurance.EnduranceRun.RunAsync(args);
 }
+
+if (args is ["--queues", var jobs])
+{
+    return await Kv.Bench.Queues.QueueRun.RunAsync(int.Parse(jobs, CultureInfo.InvariantCulture));
+}
 #endif
 
 BenchOptions options;
