@@ -45,11 +45,11 @@ public sealed partial class JsonTests : IDisposable
 
     [Fact]
     public async Task Update_KeepsUnknownFields_AtEveryDepth() => Assert.Equal(
-        "{'orderId':8,'lines':[{'sku':'c','itemCount':9,'z':3},{'sku':'a','itemCount':1,'x':1}],"
-            + "'gifts':{'g':{'sku':'g','itemCount':0,'w':[]}},'shipTo':{'zipCode':1,'v':1.50},'_id':'e'}",
+        "{'_id':'e','orderId':8,'lines':[{'id':'c','itemCount':9,'z':3},{'id':'a','itemCount':1,'x':1}],"
+            + "'gifts':{'g':{'id':'g','itemCount':0,'w':[]}},'shipTo':{'zipCode':1,'v':1.50}}",
         await UpdateAsync<Order>(
-            "{'_id':'e','orderId':7,'lines':[{'sku':'a','itemCount':1,'x':1},{'sku':'b','y':2},{'sku':'c','z':3}],"
-                + "'gifts':{'g':{'sku':'g','w':[]},'h':null},'shipTo':{'zipCode':1,'v':1.50}}",
+            "{'_id':'e','orderId':7,'lines':[{'id':'a','itemCount':1,'x':1},{'id':'b','y':2},{'id':'c','z':3}],"
+                + "'gifts':{'g':{'id':'g','w':[]},'h':null},'shipTo':{'zipCode':1,'v':1.50}}",
             order => order with
             {
                 OrderId = 8,
@@ -61,13 +61,41 @@ public sealed partial class JsonTests : IDisposable
     public async Task Update_ThatCannotPlaceAnUnreadField_WritesNothing()
     {
         JsonException list = await Assert.ThrowsAsync<JsonException>(
-            () => UpdateAsync<Line[]>("[{'sku':'a','note':1}]", _ => [new("b", 1)]));
+            () => UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 1)]));
         JsonException hidden = await Assert.ThrowsAsync<JsonException>(
             () => UpdateAsync<Counter>("{'count':7}", counter => counter.Increment()));
 
         Assert.Contains("'note'", list.Message);
         Assert.Contains("'count'", hidden.Message);
         Assert.Equal("""{"count":7}""", await Kv.GetTextAsync("k"));
+    }
+
+    [Fact]
+    public async Task Update_ThatMayHaveMovedAnObjectWithUnreadFields_WritesNothing()
+    {
+        const string A = "{'zipCode':1,'note':'a'}", B = "{'zipCode':2,'note':'b'}";
+        Func<Task>[] updates =
+        [
+            () => UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]),
+            () => UpdateAsync<Place[]>($"[{A},{B.Replace('2', '1')}]", twins => twins[1..]),
+            () => UpdateAsync<Two<Place>>($"{{'a':{A},'b':{B}}}", two => new(two.B, two.A)),
+            () => UpdateAsync<Two<Place[]>>($"{{'a':[{A}],'b':[]}}", two => new(two.B, two.A)),
+        ];
+
+        await Assert.AllAsync(updates, Assert.ThrowsAsync<JsonException>);
+
+        Assert.Equal(
+            $"{{'Monday':{A}}}", await UpdateAsync<Dictionary<DayOfWeek, Place>>($"{{'monday':{A}}}", same => same));
+    }
+
+    [Fact]
+    public async Task OtherWritersFeatures_AreKeptOrRejected()
+    {
+        Assert.Equal("{'$type':'dog','barkCount':2}", await UpdateAsync<Dog>("{'$type':'dog'}", _ => new(2)));
+        Assert.Matches(
+            "^{'tags':.'a'.,'stamp':'[^']{36}'}$", await UpdateAsync<Odd>("{'tags':['a'],'stamp':0}", o => o));
+        await Assert.ThrowsAsync<JsonException>(() => UpdateAsync<Place[]>("[{'$id':'1'},{'$ref':'1'}]", same => same));
+        await Assert.ThrowsAsync<JsonException>(() => Kv.PutJsonAsync<object>("k", (1, 2)).AsTask());
     }
 
     [Fact]
@@ -135,7 +163,7 @@ public sealed partial class JsonTests : IDisposable
 
     internal sealed record Order(int OrderId, Line[] Lines, Dictionary<string, Line> Gifts, Place? ShipTo);
 
-    internal sealed record Line(string Sku, int ItemCount);
+    internal sealed record Line(string Id, int ItemCount);
 
     internal record struct Place(int ZipCode);
 
@@ -143,6 +171,17 @@ public sealed partial class JsonTests : IDisposable
     private record Pet;
 
     private sealed record Dog(int BarkCount) : Pet;
+
+    private sealed record Two<T>(T A, T B);
+
+    private sealed class Odd
+    {
+        private readonly List<string> _list = [];
+
+        public IReadOnlyList<string> Tags => _list;
+
+        public Guid Stamp { get; } = Guid.NewGuid();
+    }
 
     private sealed class Open
     {

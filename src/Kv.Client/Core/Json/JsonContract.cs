@@ -65,8 +65,10 @@ internal static class JsonContract
             return exact;
         }
 
-        string letters = LettersOf(name);
-        return properties.FirstOrDefault(one => LettersOf(one.Name).Equals(letters, StringComparison.OrdinalIgnoreCase)
+        // Extension data loses nothing, and its users look for other names there.
+        bool keepsUnknown = KeepsUnknown(type);
+        return properties.FirstOrDefault(one =>
+            (keepsUnknown ? one.Name.Equals(name, StringComparison.OrdinalIgnoreCase) : IsAlike(one.Name, name))
             && !owner.EnumerateObject().Any(field => field.Name.Equals(one.Name, comparison)));
     }
 
@@ -76,31 +78,68 @@ internal static class JsonContract
         || (property.ObjectCreationHandling ?? owner.PreferredPropertyObjectCreationHandling
             ?? owner.Options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Populate;
 
+    public static bool KeepsUnknown(JsonTypeInfo type) => type.Properties.Any(static one => one.IsExtensionData);
+
     /// <summary>Whether the property holds state, and is not computed from others.</summary>
-    public static bool HoldsState(JsonPropertyInfo property) =>
-        property.AttributeProvider is PropertyInfo { GetMethod: { } getter } declared
-        && (declared.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute)));
+    public static bool HoldsState(JsonPropertyInfo property)
+    {
+        if (Of(property)?.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
+        {
+            return true;
+        }
+
+        return property.AttributeProvider is PropertyInfo { GetMethod: { } getter } declared
+            && (declared.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute))
+                || FieldsOf(property.DeclaringType, BindingFlags.NonPublic)
+                    .Any(field => IsAlike(field.Name.TrimStart('_'), declared.Name)));
+    }
 
     /// <summary>Rejects a type, such as a tuple, whose whole state the serializer would leave out.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A field that was trimmed holds no data.")]
     public static void CheckNotOnlyFields(JsonTypeInfo type)
     {
-        if (type.Properties.Any(static one => one.Get is not null || one.Set is not null))
+        if (type.Properties.All(static one => one.Get is null && one.Set is null))
+        {
+            CheckNoSkippedField(type, static _ => true);
+        }
+    }
+
+    /// <summary>Rejects a field without a property, if the options that wrote it would also read it.</summary>
+    public static void CheckUnknown(JsonProperty unknown, JsonTypeInfo type)
+    {
+        if (KeepsUnknown(type))
         {
             return;
         }
 
-        FieldInfo? skipped = type.Type.GetFields(BindingFlags.Public | BindingFlags.Instance)
-            .FirstOrDefault(static field => !field.IsDefined(typeof(JsonIgnoreAttribute)));
-        if (skipped is not null && !type.Options.IncludeFields)
+        CheckNoSkippedField(type, field => IsAlike(field.Name, unknown.Name)
+            && !type.Properties.Any(property => property.Get is not null && IsAlike(property.Name, field.Name)));
+        if (unknown.NameEquals("$ref") && type.Options.ReferenceHandler is null
+            && uint.TryParse($"{unknown.Value}", out _))
         {
-            throw new JsonException(
-                $"{PendingWork.NameOf(type.Type)} has only fields, such as {skipped.Name}, which the serializer "
-                    + "skips: use a record or properties, or set IncludeFields");
+            throw new JsonException("the document has references ($ref): read it with ReferenceHandler.Preserve");
         }
     }
 
-    private static JsonTypeInfo? Find(JsonSerializerOptions options, Type? type) =>
+    private static void CheckNoSkippedField(JsonTypeInfo type, Func<FieldInfo, bool> counts)
+    {
+        FieldInfo? skipped = FieldsOf(type.Type, BindingFlags.Public)
+            .FirstOrDefault(field => counts(field) && !field.IsDefined(typeof(JsonIgnoreAttribute)));
+        if (skipped is not null && !type.Options.IncludeFields)
+        {
+            throw new JsonException(
+                $"{PendingWork.NameOf(type.Type)} has the field {skipped.Name}, which the serializer skips: use a "
+                    + "record or properties, or set IncludeFields");
+        }
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A field that was trimmed holds no data.")]
+    private static FieldInfo[] FieldsOf(Type type, BindingFlags access) =>
+        type.GetFields(access | BindingFlags.Instance);
+
+    private static bool IsAlike(string one, string other) =>
+        LettersOf(one).Equals(LettersOf(other), StringComparison.OrdinalIgnoreCase);
+
+    public static JsonTypeInfo? Find(JsonSerializerOptions options, Type? type) =>
         type is not null && options.TryGetTypeInfo(type, out JsonTypeInfo? found) ? found : null;
 
     /// <summary>A leading underscore counts, since _id is not id.</summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using static Kv.Client.Core.UnreadFields;
 
 namespace Kv.Client.Core;
 
@@ -8,8 +9,10 @@ namespace Kv.Client.Core;
 /// Writes a changed document together with the stored fields that its type did not read, and with the stored names. It
 /// throws where it cannot tell what should become of such a field.
 /// </summary>
-internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
+internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf8JsonWriter writer)
 {
+    private const int MetadataMax = 2;
+
     public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type)
     {
         if (type.Kind == JsonTypeInfoKind.None)
@@ -29,11 +32,13 @@ internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
             NewLine = type.Options.NewLine,
             MaxDepth = type.Options.MaxDepth,
         };
+        var unread = new UnreadFields(before.RootElement, type);
         using (var output = new Utf8JsonWriter(merged, layout))
         {
-            new JsonUpdate(stored, output).Write(before.RootElement, after.RootElement, type);
+            new JsonUpdate(stored, unread, output).Write(before.RootElement, after.RootElement, type);
         }
 
+        unread.CheckNoneMoved();
         return merged.WrittenSpan.ToArray();
     }
 
@@ -70,8 +75,24 @@ internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
     private void WriteObject(JsonElement stored, JsonElement changed, JsonTypeInfo type)
     {
         OrderedDictionary<string, JsonElement> before = FieldsOf(stored);
-        OrderedDictionary<string, JsonElement> unread = UnreadFields(stored, type);
+        OrderedDictionary<string, JsonElement> unread = UnreadFields.Of(stored, type);
+        if (accounts.Exist)
+        {
+            accounts.OnWritten(stored, changed, type, hasUnread: unread.Count > 0);
+        }
+
+        // Metadata, such as $type and $id, must come first: this writer's, or else that of an earlier one.
+        string? first = FieldsOf(changed).Keys.FirstOrDefault();
+        bool hasMetadata = first is not null && JsonContract.Match(changed, first, type) is null;
         writer.WriteStartObject();
+        foreach (string name in before.Keys.Take(hasMetadata ? 0 : MetadataMax)
+            .TakeWhile(name => unread.ContainsKey(name) && !changed.TryGetProperty(name, out _)))
+        {
+            writer.WritePropertyName(name);
+            unread[name].WriteTo(writer);
+            unread.Remove(name);
+        }
+
         foreach (JsonProperty field in changed.EnumerateObject())
         {
             JsonPropertyInfo? property = JsonContract.Match(changed, field.Name, type);
@@ -106,11 +127,23 @@ internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
     private void WriteEntries(JsonElement stored, JsonElement changed, JsonTypeInfo? valueType)
     {
         OrderedDictionary<string, JsonElement> before = FieldsOf(stored);
-        writer.WriteStartObject();
-        foreach (JsonProperty entry in changed.EnumerateObject())
+        OrderedDictionary<string, JsonElement> after = FieldsOf(changed);
+
+        // A new key may be an old one that was renamed, or that the serializer spells differently.
+        string[] added = [.. after.Keys.Except(before.Keys)];
+        JsonElement[] origins = FindOrigins(
+            [.. before.Keys.Except(after.Keys).Select(key => before[key])], [.. added.Select(key => after[key])],
+            valueType);
+        foreach ((string key, JsonElement origin) in added.Zip(origins))
         {
-            writer.WritePropertyName(entry.Name);
-            Write(before.GetValueOrDefault(entry.Name), entry.Value, valueType);
+            before[key] = origin;
+        }
+
+        writer.WriteStartObject();
+        foreach ((string key, JsonElement value) in after)
+        {
+            writer.WritePropertyName(key);
+            Write(before[key], value, valueType);
         }
 
         writer.WriteEndObject();
@@ -120,9 +153,7 @@ internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
     {
         JsonTypeInfo? itemType = JsonContract.OfItems(type);
         JsonElement[] items = [.. changed.EnumerateArray()];
-        JsonElement[] origins = FindUnread(stored, type) is null
-            ? new JsonElement[items.Length]
-            : FindOrigins(stored, items, itemType!);
+        JsonElement[] origins = FindOrigins([.. JsonContract.ItemsOf(stored, type)], items, itemType);
         writer.WriteStartArray();
         foreach ((JsonElement origin, JsonElement item) in origins.Zip(items))
         {
@@ -132,107 +163,46 @@ internal sealed class JsonUpdate(StoredJson document, Utf8JsonWriter writer)
         writer.WriteEndArray();
     }
 
-    /// <summary>Finds each item in the stored list: unchanged, or else by its first field, such as an id.</summary>
-    private static JsonElement[] FindOrigins(JsonElement stored, JsonElement[] items, JsonTypeInfo type)
+    /// <summary>Finds each item among the stored ones: unchanged, or else by an id that only it has.</summary>
+    private JsonElement[] FindOrigins(JsonElement[] stored, JsonElement[] items, JsonTypeInfo? type)
     {
         var origins = new JsonElement[items.Length];
-        JsonElement[] before = [.. stored.EnumerateArray()];
-        JsonElement[] read = [.. before.Select(item => AsRead(item, type))];
-        var gone = new SortedSet<int>(Enumerable.Range(0, before.Length));
-        var added = new SortedSet<int>(Enumerable.Range(0, items.Length));
-        Pair(static item => item.GetRawText(), mustBeUnique: false);
-        Pair(FirstFieldOf, mustBeUnique: true);
-        string? lost = gone.Select(index => FindUnread(before[index], type)).FirstOrDefault(name => name is not null);
-        if (lost is not null && added.Count > 0)
+        if (!accounts.Exist || type is null or { Kind: JsonTypeInfoKind.None })
         {
-            throw new JsonException(
-                $"the update replaces a list item with the field '{lost}', which {type.Type.Name} does not read: add "
-                    + "that property or [JsonExtensionData], or put the whole document. Nothing was written");
+            return origins;
+        }
+
+        ILookup<string, JsonElement> byText = stored.ToLookup(item => TextOf(AsRead(item, type)));
+        IEnumerable<int> places = Enumerable.Range(0, items.Length);
+        foreach (IGrouping<string, int> equal in places.GroupBy(place => TextOf(items[place])))
+        {
+            JsonElement[] twins = [.. byText[equal.Key]];
+            if (twins.Length > equal.Count() && twins.DistinctBy(TextOf).Count() > 1
+                && twins.Select(twin => new UnreadFields(twin, type)).FirstOrDefault(one => one.Exist) is { } unread)
+            {
+                // The application could not tell these apart, and has removed some of them.
+                throw Ambiguous(unread.FirstName(), type);
+            }
+
+            foreach ((int place, JsonElement twin) in equal.Zip(twins))
+            {
+                origins[place] = twin;
+            }
+        }
+
+        ILookup<string?, JsonElement> byId = stored.ToLookup(IdOf);
+        foreach (IGrouping<string?, int> same in places.GroupBy(place => IdOf(items[place])))
+        {
+            if (same.Key is not null && same.Count() == 1 && byId[same.Key].Count() == 1)
+            {
+                origins[same.Single()] = byId[same.Key].Single();
+            }
         }
 
         return origins;
-
-        void Pair(Func<JsonElement, string> identity, bool mustBeUnique)
-        {
-            ILookup<string, int> sources = gone.ToLookup(index => identity(read[index]));
-            foreach (IGrouping<string, int> targets in added.ToLookup(index => identity(items[index])))
-            {
-                if (mustBeUnique && (targets.Count() > 1 || sources[targets.Key].Count() > 1))
-                {
-                    continue;
-                }
-
-                foreach ((int source, int target) in sources[targets.Key].Zip(targets))
-                {
-                    origins[target] = before[source];
-                    gone.Remove(source);
-                    added.Remove(target);
-                }
-            }
-        }
     }
 
-    private static string FirstFieldOf(JsonElement item) =>
-        FieldsOf(item).FirstOrDefault(static field => !field.Key.StartsWith('$')).ToString();
-
-    /// <summary>The name of a field, at any depth, that the type does not read.</summary>
-    private static string? FindUnread(JsonElement stored, JsonTypeInfo? declared)
-    {
-        if (JsonContract.Of(stored, declared) is not { } type)
-        {
-            return null;
-        }
-
-        IEnumerable<string?> names = JsonContract.IsObject(stored, type)
-            ? UnreadFields(stored, type).Keys.Where(name => !IsDiscriminator(name))
-                .Concat(type.Properties.Select(Below))
-            : JsonContract.ItemsOf(stored, type).Select(item => FindUnread(item, JsonContract.OfItems(type)));
-        return names.FirstOrDefault(static name => name is not null);
-
-        bool IsDiscriminator(string name) => name == declared?.PolymorphismOptions?.TypeDiscriminatorPropertyName;
-
-        string? Below(JsonPropertyInfo property) => stored.TryGetProperty(property.Name, out JsonElement value)
-            ? FindUnread(value, JsonContract.Of(property))
-            : null;
-    }
-
-    private static OrderedDictionary<string, JsonElement> UnreadFields(JsonElement stored, JsonTypeInfo type)
-    {
-        bool keepsUnknown = type.Properties.Any(static property => property.IsExtensionData);
-        return new(FieldsOf(stored).Where(field => IsUnread(field.Key, field.Value)));
-
-        bool IsUnread(string name, JsonElement value)
-        {
-            if (JsonContract.Match(stored, name, type) is not { } property)
-            {
-                bool isReference = type.Options.ReferenceHandler is not null && name is "$id" or "$ref";
-                return !keepsUnknown && !isReference;
-            }
-
-            return !JsonContract.IsRead(property, type) && JsonContract.HoldsState(property)
-                && !IsReadAs(stored, type, name, value);
-        }
-    }
-
-    private static bool IsReadAs(JsonElement stored, JsonTypeInfo type, string name, JsonElement value) =>
-        AsRead(stored, type).TryGetProperty(name, out JsonElement read) && JsonElement.DeepEquals(read, value);
-
-    /// <summary>What the application has seen of a stored value.</summary>
-    private static JsonElement AsRead(JsonElement stored, JsonTypeInfo type) =>
-        JsonSerializer.SerializeToElement(stored.Deserialize(type), type);
-
-    /// <summary>Of a repeated name the last value counts, as for the serializer.</summary>
-    private static OrderedDictionary<string, JsonElement> FieldsOf(JsonElement value)
-    {
-        var fields = new OrderedDictionary<string, JsonElement>();
-        if (value.ValueKind == JsonValueKind.Object)
-        {
-            foreach (JsonProperty field in value.EnumerateObject())
-            {
-                fields[field.Name] = field.Value;
-            }
-        }
-
-        return fields;
-    }
+    private static string? IdOf(JsonElement item) => FieldsOf(item)
+        .Where(static field => field.Key.Equals("id", StringComparison.OrdinalIgnoreCase))
+        .Select(static field => field.Value.ToString()).FirstOrDefault();
 }

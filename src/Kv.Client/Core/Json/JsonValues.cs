@@ -23,7 +23,9 @@ internal static class JsonValues
         if (json.AsSpan().IndexOf("{}"u8) >= 0)
         {
             using JsonDocument written = StoredJson.Parse(json, type);
-            CheckEmptyObjects(written.RootElement, type);
+            JsonTypeInfo? actual =
+                type.Type == typeof(object) ? JsonContract.Find(type.Options, value!.GetType()) : type;
+            CheckEmptyObjects(written.RootElement, actual);
         }
 
         return json;

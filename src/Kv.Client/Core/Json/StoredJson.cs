@@ -77,7 +77,7 @@ internal sealed class StoredJson
         {
             if (JsonContract.Match(value, field.Name, type) is not { } property)
             {
-                JsonContract.CheckNotOnlyFields(type);
+                JsonContract.CheckUnknown(field, type);
                 continue;
             }
 
