@@ -172,7 +172,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "delete_range" =>
                 from at in Ranges
                 let bounds = (at.A == "" ? "" : $"start={Url(at.A)}&") + (at.B == "" ? "" : $"end={Url(at.B)}")
-                select (bounds == "" ? "all" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
+                select (bounds == "" ? "all=true" : bounds, "", Has(user, AccessRight.DeleteRange, at)),
             "multi_get" => Keys.Select(
                 key => ("", $"{{'key_encoding':'hex','keys':['61','{Hex(key)}']}}", Reads("a") && Reads(key))),
             "transact" =>

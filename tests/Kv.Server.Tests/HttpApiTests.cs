@@ -104,7 +104,8 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     [InlineData("prefix=", "", 400, "a b c")]
     [InlineData("start=gone/b&end=", "", 400, "a b c")]
     [InlineData("start=gone/c&end=gone/a", "", 400, "a b c")]
-    [InlineData("prefix=gone/&all", "", 400, "a b c")]
+    [InlineData("prefix=gone/&all=true", "", 400, "a b c")]
+    [InlineData("all=", "", 400, "a b c")]
     [InlineData("prefix=gone/", "Idempotency-Key: k", 400, "a b c")]
     [InlineData("prefix=gone/", "If-Match: 1", 400, "a b c")]
     public async Task RangeDelete_DeletesOnlyTheNamedRange(string query, string headers, int status, string left)

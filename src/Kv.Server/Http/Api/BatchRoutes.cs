@@ -45,15 +45,16 @@ internal static class BatchRoutes
     public static async Task DeleteRangeAsync(ApiRequest request)
     {
         // An unset variable in a script must not widen the range.
-        if (Array.Find(["prefix", "start", "end"], name => request.Bytes(name) is { IsEmpty: true }) is { } empty)
+        string[] names = ["prefix", "start", "end", "all"];
+        if (Array.Find(names, name => request.Bytes(name) is { IsEmpty: true }) is { } empty)
         {
-            throw GatewayException.Invalid($"{empty} is empty; leave it out to open the range on that side");
+            throw GatewayException.Invalid($"{empty} is empty; give it a value, or leave it out");
         }
 
         (ByteString start, ByteString end) = request.Range;
         if (request.Flag("all") != (start.IsEmpty && end.IsEmpty))
         {
-            throw GatewayException.Invalid("give prefix, start or end; to delete every key, give only all");
+            throw GatewayException.Invalid("give prefix, start or end; to delete every key, give only all=true");
         }
 
         await request.Call.WriteAsync([new Mutation { Kind = MutationKind.DeleteRange, Key = start, EndKey = end }]);
