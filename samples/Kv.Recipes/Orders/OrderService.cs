@@ -1,3 +1,5 @@
+using Kv.Client;
+
 namespace Kv.Recipes.Orders;
 
 /// <summary>An order service: documents, indexes, paging, a background job and large attachments.</summary>
@@ -11,7 +13,12 @@ public static class OrderService
         builder.Services.AddKvClient("Kv");
         builder.Services.AddKvWorker<OrderBook>(OrderBook.ShippingQueue);
         builder.Services.AddKvWorker<LargeValues>(LargeValues.CleanupQueue);
+        builder.Services.AddProblemDetails();
         WebApplication app = builder.Build();
+        app.UseExceptionHandler(new ExceptionHandlerOptions
+        {
+            StatusCodeSelector = error => error is KvInvalidRequestException or BadHttpRequestException ? 400 : 500,
+        });
 
         app.MapPost("/orders", async (string customer, string item, OrderBook book, CancellationToken ct) =>
         {
