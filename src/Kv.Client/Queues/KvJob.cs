@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Client.Core;
 
 namespace Kv.Client.Queues;
 
@@ -40,6 +41,22 @@ public sealed class KvJob
     }
 
     /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
+    public Task CompleteAsync<T>(Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return _claim.CompleteAsync(
+            async transaction =>
+            {
+                T result = await work(transaction).ConfigureAwait(false);
+                if (PendingWork.IsIn(result))
+                {
+                    throw TransactionFunction.NotAwaited(result!.GetType());
+                }
+            },
+            cancellationToken);
+    }
+
+    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
     public Task CompleteAsync(Func<KvTransaction, ValueTask> work, CancellationToken cancellationToken = default)
     {
@@ -57,6 +74,16 @@ public sealed class KvJob
 
     /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
     [OverloadResolutionPriority(-2)]
+    public Task CompleteAsync<T>(Func<KvTransaction, T> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return PendingWork.IsAwaitable(typeof(T))
+            ? throw TransactionFunction.NotAwaited(typeof(T))
+            : CompleteAsync<T>(transaction => Task.FromResult(work(transaction)), cancellationToken);
+    }
+
+    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
+    [OverloadResolutionPriority(-3)]
     public Task CompleteAsync(Action<KvTransaction> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);

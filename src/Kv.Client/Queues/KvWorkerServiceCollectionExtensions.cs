@@ -43,7 +43,12 @@ public static class KvWorkerServiceCollectionExtensions
 
         private readonly CancellationTokenSource _abort = new();
 
-        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        /// <summary>A handler that cannot be constructed fails the start, and not every job.</summary>
+        public async Task StartingAsync(CancellationToken cancellationToken)
+        {
+            await using AsyncServiceScope scope = scopes.CreateAsyncScope();
+            scope.ServiceProvider.GetRequiredService<THandler>();
+        }
 
         public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -47,6 +47,16 @@ public sealed class HostedWorkerTests
         Assert.Equal(3, _measured.Select(name => $"`{name.Split(' ')[0]}`").Distinct().Count(page.Contains));
     }
 
+    [Fact]
+    public async Task HandlerWithoutItsDependency_FailsTheStart()
+    {
+        await using var fake = new KvFake();
+        using IHost host = new HostBuilder().ConfigureServices(
+            services => services.AddSingleton<IKvClient>(fake.Client).AddKvWorker<Handler>("q")).Build();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+    }
+
     private MeterListener ListenToMeters()
     {
         var meters = new MeterListener();

@@ -195,6 +195,21 @@ public sealed class QueueTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Completion_ThatReturnsUnfinishedWork_KeepsTheJob()
+    {
+        await _queue.EnqueueAsync("job");
+        Start(HangAsync);
+        KvJob job = (await StartedAsync()).Job;
+
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => job.CompleteAsync(tx => "ab".Select(key => tx.GetAsync($"{key}").AsTask())));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => job.CompleteAsync(_ => Task.FromResult(new[] { new TaskCompletionSource().Task })));
+
+        Assert.Equal(1, (await _queue.GetStatusAsync()).Ready);
+    }
+
+    [Fact]
     public async Task ClaimInDoubt_CostsNoAttempt()
     {
         _kv.LosesNextResponse = true;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Kv.Client;
 using Kv.Client.Queues;
 using Kv.Ctl.Tests.Fakes;
 

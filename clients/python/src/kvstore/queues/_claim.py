@@ -10,7 +10,8 @@ from typing import Any, TypeVar
 
 from .. import aio
 from .._batch import WriteBatch
-from .._errors import ClaimLostError, KvError
+from .._errors import ClaimLostError, InvalidRequestError, KvError
+from .._leftovers import current_task
 from .._values import Data, Entry
 from ._layout import Record
 
@@ -99,5 +100,7 @@ class Job:
 
         Raises ClaimLostError if the job is completed already, or another worker has it.
         """
+        if current_task() is None:
+            raise InvalidRequestError("await job.complete in the handler itself, and not in a thread")
         self._claim.completion = asyncio.create_task(self._claim.complete(function))
         return self._claim.completion
