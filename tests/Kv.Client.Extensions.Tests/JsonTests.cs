@@ -79,6 +79,7 @@ public sealed partial class JsonTests : IDisposable
             () => UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]),
             () => UpdateAsync<Place[]>($"[{A},{B.Replace('2', '1')}]", twins => twins[1..]),
             () => UpdateAsync<Two<Place>>($"{{'a':{A},'b':{B}}}", two => new(two.B, two.A)),
+            () => UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 1) }),
             () => UpdateAsync<Two<Place[]>>($"{{'a':[{A}],'b':[]}}", two => new(two.B, two.A)),
         ];
 

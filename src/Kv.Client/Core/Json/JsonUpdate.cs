@@ -46,7 +46,8 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
     private void Write(JsonElement stored, JsonElement changed, JsonTypeInfo? declared)
     {
         JsonTypeInfo? type = JsonContract.Of(changed, declared);
-        if (stored.ValueKind != changed.ValueKind || JsonContract.Of(stored, declared) != type)
+        if (stored.ValueKind != changed.ValueKind || JsonContract.Of(stored, declared) != type
+            || (writer.CurrentDepth > 0 && type?.Kind == JsonTypeInfoKind.Object && HaveOtherIds(stored, changed)))
         {
             stored = default;
         }
@@ -201,6 +202,10 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
 
         return origins;
     }
+
+    private static bool HaveOtherIds(JsonElement stored, JsonElement changed) =>
+        IdOf(stored) is { } before && IdOf(changed) is { } after
+        && !before.Equals(after, StringComparison.OrdinalIgnoreCase);
 
     private static string? IdOf(JsonElement item) => FieldsOf(item)
         .Where(static field => field.Key.Equals("id", StringComparison.OrdinalIgnoreCase))
