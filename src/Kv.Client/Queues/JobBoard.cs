@@ -98,7 +98,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
 
             if (_offers.Count > 0)
             {
-                ScanAfter(lane, 0);
+                ScanAt(lane, 0);
             }
 
             return _offers.Count == 0;
@@ -142,7 +142,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
             Forget(job);
             if (outcome != JobOutcome.Completed)
             {
-                ScanAfter(job.Key.Lane, 0);
+                ScanAt(job.Key.Lane, 0);
             }
 
             if (outcome == JobOutcome.Missed && (_offers.Count == 0 || _offers.Peek().Key.Lane == job.Key.Lane))
@@ -172,10 +172,12 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
     /// <summary>False = the job is delayed, and so are those after it in its lane.</summary>
     private bool Consider(KeyValueEntry row, JobKey key, bool mayOffer)
     {
+        // It is read first, so that a jump of the clock cannot make the next scan late.
+        long nowMs = NowMs;
         long delayMs = key.DueMs == 0 ? 0 : key.DueMs - clock.GetUtcNow().ToUnixTimeMilliseconds();
         if (delayMs > 0)
         {
-            ScanAfter(key.Lane, Math.Min(delayMs, WaitMsMax));
+            ScanAt(key.Lane, nowMs + Math.Min(delayMs, WaitMsMax));
             return false;
         }
 
@@ -199,7 +201,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
 
         if (waitMs > 0 || !mayOffer)
         {
-            ScanAfter(key.Lane, waitMs);
+            ScanAt(key.Lane, nowMs + waitMs);
             return true;
         }
 
@@ -231,14 +233,14 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
         return NowMs - seen.SinceMs;
     }
 
-    private void ScanAfter(int lane, long waitMs) => _lanes[lane].DueMs = Math.Min(_lanes[lane].DueMs, NowMs + waitMs);
+    private void ScanAt(int lane, long dueMs) => _lanes[lane].DueMs = Math.Min(_lanes[lane].DueMs, dueMs);
 
     private void DropOffers()
     {
         while (_offers.TryDequeue(out OfferedJob? job))
         {
             Forget(job);
-            ScanAfter(job.Key.Lane, 0);
+            ScanAt(job.Key.Lane, 0);
         }
     }
 

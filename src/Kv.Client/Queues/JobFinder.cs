@@ -16,7 +16,8 @@ internal sealed class JobFinder(
     private readonly CancellationTokenSource _closed = new();
     private Task _watch = Task.CompletedTask;
 
-    // The watch writes these two.
+    // The watch writes these three.
+    private volatile bool _hasWatch;
     private volatile bool _isWatched;
     private int _busyChanges;
 
@@ -75,9 +76,10 @@ internal sealed class JobFinder(
             writes.Report(cause: null);
         }
 
-        if (_watch.IsCompleted)
+        if (!_hasWatch)
         {
             await Interlocked.Exchange(ref _watch, Task.CompletedTask).ConfigureAwait(false);
+            _hasWatch = true;
             _watch = WatchAsync();
         }
 
@@ -117,6 +119,7 @@ internal sealed class JobFinder(
         finally
         {
             _isWatched = false;
+            _hasWatch = false;
             board.ScanAll();
             Wake();
         }
