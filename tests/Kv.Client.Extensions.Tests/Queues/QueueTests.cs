@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
 using System.Threading.Channels;
 using Kv.Client.Core;
 using Kv.Client.Queues;
@@ -71,6 +72,22 @@ public sealed class QueueTests : IAsyncDisposable
         KeyValueEntry row = await _kv.ScanAsync().SingleAsync();
         Assert.Matches($@"^shop/q#queue/ready/\d\d/{id}$", row.KeyText);
         Assert.EndsWith("}\nkept", row.ValueText);
+    }
+
+    [Fact]
+    public async Task JobsOfTheFirstLayout_Run()
+    {
+        string path = $"{Recipes.RecipeTests.Root()}/tests/Kv.Client.Extensions.Tests/Fixtures/queue-0.6.0.json";
+        var rows = JsonSerializer.Deserialize<Dictionary<string, string>>(await File.ReadAllTextAsync(path))!;
+        await Task.WhenAll(rows.Select(row => _kv.PutAsync(row.Key, row.Value).AsTask()));
+
+        var patient = new KvWorkerOptions { ClaimTimeToLive = TimeSpan.FromHours(1), ShutdownTimeout = TimeSpan.Zero };
+        _workers.Add(_queue.RunWorkerAsync(HangAsync, patient, _stop.Token));
+        await _clock.PassUntilAsync(Wait.UntilAsync(() => _started.Reader.Count == 3));
+
+        var jobs = _started.Reader.ReadAllAsync().Take(3).Select(one => $"{one.Job.Attempt} {one.Job.Payload}");
+        Assert.Equal(["1 new", "2 claimed", "3 retried\ntwice"], await jobs.Order().ToListAsync());
+        Assert.Equal("no such order", (await _queue.ReadDeadLettersAsync().SingleAsync()).Error);
     }
 
     [Fact]

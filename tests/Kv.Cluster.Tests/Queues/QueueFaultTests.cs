@@ -110,7 +110,7 @@ public sealed class QueueFaultTests(ITestOutputHelper output)
         var queue = new KvQueue(kv, "jobs") { Clock = new ShiftedClock(TimeSpan.FromHours(1)) };
         return Task.WhenAll(Enumerable.Range(0, 32).Select(async _ =>
         {
-            while (_acknowledged.Count < Jobs || !hasHadFaults())
+            while (_acknowledged.Count < Jobs || !hasHadFaults() || !processes.HaveBothLanguagesWorked)
             {
                 int number = Interlocked.Increment(ref next);
                 await Task.Delay(_acknowledged.Count > processes.Runs.Count + 500 ? 1_000 : 0, Token);

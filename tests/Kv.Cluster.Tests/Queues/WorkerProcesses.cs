@@ -8,6 +8,10 @@ namespace Kv.Cluster.Tests.Queues;
 /// <summary>Starts .NET and Python workers of the queue "jobs", and counts how often each job's handler ran.</summary>
 internal sealed class WorkerProcesses(IReadOnlyList<string> seeds, int claimSeconds, int attempts)
 {
+    private readonly ConcurrentDictionary<bool, int> _runsByLanguage = new();
+
+    public bool HaveBothLanguagesWorked => _runsByLanguage.Count(static language => language.Value >= 100) == 2;
+
     public ConcurrentDictionary<string, int> Runs { get; } = new();
 
     public Process Start(bool isPython, int clockOffsetSeconds = 0)
@@ -29,6 +33,7 @@ internal sealed class WorkerProcesses(IReadOnlyList<string> seeds, int claimSeco
         {
             if (line.Data is { } job)
             {
+                _runsByLanguage.AddOrUpdate(isPython, 1, static (_, count) => count + 1);
                 Runs.AddOrUpdate(job, 1, static (_, count) => count + 1);
             }
         };
