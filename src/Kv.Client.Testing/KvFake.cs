@@ -26,6 +26,7 @@ public sealed class KvFake : IAsyncDisposable, IDisposable
         {
             Seeds = [Address],
             CancelsAsCanceled = true,
+            PausesBusyWatches = false,
             InFlightPerStoreMax = int.MaxValue,
             InFlightBytesPerStoreMax = int.MaxValue,
         };

@@ -1,5 +1,6 @@
 using System.Text;
 using Kv.Client.Testing;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Kv.Client.Extensions.Tests;
 
@@ -7,6 +8,23 @@ namespace Kv.Client.Extensions.Tests;
 public sealed class KvFakeTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task BusyWatch_Continues_WhileTheClockIsStopped()
+    {
+        await using var fake = new KvFake(options => options.Clock = new FakeTimeProvider(DateTimeOffset.UtcNow));
+        await using var batches = fake.Client.WatchAsync(KvRange.All, new() { FromNow = true }).GetAsyncEnumerator();
+        await batches.MoveNextAsync();
+        for (int round = 0; round < 20; round++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 200).Select(key => fake.Client.AddAsync($"{key}").AsTask()));
+            for (int seen = 0; seen < 200; seen += batches.Current.Count)
+            {
+                Assert.True(await batches.MoveNextAsync());
+                Assert.All(batches.Current, change => Assert.Equal($"{round + 1}", change.ValueText));
+            }
+        }
+    }
 
     [Fact]
     public async Task Operations_DoWhatTheyDoOnACluster()

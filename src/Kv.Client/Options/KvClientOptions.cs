@@ -46,6 +46,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>Its writes pass a read-only cluster.</summary>
     internal bool IsStandbyService { get; init; }
 
+    /// <summary>False for the fake, whose clock may stand still.</summary>
+    internal bool PausesBusyWatches { get; init; } = true;
+
     /// <summary>The start of an embedded store. Operations wait for it, and throw its failure.</summary>
     internal Task? StoreStarted { get; set; }
 

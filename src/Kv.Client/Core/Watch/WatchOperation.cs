@@ -167,7 +167,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
             Deliver(batch);
             _sharers.ForEach(sharer => sharer.Deliver(batch));
             Release(sharer => IsFull || sharer.IsFull);
-            if (wasCurrent && !_isResting && (options.RestMs > 0 || IsBusy(batch)))
+            if (wasCurrent && !_isResting && (options.RestMs > 0 || (pump.Options.PausesBusyWatches && IsBusy(batch))))
             {
                 _isResting = true;
                 pump.DispatchAfter(new WaitCall(this, EndRest), Math.Max(options.RestMs, BusyPauseMs));
