@@ -61,7 +61,7 @@ public sealed partial class JsonTests : IDisposable
     public async Task Update_ThatCannotPlaceAnUnreadField_WritesNothing()
     {
         JsonException list = await Assert.ThrowsAsync<JsonException>(
-            () => UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 1)]));
+            () => UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 0)]));
         JsonException hidden = await Assert.ThrowsAsync<JsonException>(
             () => UpdateAsync<Counter>("{'count':7}", counter => counter.Increment()));
 
@@ -79,7 +79,8 @@ public sealed partial class JsonTests : IDisposable
             () => UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]),
             () => UpdateAsync<Place[]>($"[{A},{B.Replace('2', '1')}]", twins => twins[1..]),
             () => UpdateAsync<Two<Place>>($"{{'a':{A},'b':{B}}}", two => new(two.B, two.A)),
-            () => UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 1) }),
+            () => UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 0) }),
+            () => UpdateAsync<Two<Line[]>>("{'a':[{'id':'a','note':1}],'b':[]}", _ => new([], [new("a", 5)])),
             () => UpdateAsync<Two<Place[]>>($"{{'a':[{A}],'b':[]}}", two => new(two.B, two.A)),
         ];
 
@@ -87,6 +88,28 @@ public sealed partial class JsonTests : IDisposable
 
         Assert.Equal(
             $"{{'Monday':{A}}}", await UpdateAsync<Dictionary<DayOfWeek, Place>>($"{{'monday':{A}}}", same => same));
+    }
+
+    [Fact]
+    public async Task Update_ThatRemovesOneObjectAndAddsAnother_KeepsTheFieldsOfTheRest() => Assert.Equal(
+        "[{'id':'b','itemCount':0,'y':2},{'id':'c','itemCount':3}]",
+        await UpdateAsync<Line[]>("[{'id':'a','x':1},{'id':'b','y':2}]", lines => [lines[1], new("c", 3)]));
+
+    [Theory]
+    [InlineData("'legacy'")]
+    [InlineData("null")]
+    [InlineData("[1]")]
+    public async Task SimilarName_WithAValueOfAnotherType_IsAnotherField(string value) => Assert.Equal(
+        $"{{'zip_code':{value},'zipCode':1}}",
+        await UpdateAsync<Place>($"{{'zip_code':{value}}}", place => new(place.ZipCode + 1)));
+
+    [Fact]
+    public async Task SimilarName_WithANumberThatOtherOptionsWroteAsText_IsNeverSkipped()
+    {
+        await Kv.PutAsync("k", """{"zip_code":"7"}""");
+
+        Assert.Equal(new Place(7), await Kv.GetJsonAsync<Place>("k"));
+        await Assert.ThrowsAsync<JsonException>(() => Kv.GetJsonAsync("k", Plain.Default.Place).AsTask());
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -67,9 +68,13 @@ internal static class JsonContract
 
         // Extension data loses nothing, and its users look for other names there.
         bool keepsUnknown = KeepsUnknown(type);
-        return properties.FirstOrDefault(one =>
-            (keepsUnknown ? one.Name.Equals(name, StringComparison.OrdinalIgnoreCase) : IsAlike(one.Name, name))
-            && !owner.EnumerateObject().Any(field => field.Name.Equals(one.Name, comparison)));
+        return properties.FirstOrDefault(one => Resembles(one) && !HasOwnField(one));
+
+        bool Resembles(JsonPropertyInfo property) => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)
+            || (!keepsUnknown && IsAlike(property.Name, name) && MayHold(property, owner.GetProperty(name)));
+
+        bool HasOwnField(JsonPropertyInfo property) =>
+            owner.EnumerateObject().Any(field => field.Name.Equals(property.Name, comparison));
     }
 
     /// <summary>Whether the serializer gives the property its stored value.</summary>
@@ -117,6 +122,37 @@ internal static class JsonContract
             && uint.TryParse($"{unknown.Value}", out _))
         {
             throw new JsonException("the document has references ($ref): read it with ReferenceHandler.Preserve");
+        }
+    }
+
+    /// <summary>False = the value has another type, so its field merely has a similar name.</summary>
+    private static bool MayHold(JsonPropertyInfo property, JsonElement value)
+    {
+        if (Of(value, Of(property)) is not { } type)
+        {
+            return true;
+        }
+
+        if (value.ValueKind == JsonValueKind.Null)
+        {
+            return property.IsSetNullable || !property.PropertyType.IsValueType || type.Type == typeof(JsonElement);
+        }
+
+        if (type.Kind != JsonTypeInfoKind.None)
+        {
+            return value.ValueKind is JsonValueKind.Object or JsonValueKind.Array;
+        }
+
+        try
+        {
+            value.Deserialize(type);
+            return true;
+        }
+        catch (JsonException)
+        {
+            // Other options write enums and numbers as text. Then the read has to fail, and not lose the value.
+            return value.ValueKind == JsonValueKind.String
+                && (type.Type.IsEnum || double.TryParse(value.GetString(), CultureInfo.InvariantCulture, out _));
         }
     }
 

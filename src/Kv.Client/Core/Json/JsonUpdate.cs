@@ -206,8 +206,4 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
     private static bool HaveOtherIds(JsonElement stored, JsonElement changed) =>
         IdOf(stored) is { } before && IdOf(changed) is { } after
         && !before.Equals(after, StringComparison.OrdinalIgnoreCase);
-
-    private static string? IdOf(JsonElement item) => FieldsOf(item)
-        .Where(static field => field.Key.Equals("id", StringComparison.OrdinalIgnoreCase))
-        .Select(static field => field.Value.ToString()).FirstOrDefault();
 }

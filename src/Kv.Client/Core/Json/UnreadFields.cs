@@ -11,7 +11,7 @@ internal sealed class UnreadFields
 {
     private readonly Dictionary<(JsonTypeInfo Type, string AsRead), Account> _accounts = [];
     private readonly HashSet<(JsonTypeInfo Type, string Text)> _arrivals = [];
-    private readonly HashSet<JsonTypeInfo> _typesOfNewObjects = [];
+    private readonly NewObjects _newObjects = new();
 
     public UnreadFields(JsonElement document, JsonTypeInfo type) => Collect(document, type);
 
@@ -81,7 +81,7 @@ internal sealed class UnreadFields
 
         if (asRead is null)
         {
-            _typesOfNewObjects.Add(type);
+            _newObjects.Add(written, type);
         }
         else if (hasUnread && _accounts.TryGetValue((type, asRead), out Account? account))
         {
@@ -94,7 +94,7 @@ internal sealed class UnreadFields
     {
         foreach (((JsonTypeInfo type, string asRead), Account account) in _accounts)
         {
-            bool mayBeReplaced = account.Kept < account.Stored && _typesOfNewObjects.Contains(type);
+            bool mayBeReplaced = account.Kept < account.Stored && _newObjects.MayInclude(account.AsRead, type);
             bool mayBeMoved = account.Unchanged < account.Stored && _arrivals.Contains((type, asRead));
             if (mayBeReplaced || mayBeMoved)
             {
@@ -113,6 +113,14 @@ internal sealed class UnreadFields
         JsonValueKind.Object => $"({string.Join(',', value.EnumerateObject().Where(IsData).Select(TextOf))})",
         _ => value.GetRawText(),
     };
+
+    public static string? IdOf(JsonElement item) => FieldsOf(item)
+        .Where(static field => IsId(field.Key)).Select(static field => field.Value.ToString()).FirstOrDefault();
+
+    public static string TextWithoutId(JsonElement item) =>
+        string.Join(',', item.EnumerateObject().Where(static one => IsData(one) && !IsId(one.Name)).Select(TextOf));
+
+    private static bool IsId(string name) => name.Equals("id", StringComparison.OrdinalIgnoreCase);
 
     private static string TextOf(JsonProperty field) => $"{field.Name}:{TextOf(field.Value)}";
 
@@ -138,8 +146,9 @@ internal sealed class UnreadFields
         string? discriminator = declared?.PolymorphismOptions?.TypeDiscriminatorPropertyName;
         if (Of(stored, type).Keys.FirstOrDefault(name => name != discriminator) is { } unread)
         {
-            (JsonTypeInfo, string) key = (type, TextOf(AsRead(stored, type)));
-            _accounts.TryAdd(key, new Account(unread));
+            JsonElement asRead = AsRead(stored, type);
+            (JsonTypeInfo, string) key = (type, TextOf(asRead));
+            _accounts.TryAdd(key, new Account(unread, asRead));
             _accounts[key].Stored++;
         }
 
@@ -150,7 +159,7 @@ internal sealed class UnreadFields
         }
     }
 
-    private sealed record Account(string Field)
+    private sealed record Account(string Field, JsonElement AsRead)
     {
         public int Stored { get; set; }
 
