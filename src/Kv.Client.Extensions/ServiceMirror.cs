@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Kv.Client.Core;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Primitives;
 
 namespace Kv.Client;
@@ -21,7 +20,7 @@ internal sealed class ServiceMirror : IDisposable
     private readonly Task _first;
     private readonly Task _started;
     private readonly ConcurrentDictionary<string, bool> _confirmedNames = [];
-    private ConfigurationReloadToken _changed = new();
+    private ServiceChangeToken _changed = new();
     private volatile Index? _index;
 
     /// <param name="client">The host's.</param>
@@ -75,7 +74,7 @@ internal sealed class ServiceMirror : IDisposable
         .Where(static parts => parts.Length == 2)
         .ToLookup(static parts => parts[0], static parts => parts[1], StringComparer.OrdinalIgnoreCase);
 
-    private void OnChanged() => Interlocked.Exchange(ref _changed, new ConfigurationReloadToken()).OnReload();
+    private void OnChanged() => Interlocked.Exchange(ref _changed, new ServiceChangeToken()).OnChanged();
 
     private sealed record Index(IReadOnlyDictionary<KvBytes, KeyValueEntry> Rows, ILookup<string, string> Addresses);
 }

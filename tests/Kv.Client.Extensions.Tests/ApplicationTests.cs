@@ -59,6 +59,33 @@ public sealed class ApplicationTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task Discovery_WithRequestsDuringChanges_NeverHangs()
+    {
+        var caller = new ServiceCaller(Kv);
+        var resolver = caller.Services.GetRequiredService<ServiceEndpointResolver>();
+        Task changes = Task.Run(async () =>
+        {
+            for (int change = 0; change < 3_000; change++)
+            {
+                await Kv.PutAsync("svc/cart/a:1", $"{change}");
+            }
+        });
+
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(async () =>
+        {
+            while (!changes.IsCompleted)
+            {
+                await resolver.GetEndpointsAsync("http://cart", Ct);
+                await Task.Yield();
+            }
+        }))).WaitAsync(TimeSpan.FromMinutes(2), Ct);
+
+        await changes;
+        await caller.WaitForTargetAsync("http://cart", "a:1");
+        await caller.DisposeAsync();
+    }
+
     /// <summary>The client's clock stands still, so whatever waited for the cluster would wait forever.</summary>
     [Fact]
     public async Task Discovery_InAnOutage_KnowsUnusedServices_AndPassesOtherNamesOn()
