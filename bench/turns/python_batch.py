@@ -6,6 +6,7 @@ import secrets
 import time
 
 import kvstore
+
 from clusters import ROOT, Cluster, Shape
 
 PUTS = 3_000
