@@ -95,6 +95,22 @@ public sealed partial class JsonTests : IDisposable
         "[{'id':'b','itemCount':0,'y':2},{'id':'c','itemCount':3}]",
         await UpdateAsync<Line[]>("[{'id':'a','x':1},{'id':'b','y':2}]", lines => [lines[1], new("c", 3)]));
 
+    [Fact]
+    public async Task Update_RemovesTheUnreadFieldsOfAnObjectWithItsOwner_AndKnowsAnIdInAnyCase()
+    {
+        const string Id = "0000000a-0000-0000-0000-000000000000";
+        string stored = $"[{{'id':'{Id.ToUpperInvariant()}','place':{{'zipCode':1,'x':1}}}}]";
+
+        Assert.DoesNotContain("'x'", await UpdateAsync<Shop[]>(stored, _ => [new(Guid.AllBitsSet, new(2))]));
+        Assert.Contains("'zipCode':2,'x':1", await UpdateAsync<Shop[]>(stored, _ => [new(new(Id), new(2))]));
+        await Assert.ThrowsAsync<JsonException>(() => UpdateAsync<Shop[]>("[{'x':1}]", _ => [new(new(Id), new(2))]));
+    }
+
+    [Fact]
+    public async Task SimilarName_ThatIsAnotherFieldInOneObject_IsNotWrittenTwice() => Assert.Equal(
+        "[{'zip_code':null,'zipCode':0},{'zip_code':7}]",
+        await UpdateAsync<Place[]>("[{'zip_code':null},{'zip_code':7}]", same => same));
+
     [Theory]
     [InlineData("'legacy'")]
     [InlineData("null")]
@@ -195,6 +211,8 @@ public sealed partial class JsonTests : IDisposable
     private record Pet;
 
     private sealed record Dog(int BarkCount) : Pet;
+
+    private sealed record Shop(Guid Id, Place Place);
 
     private sealed record Two<T>(T A, T B);
 

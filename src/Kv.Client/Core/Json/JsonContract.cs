@@ -71,7 +71,7 @@ internal static class JsonContract
         return properties.FirstOrDefault(one => Resembles(one) && !HasOwnField(one));
 
         bool Resembles(JsonPropertyInfo property) => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)
-            || (!keepsUnknown && IsAlike(property.Name, name) && MayHold(property, owner.GetProperty(name)));
+            || (!keepsUnknown && IsAlike(property.Name, name) && MayHold(Of(property), owner.GetProperty(name)));
 
         bool HasOwnField(JsonPropertyInfo property) =>
             owner.EnumerateObject().Any(field => field.Name.Equals(property.Name, comparison));
@@ -126,33 +126,30 @@ internal static class JsonContract
     }
 
     /// <summary>False = the value has another type, so its field merely has a similar name.</summary>
-    private static bool MayHold(JsonPropertyInfo property, JsonElement value)
+    private static bool MayHold(JsonTypeInfo? declared, JsonElement value)
     {
-        if (Of(value, Of(property)) is not { } type)
+        if (Of(value, declared) is not { } type)
         {
             return true;
         }
 
-        if (value.ValueKind == JsonValueKind.Null)
+        if (type.Kind != JsonTypeInfoKind.None && value.ValueKind is JsonValueKind.Object or JsonValueKind.Array)
         {
-            return property.IsSetNullable || !property.PropertyType.IsValueType || type.Type == typeof(JsonElement);
-        }
-
-        if (type.Kind != JsonTypeInfoKind.None)
-        {
-            return value.ValueKind is JsonValueKind.Object or JsonValueKind.Array;
+            return ItemsOf(value, type).All(item => MayHold(OfItems(type), item));
         }
 
         try
         {
-            value.Deserialize(type);
+            value.Deserialize(declared!);
             return true;
         }
         catch (JsonException)
         {
             // Other options write enums and numbers as text. Then the read has to fail, and not lose the value.
-            return value.ValueKind == JsonValueKind.String
-                && (type.Type.IsEnum || double.TryParse(value.GetString(), CultureInfo.InvariantCulture, out _));
+            string text = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+            return type.Type.IsEnum
+                ? Enum.TryParse(type.Type, LettersOf(text), ignoreCase: true, out _)
+                : double.TryParse(text, CultureInfo.InvariantCulture, out _);
         }
     }
 

@@ -97,7 +97,10 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
         foreach (JsonProperty field in changed.EnumerateObject())
         {
             JsonPropertyInfo? property = JsonContract.Match(changed, field.Name, type);
-            writer.WritePropertyName(property is null ? field.Name : document.SpellingOf(property));
+            string spelling = property is null ? field.Name : document.SpellingOf(property);
+
+            // In this object, the spelling of others may name a different field.
+            writer.WritePropertyName(before.ContainsKey(spelling) ? field.Name : spelling);
             if (!unread.Remove(field.Name, out JsonElement kept) || property is null)
             {
                 Write(
@@ -191,7 +194,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
             }
         }
 
-        ILookup<string?, JsonElement> byId = stored.ToLookup(IdOf);
+        ILookup<string?, JsonElement> byId = stored.ToLookup(item => IdAsRead(item, type));
         foreach (IGrouping<string?, int> same in places.GroupBy(place => IdOf(items[place])))
         {
             if (same.Key is not null && same.Count() == 1 && byId[same.Key].Count() == 1)

@@ -11,9 +11,9 @@ internal sealed class UnreadFields
 {
     private readonly Dictionary<(JsonTypeInfo Type, string AsRead), Account> _accounts = [];
     private readonly HashSet<(JsonTypeInfo Type, string Text)> _arrivals = [];
-    private readonly NewObjects _newObjects = new();
+    private readonly WrittenObjects _written = new();
 
-    public UnreadFields(JsonElement document, JsonTypeInfo type) => Collect(document, type);
+    public UnreadFields(JsonElement document, JsonTypeInfo type) => Collect(document, type, owner: null, isRoot: true);
 
     public bool Exist => _accounts.Count > 0;
 
@@ -79,11 +79,8 @@ internal sealed class UnreadFields
             _arrivals.Add((type, text));
         }
 
-        if (asRead is null)
-        {
-            _newObjects.Add(written, type);
-        }
-        else if (hasUnread && _accounts.TryGetValue((type, asRead), out Account? account))
+        _written.Add(written, type, isNew: asRead is null);
+        if (asRead is not null && hasUnread && _accounts.TryGetValue((type, asRead), out Account? account))
         {
             account.Kept++;
             account.Unchanged += asRead == text ? 1 : 0;
@@ -94,8 +91,9 @@ internal sealed class UnreadFields
     {
         foreach (((JsonTypeInfo type, string asRead), Account account) in _accounts)
         {
-            bool mayBeReplaced = account.Kept < account.Stored && _newObjects.MayInclude(account.AsRead, type);
-            bool mayBeMoved = account.Unchanged < account.Stored && _arrivals.Contains((type, asRead));
+            int removed = account.Owners.Count(_written.Lack);
+            bool mayBeReplaced = account.Kept + removed < account.Owners.Count && _written.HasNew(type);
+            bool mayBeMoved = account.Unchanged < account.Owners.Count && _arrivals.Contains((type, asRead));
             if (mayBeReplaced || mayBeMoved)
             {
                 throw Ambiguous(account.Field, type);
@@ -117,6 +115,10 @@ internal sealed class UnreadFields
     public static string? IdOf(JsonElement item) => FieldsOf(item)
         .Where(static field => IsId(field.Key)).Select(static field => field.Value.ToString()).FirstOrDefault();
 
+    /// <summary>Null = none is stored, so the application has seen a default.</summary>
+    public static string? IdAsRead(JsonElement stored, JsonTypeInfo type) =>
+        string.IsNullOrEmpty(IdOf(stored)) ? null : IdOf(AsRead(stored, type));
+
     public static string TextWithoutId(JsonElement item) =>
         string.Join(',', item.EnumerateObject().Where(static one => IsData(one) && !IsId(one.Name)).Select(TextOf));
 
@@ -126,7 +128,7 @@ internal sealed class UnreadFields
 
     private static bool IsData(JsonProperty field) => field.Name is not ("$id" or "$type");
 
-    private void Collect(JsonElement stored, JsonTypeInfo? declared)
+    private void Collect(JsonElement stored, JsonTypeInfo? declared, IdentifiedObject? owner, bool isRoot = false)
     {
         if (JsonContract.Of(stored, declared) is not { } type)
         {
@@ -135,7 +137,7 @@ internal sealed class UnreadFields
 
         foreach (JsonElement item in JsonContract.ItemsOf(stored, type))
         {
-            Collect(item, JsonContract.OfItems(type));
+            Collect(item, JsonContract.OfItems(type), owner);
         }
 
         if (!JsonContract.IsObject(stored, type))
@@ -143,25 +145,30 @@ internal sealed class UnreadFields
             return;
         }
 
+        if (!isRoot && IdAsRead(stored, type) is { } id)
+        {
+            owner = new IdentifiedObject(type, id, TextWithoutId(AsRead(stored, type)), owner);
+        }
+
         string? discriminator = declared?.PolymorphismOptions?.TypeDiscriminatorPropertyName;
         if (Of(stored, type).Keys.FirstOrDefault(name => name != discriminator) is { } unread)
         {
-            JsonElement asRead = AsRead(stored, type);
-            (JsonTypeInfo, string) key = (type, TextOf(asRead));
-            _accounts.TryAdd(key, new Account(unread, asRead));
-            _accounts[key].Stored++;
+            (JsonTypeInfo, string) key = (type, TextOf(AsRead(stored, type)));
+            _accounts.TryAdd(key, new Account(unread));
+            _accounts[key].Owners.Add(owner);
         }
 
         foreach (JsonPropertyInfo property in type.Properties.Where(one => JsonContract.IsRead(one, type)))
         {
             stored.TryGetProperty(property.Name, out JsonElement inner);
-            Collect(inner, JsonContract.Of(property));
+            Collect(inner, JsonContract.Of(property), owner);
         }
     }
 
-    private sealed record Account(string Field, JsonElement AsRead)
+    private sealed record Account(string Field)
     {
-        public int Stored { get; set; }
+        /// <summary>For each of these equal objects, the nearest with an id, which may be itself.</summary>
+        public List<IdentifiedObject?> Owners { get; } = [];
 
         public int Kept { get; set; }
 
