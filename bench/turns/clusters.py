@@ -9,6 +9,7 @@ import shlex
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -18,6 +19,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 BENCH = "bench/Kv.Bench/bin/Release/net10.0"
+PYTHON_CLIENTS = ("asyncio", "threads")
 
 # Outgoing connections use higher ports.
 _ports = itertools.count(10_000 + os.getpid() % 64 * 300)
@@ -35,8 +37,16 @@ class Shape:
     secure: bool = False
     stores: int = 3
 
-    # "grpc" or "http"; None = the client library.
+    # "grpc", "http" or one of PYTHON_CLIENTS; None = the .NET client.
     via: str | None = None
+
+    sync_delay_ms: float = 0
+
+    def on_disk(self, command: list[str]) -> list[str]:
+        """Returns the command that runs a store with the delay of its syncs."""
+        if self.sync_delay_ms == 0:
+            return command
+        return [sys.executable, str(ROOT / "bench/turns/slow_syncs.py"), str(self.sync_delay_ms), *command]
 
 
 def new_address() -> str:
@@ -121,11 +131,19 @@ class Cluster:
     def add_store(self) -> None:
         self._start_store(new_address(), new_address(), "--join", self._peers[0])
 
-    def start_load(self) -> None:
+    def _load_command(self) -> list[str]:
+        if self.shape.via in PYTHON_CLIENTS:
+            command = ["env", f"PYTHONPATH={self._checkout / 'clients/python/src'}", sys.executable]
+            command += [str(ROOT / "bench/turns/python_load.py"), self.shape.via, self.seeds]
+            return [*command, str(self.shape.keys), str(self.shape.value_bytes)]
         command = [str(load_generator(self._checkout)), "--drive", self.seeds]
         command += ["--keys", str(self.shape.keys), "--value", str(self.shape.value_bytes)]
         command += ["--etcd", self.seeds] if self.target == "etcd" else []
         command += ["--via", self.shape.via, "--http", ",".join(self._http)] if self.shape.via else []
+        return command
+
+    def start_load(self) -> None:
+        command = self._load_command()
         # The client has its final code and number of threads from the start.
         steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
         self.load = subprocess.Popen(
@@ -201,6 +219,7 @@ class Cluster:
         return all(is_listening(client) for client in self._clients)
 
     def _spawn(self, command: list[str]) -> None:
+        command = self.shape.on_disk(command)
         with (self.folder / "log").open("a") as log:
             self.stores.append(
                 subprocess.Popen(

@@ -10,12 +10,14 @@ import signal
 import sys
 import time
 
-from clusters import BenchError, Cluster, Shape
+from clusters import PYTHON_CLIENTS, BenchError, Cluster, Shape
 from programs import PREFIX, Program
 from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times, unfrozen_block
 
 # With more, a side would be frozen for half of its leases.
 SIDES_MAX = 4
+
+CLOUD_SYNC_MS = 2
 
 KINDS = "put|get|scan|grow|pair|apart|lock|rooms?|event|crowd|fanout|watched|import|[a-f]"
 
@@ -30,7 +32,8 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--keys", type=int, default=100_000, help="keys that are loaded first, at least 1000")
     parser.add_argument("--value", type=int, default=256, help="bytes of a value")
     parser.add_argument("--tls", action="store_true", help="with TLS and access control")
-    parser.add_argument("--via", choices=["grpc", "http"], help="puts and gets without the client library")
+    parser.add_argument("--via", choices=["grpc", "http", *PYTHON_CLIENTS], help="puts and gets of another client")
+    parser.add_argument("--cloud", action="store_true", help=f"every sync takes {CLOUD_SYNC_MS} ms longer")
     parser.add_argument("--threads", action="store_true", help="also print CPU time by thread, and allocation")
     options = parser.parse_args()
     if len(options.sides) > SIDES_MAX:
@@ -42,6 +45,8 @@ def read_options() -> argparse.Namespace:
     for load in options.loads.split(","):
         if not re.fullmatch(rf"({KINDS}):[1-9][0-9]*", load):
             parser.error(f"'{load}' is no load such as put:64")
+        if options.via in PYTHON_CLIENTS and ("etcd" in options.sides or not load.startswith(("put:", "get:"))):
+            parser.error(f"--via {options.via} has only puts and gets, and no client for etcd")
     return options
 
 
@@ -83,7 +88,8 @@ def measure_in_rounds(sides: list[Cluster | Program], kind: str, callers: str, s
 
 def main() -> None:
     options = read_options()
-    shape = Shape(options.regions, options.keys, options.value, options.tls, via=options.via)
+    delay = CLOUD_SYNC_MS if options.cloud else 0
+    shape = Shape(options.regions, options.keys, options.value, options.tls, via=options.via, sync_delay_ms=delay)
     with contextlib.ExitStack() as stack:
         sides: list[Cluster | Program] = [
             Program(side, shape)

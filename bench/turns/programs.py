@@ -64,6 +64,7 @@ class Program:
             command += ["--regions", str(shape.regions), "--json", str(results)]
             command += ["--keys", str(shape.keys), "--value", str(shape.value_bytes)]
             command += ["--via", shape.via] if shape.via else []
+            command = shape.on_disk(command)
             environment = os.environ | {"TMPDIR": folder}
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
             try:

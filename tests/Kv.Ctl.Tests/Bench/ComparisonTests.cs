@@ -46,6 +46,24 @@ public sealed class ComparisonTests : IDisposable
         Assert.Contains(reason, output);
     }
 
+    [Fact]
+    public async Task CloudProfile_DelaysEverySync()
+    {
+        string syncing = await ProgramAsync(
+            "syncing",
+            $"""
+            began=$(date +%s%N)
+            sync $(yes . | head -20) && sync --data $(yes . | head -20) || exit 1
+            [ $(($(date +%s%N) - began)) -ge 80000000 ] || exit 2
+            {Writing($"{{\"Operations\":1,\"Seconds\":1,{Figures}}}")}
+            """);
+
+        (int exitCode, string output) = await CompareAsync("--cloud", syncing);
+
+        Assert.SkipWhen(output.Contains("the kernel rejects"), "the profile needs seccomp of Linux 5.19");
+        Assert.True(exitCode == 0, output);
+    }
+
     private static string Writing(string line) => $"echo '{line}' >>\"${{10}}\"";
 
     private static Task<(int ExitCode, string Output)> CompareAsync(params string[] targets)
