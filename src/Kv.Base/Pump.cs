@@ -45,6 +45,7 @@ public abstract class Pump
     /// a turn, before mail is drained; so no mail is left lying: who posts after the drain sees it cleared. The
     /// driver lets a pump that holds sleep, whatever its turn returned.
     /// </summary>
+    /// <remarks>Only the stores in the testing packages of 0.4.0 and 0.5.0 use it.</remarks>
     public bool Holds
     {
         get => _holds;

@@ -12,12 +12,6 @@ internal sealed class LogHandOver(LoopParts loop)
 {
     private const int KeepAliveMs = 1_000;
 
-    /// <summary>
-    /// While the log writes, mail waits for it this long: most of it could only join the next write anyway. On a slow
-    /// disk acknowledgements and reads go on after this.
-    /// </summary>
-    private const int HoldMsMax = 2;
-
     private const int SmallWriteBytesMax = 2 * 1024;
     private const int SmallWritesMin = 32;
 
@@ -27,7 +21,6 @@ internal sealed class LogHandOver(LoopParts loop)
     private LogWork _building = new();
     private LogWork? _spare = new();
     private bool _logBusy;
-    private Instant _holdUntil;
     private Instant _lastSync;
     private Instant _purgeAt;
     private long _purgeTarget;
@@ -44,8 +37,6 @@ internal sealed class LogHandOver(LoopParts loop)
     public bool AreWritesSmall => Volatile.Read(ref _smallWritesInARow) >= SmallWritesMin;
 
     public bool IsBusy => _logBusy;
-
-    public Instant HoldUntil => _holdUntil;
 
     public Instant LastSync => _lastSync;
 
@@ -187,7 +178,6 @@ internal sealed class LogHandOver(LoopParts loop)
         _spare = null;
         _logBusy = true;
         _logHandedAt = loop.Now;
-        _holdUntil = loop.Now.PlusMs(HoldMsMax);
         loop.Inputs.Writer.Post(work);
     }
 

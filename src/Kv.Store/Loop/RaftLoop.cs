@@ -36,7 +36,7 @@ internal sealed class RaftLoop : Pump
 
         // Envelopes are bounded by bytes (see OnEnvelope); the others are completions of bounded work, or control.
         _envelopeMail = new(this, int.MaxValue);
-        _logDoneMail = new(this, int.MaxValue, urgent: true);
+        _logDoneMail = new(this, int.MaxValue);
         _applyDoneMail = new(this, int.MaxValue);
         _durableMail = new(this, int.MaxValue);
         _controlMail = new(this, int.MaxValue);
@@ -65,8 +65,7 @@ internal sealed class RaftLoop : Pump
         get
         {
             Instant due = Parts.Writes.Due < _nextTick ? Parts.Writes.Due : _nextTick;
-            due = Parts.Flow.Due < due ? Parts.Flow.Due : due;
-            return Holds && Parts.Log.HoldUntil < due ? Parts.Log.HoldUntil : due;
+            return Parts.Flow.Due < due ? Parts.Flow.Due : due;
         }
     }
 
@@ -165,7 +164,6 @@ internal sealed class RaftLoop : Pump
     {
         Parts.BeginTurn();
         Parts.Windows.BeginTurn();
-        Holds = false;
         bool worked = Parts.Log.TakeWritten(_logDoneMail.Drain());
         worked |= Parts.Applied.Take(_applyDoneMail.Drain());
         worked |= DrainEnvelopes();
@@ -179,19 +177,13 @@ internal sealed class RaftLoop : Pump
         Parts.Delays.EndDue();
         worked |= Parts.Peers.Touched.Count > 0;
         Parts.Readies.TakeAll();
-        if (Parts.Writes.HasGathered)
-        {
-            // What was committed above may have ended a wait.
-            Parts.Writes.ProposeGathered();
-            Parts.Readies.TakeAll();
-        }
-
+        Parts.Writes.ProposeGathered();
+        Parts.Readies.TakeAll();
         worked |= ResumeSending();
 
         // The appends first: a follower's way to its sync is longer than this store's.
         Parts.Outbox.Flush();
         Parts.Log.HandOver();
-        Holds = Parts.Log.IsBusy && Parts.Now < Parts.Log.HoldUntil;
         if (Parts.Leaderships.TakeBeganToWait())
         {
             // What was applied before the apply loop could see that this one waits.
@@ -249,6 +241,7 @@ internal sealed class RaftLoop : Pump
 
         // One tick however late: a paused process must not count its pause as silence of others.
         _nextTick = Parts.Now.PlusMs(Parts.Options.TickMs);
+        Parts.Writes.Tick();
         Parts.Views.Tick();
         Parts.Contacts.Tick();
         Parts.Links.Tick(Parts.Now);

@@ -11,8 +11,8 @@ namespace Kv.Store.Peers;
 /// </summary>
 internal sealed class WriteProposals(LoopParts loop)
 {
-    private const int GatherMsMax = 5;
-    private const int GatherCountMax = 64;
+    /// <summary>Behind fewer writes, the store has time to send each to the followers at once.</summary>
+    public const int GatherBehindMin = 8;
 
     /// <summary>Small writes can rewrite large values. An entry of this cost is applied without a spill.</summary>
     private const long EntryCostTarget = 4 * 1024 * 1024;
@@ -20,16 +20,19 @@ internal sealed class WriteProposals(LoopParts loop)
     private readonly List<StorePeer> _proposers = [];
     private readonly List<ArraySegment<byte>> _commands = [];
     private readonly List<PendingWrite> _batch = [];
-    private readonly WriteRound _round = new();
     private Instant _gatherDue = Instant.Never;
 
-    // Writes to the system region have been gathered. They are proposed at once, without waiting for other writes.
-    private bool _gathersForSystem;
+    // Writes that were proposed since the log was last idle.
+    private int _writesAhead;
 
-    /// <summary>When writes that gather have waited long enough.</summary>
+    // The gathered writes are proposed in this turn, also if the log is busy.
+    private bool _isUrgent;
+
+    /// <summary>When a view's pause of gathered writes ends.</summary>
     public Instant Due => _gatherDue;
 
-    public bool HasGathered => _proposers.Count > 0;
+    /// <summary>Behind a stalled disk, writes must still be rejected or expire.</summary>
+    public void Tick() => _isUrgent = true;
 
     public bool Take(List<PendingWrite> writes)
     {
@@ -59,10 +62,10 @@ internal sealed class WriteProposals(LoopParts loop)
             else if (peer.Writes.Gather(write, loop.Now))
             {
                 _proposers.Add(peer);
-                _gathersForSystem |= peer.Handle.Id == RegionId.System;
             }
 
-            _round.OnGathered(write.Command.Count);
+            bool fillsEntry = peer.Writes.GatheredBytes >= loop.Options.EntryBytesTarget;
+            _isUrgent |= fillsEntry || peer.Handle.Id == RegionId.System;
             peer.NoteActive(loop.Now);
         }
 
@@ -73,11 +76,6 @@ internal sealed class WriteProposals(LoopParts loop)
     public IReadOnlyList<ProposalBatch> TakeCommitted(StorePeer peer, IReadOnlyList<Entry> committed)
     {
         IReadOnlyList<ProposalBatch> proposals = peer.Writes.TakeCommitted(committed);
-        if (proposals.Count > 0)
-        {
-            _round.End();
-        }
-
         for (int i = 0; i < proposals.Count; i++)
         {
             proposals[i].Committed = loop.Now;
@@ -91,21 +89,23 @@ internal sealed class WriteProposals(LoopParts loop)
         peer.Writes.Abandon(() => Errors.NotLeader(peer.Handle, loop.Stores.Find, maybeApplied: true));
 
     /// <summary>
-    /// While an entry of its region is on its way, writes gather, so that entries grow with the load and the cost of a
-    /// round is shared; a lone write never waits. A full entry or a few milliseconds end the wait: what takes longer is
-    /// distance, and there entries had better follow each other.
+    /// While the log is busy with many writes, further ones gather and share their messages. They are proposed in the
+    /// turn in which it becomes idle, so none misses a log write that it could have joined.
     /// </summary>
     public void ProposeGathered()
     {
         _gatherDue = Instant.Never;
-        if (loop.Now < _round.Until && !_gathersForSystem)
+        if (!loop.Log.IsBusy)
         {
-            _gatherDue = _round.Until;
+            _writesAhead = 0;
+        }
+        else if (!_isUrgent && (_writesAhead >= GatherBehindMin || Buggify.At("store.round.small")))
+        {
             return;
         }
 
+        _isUrgent = false;
         int left = 0;
-        int proposed = 0;
         for (int i = 0; i < _proposers.Count; i++)
         {
             if (i + 1 < _proposers.Count)
@@ -122,32 +122,12 @@ internal sealed class WriteProposals(LoopParts loop)
                 continue;
             }
 
-            if (loop.Now < _round.Until && peer.Handle.Id != RegionId.System)
-            {
-                _gatherDue = _round.Until < _gatherDue ? _round.Until : _gatherDue;
-                _proposers[left++] = peer;
-                continue;
-            }
-
-            Instant due = peer.Writes.GatheringSince.PlusMs(GatherMsMax);
-            if (peer.Core.IsLeader && peer.Writes.Proposed.Count > 0 && peer.Writes.Gathered.Count < GatherCountMax
-                && peer.Writes.GatheredBytes < loop.Options.EntryBytesTarget && loop.Now < due)
-            {
-                _gatherDue = due < _gatherDue ? due : _gatherDue;
-                _proposers[left++] = peer;
-                continue;
-            }
-
-            // A region that is slow, or has no quorum, holds up no others.
-            bool wasIdle = peer.Writes.Proposed.Count == 0;
             ProposeWrites(peer);
-            proposed += wasIdle && peer.Writes.Proposed.Count > 0 ? peer.Writes.Gathered.Count : 0;
+            _writesAhead += peer.Writes.Gathered.Count;
             peer.Writes.ClearGathered();
         }
 
         _proposers.RemoveRange(left, _proposers.Count - left);
-        _gathersForSystem = left > 0 && _proposers.Contains(loop.Peers.Find(RegionId.System)!);
-        _round.OnProposed(proposed, loop.Now);
     }
 
     /// <summary>

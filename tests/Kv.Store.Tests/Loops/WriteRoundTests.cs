@@ -22,28 +22,51 @@ public sealed class WriteRoundTests : IDisposable
     public void Dispose() => _group.Dispose();
 
     [Theory]
-    [InlineData(WriteRound.WritesMin - 1, 1, true)]
-    [InlineData(WriteRound.WritesMin, 1, false)]
-    [InlineData(WriteRound.WritesMin, (int)WriteRound.WaitingBytesMax, true)]
+    [InlineData(WriteProposals.GatherBehindMin - 1, 1, true)]
+    [InlineData(WriteProposals.GatherBehindMin, 1, false)]
+    [InlineData(WriteProposals.GatherBehindMin, 64 * 1024, true)]
     public void Write_WaitsOnlyIfSmallAndBehindMany_AndNotForLong(int writes, int bytes, bool goesAtOnce)
     {
         PutBehind(writes, bytes);
         Assert.Equal(goesAtOnce, IsProposed);
 
-        _group.Pass(WriteRound.WaitMsMax);
+        _group.Pass(_group.Options.TickMs);
 
         Assert.True(IsProposed);
     }
 
     [Fact]
-    public void RoundIsCommitted_TheNextBeginsAtOnce()
+    public void LogBecomesIdle_GatheredWritesFollowAtOnce()
     {
-        StoreGroup.Answer write = PutBehind(WriteRound.WritesMin, 1);
+        StoreGroup.Answer write = PutBehind(WriteProposals.GatherBehindMin, 1);
 
         _group[1].Held.Clear();
         _group.Settle();
 
         Assert.NotEqual(0UL, write.Revision);
+    }
+
+    [Fact]
+    public void Write_BehindEntriesThatWaitOnlyForFollowers_JoinsTheNextLogWrite()
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        foreach (ulong follower in new ulong[] { 1, 2, 3 }.Except([leader]))
+        {
+            group[follower].Held.Add("log");
+        }
+
+        for (int i = 0; i < WriteProposals.GatherBehindMin; i++)
+        {
+            group.Put(leader, "a", $"{i}");
+        }
+
+        group.Settle();
+        ulong before = group[leader].Show().LogLast;
+        group.Put(leader, "a", "next");
+        group.Settle();
+
+        Assert.Equal(before + 1, group[leader].Show().LogLast);
     }
 
     private StoreGroup.Answer PutBehind(int writes, int bytes)
