@@ -1,4 +1,4 @@
-// Owns the reading of a native batch's puts. BatchMove describes the format.
+// Owns the reading of a native batch's keys. BatchMove describes the format.
 using Kv.Base;
 
 namespace Kv.Engine.RocksDb;
@@ -23,9 +23,23 @@ internal ref struct BatchReader(ReadOnlySpan<byte> records, uint familyId)
     /// <summary>Reads up to the family's next put. False = there is none.</summary>
     public bool TryReadPut(out ReadOnlySpan<byte> key)
     {
+        while (TryRead(out byte kind, out key))
+        {
+            if (kind == BatchMove.Value)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Reads up to the family's next record. False = there is none.</summary>
+    public bool TryRead(out byte kind, out ReadOnlySpan<byte> key)
+    {
         while (!_reader.AtEnd)
         {
-            byte kind = _reader.ReadByte();
+            kind = _reader.ReadByte();
             Invariant.Require(kind is BatchMove.Deletion or BatchMove.Value or BatchMove.RangeDeletion);
             ulong family = _reader.ReadVarUInt64();
             key = _reader.ReadBytes();
@@ -34,12 +48,13 @@ internal ref struct BatchReader(ReadOnlySpan<byte> records, uint familyId)
                 _reader.ReadBytes();
             }
 
-            if (kind == BatchMove.Value && family == familyId)
+            if (family == familyId)
             {
                 return true;
             }
         }
 
+        kind = default;
         key = default;
         return false;
     }

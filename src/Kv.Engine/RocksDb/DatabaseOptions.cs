@@ -37,6 +37,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
     private const ulong DebtSlowdownBytes = 512UL << 30;
     private const ulong DebtStopBytes = 1UL << 40;
 
+    private const long RowCacheBytesMax = 64 << 20;
+
     private readonly LongKeys _longKeys;
     private readonly NativeObject _cache;
     private readonly NativeObject[] _families;
@@ -48,7 +50,9 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         _longKeys = state.LongKeys;
         CacheBytes = options.BlockCacheBytes > 0 ? options.BlockCacheBytes : MachineLimits.BlockCacheBytes;
         OpenedTableBytes = TableBytesIn(options.Folder);
-        _cache = NewCache(CacheBytes);
+        long rowBytes = Math.Min(CacheBytes / 8, RowCacheBytesMax);
+        Rows = new RowCache(rowBytes);
+        _cache = NewCache(CacheBytes - rowBytes);
         Database = NewOptions();
         ApplyDatabase(Database.Pointer, options);
         ErrorListener.Add(Database.Pointer, state.Damage, state.Flushed);
@@ -95,6 +99,8 @@ internal sealed unsafe class DatabaseOptions : IDisposable
 
     internal long CacheBytes { get; }
 
+    internal RowCache Rows { get; }
+
     /// <summary>The size of all tables when the engine was opened.</summary>
     internal long OpenedTableBytes { get; }
 
@@ -137,6 +143,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         _sentLongKeyTables.Dispose();
         Database.Dispose();
         _cache.Dispose();
+        Rows.Dispose();
         Read.Dispose();
         ReadCached.Dispose();
         WriteUnsynced.Dispose();

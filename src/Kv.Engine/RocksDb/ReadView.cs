@@ -54,7 +54,15 @@ internal static unsafe class ReadView
         TState state,
         ReadOnlySpanAction<byte, TState> read)
     {
+        // Before the generation is chosen, since a table's drop can replace it.
+        RowCache rows = database.Options.Rows;
+        long stamp = rows.Stamp;
         using DatabaseHandle.Use use = database.Enter();
+        if (family == ColumnFamily.Data && rows.TryRead(key, state, read))
+        {
+            return CachedRead.Found;
+        }
+
         use.Database.State.Load.AddGet(family);
         byte* error = null;
         nint slice;
@@ -86,6 +94,10 @@ internal static unsafe class ReadView
             }
 
             read(value, state);
+            if (family == ColumnFamily.Data)
+            {
+                rows.Add(key, value, stamp);
+            }
         }
         finally
         {

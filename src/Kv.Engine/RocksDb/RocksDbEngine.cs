@@ -178,7 +178,9 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private void Write(WriteTurn turn, RocksDbBatch batch, NativeObject how)
     {
+        Options.Rows.BeginWrite(new BatchBytes(batch.For(turn.Database), turn.Database));
         byte* error = State.Gaps.Write(turn.Database, batch, how);
+        Options.Rows.EndChange();
         CheckWrite(error, how == Options.WriteSynced ? "synced write" : "write");
         if (how == Options.WriteSynced)
         {
@@ -366,7 +368,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     public void IngestTable(ColumnFamily family, string path)
     {
         SyncWalFiles();
-        string? Attempt(nint options) => State.Gaps.ChangeTables(() => IngestOnce(family, path, options));
+        string? Attempt(nint options) => ChangeTables(() => IngestOnce(family, path, options));
         if (TableIngest.Run(path, _folder, Attempt, Flush) is { } error)
         {
             // RocksDB looks into its own tables to find a place for the new one.
@@ -376,6 +378,9 @@ public sealed unsafe class RocksDbEngine : IEngine
 
         SyncFileNames();
     }
+
+    private TResult ChangeTables<TResult>(Func<TResult> change) =>
+        Options.Rows.ChangeTables(() => State.Gaps.ChangeTables(change));
 
     /// <summary>RocksDB's error; null = done.</summary>
     private string? IngestOnce(ColumnFamily family, string path, nint options)
@@ -412,7 +417,7 @@ public sealed unsafe class RocksDbEngine : IEngine
             ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             DatabaseHandle before = use.Database;
-            Volatile.Write(ref _database, State.Gaps.ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows)));
+            Volatile.Write(ref _database, ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows)));
         });
     }
 

@@ -30,9 +30,9 @@ public sealed record RocksDbNumbers(
 
         return new RocksDbNumbers(
             Counter("rocksdb.stall.micros"),
-            Counter("rocksdb.block.cache.hit"),
+            Counter("rocksdb.block.cache.hit") + options.Rows.HitCount,
             Counter("rocksdb.block.cache.miss"),
-            (long)options.CacheUsage,
+            (long)options.CacheUsage + options.Rows.UsedBytes,
             Sum(use, "rocksdb.size-all-mem-tables"),
             Sum(use, "rocksdb.estimate-pending-compaction-bytes"),
             use.Number("rocksdb.live-blob-file-size"),
