@@ -132,6 +132,12 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "Put" or "Delete" => Keys.Select(key => (With(("key", B(key))), Has(user, AccessRight.Write, key))),
             "MultiGet" => Keys.Select(key => (With(("keys", new[] { B("a"), B(key) })), Reads("a") && Reads(key))),
             "Write" or "Transact" => Writes(user).Select(one => (With(("mutations", one.All)), one.Allowed)),
+            "Multiplex" =>
+                from one in CasesOf(GetRequest.Descriptor, user).Concat(CasesOf(WriteRequest.Descriptor, user))
+                let call = one.Message is GetRequest get
+                    ? new MultiplexedCall { Get = get }
+                    : new MultiplexedCall { Write = (WriteRequest)one.Message }
+                select (With(("calls", new[] { call })), one.Allowed),
             "Scan" or "Watch" or "ViewPage" => Ranges.Select(at => (With(("start_key", B(at.A)), ("end_key", B(at.B))),
                 Has(user, AccessRight.Read, at) && (type.Name[0] != 'V' || Has(user, AccessRight.View)))),
             "Changes" => Ranges.Select(at => (
@@ -244,7 +250,11 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
         try
         {
             await call.ResponseStream.MoveNext(Token);
-            return StatusCode.OK;
+            byte[] first = call.ResponseStream.Current;
+            string? kind = request is MultiplexRequest
+                ? MultiplexResponse.Parser.ParseFrom(first).Results[0].Failure?.Trailers["kv-error"]
+                : null;
+            return kind is "denied" or "unauthenticated" ? null : StatusCode.OK;
         }
         catch (RpcException e)
         {

@@ -50,6 +50,16 @@ internal sealed class PortCall : IResponseBudget, IDisposable
         http.Features.Set(this);
     }
 
+    /// <summary>One of the calls that a multiplexed one carries.</summary>
+    public PortCall(PortCall carrier)
+    {
+        _admission = carrier._admission;
+        Http = carrier.Http;
+        Connection = carrier.Connection;
+        _user = _admission.Callers?.Of(Http, Connection.TenantIn(_admission.Shares));
+        _reservation = new Reservation(_admission.Shares.Memory, carrier.Tenant);
+    }
+
     public HttpContext Http { get; }
 
     public PortConnection Connection { get; }
@@ -227,6 +237,11 @@ internal sealed class PortCall : IResponseBudget, IDisposable
     {
         lock (_lock)
         {
+            if (_isDisposed)
+            {
+                return;
+            }
+
             _isDisposed = true;
             _reservation.Dispose();
         }

@@ -37,12 +37,18 @@ internal sealed class GatewayService(Router router) : Gateway.GatewayBase
         WatchRequest request, IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context) =>
         router.WatchAsync(request, responseStream, context);
 
+    public override Task Multiplex(
+        MultiplexRequest request, IServerStreamWriter<MultiplexResponse> responseStream, ServerCallContext context) =>
+        new MultiplexedCalls(router, (StreamContext)context, responseStream).RunAsync(request.Calls);
+
+    public static GatewayException RoutingRejection() => GatewayException.Invalid(
+        "context and identity are for kv.v1.Kv; here the header idempotency-key makes a retry safe");
+
     private async Task<WriteResponse> WriteAsync(
         string operation, object? routing, ServerCallContext context, IList<Mutation> mutations) =>
         UnaryMessages.ToWrite(await RunAsync(operation, routing, context, call => call.WriteAsync(mutations)));
 
     private Task<T> RunAsync<T>(
         string operation, object? routing, ServerCallContext context, Func<RoutedCall, ValueTask<T>> run) =>
-        router.RunAsync(operation, context, routing is null ? run : static _ => throw GatewayException.Invalid(
-            "context and identity are for kv.v1.Kv; here the header idempotency-key makes a retry safe"));
+        router.RunAsync(operation, context, routing is null ? run : static _ => throw RoutingRejection());
 }

@@ -39,7 +39,11 @@ internal sealed class RoutedCall(
     private long? _timedFrom;
     private string? _error;
 
-    public PortCall Port { get; } = PortCall.Of(http);
+    public PortCall Port { get; init; } = PortCall.Of(http);
+
+    public string? KeyHeader { get; init; } = http.Request.Headers["Idempotency-Key"];
+
+    public string? FirstSentHeader { get; init; } = http.Request.Headers["Kv-First-Sent"];
 
     public Caller User => Port.User;
 
@@ -67,7 +71,7 @@ internal sealed class RoutedCall(
     public uint Protocol => router.Protocol();
 
     /// <summary>Null = the call has none. The standard's quotes around it are optional.</summary>
-    public string? IdempotencyKey => (string?)http.Request.Headers["Idempotency-Key"] switch
+    public string? IdempotencyKey => KeyHeader switch
     {
         null or "" => null,
         var text when text.Trim('"') is { Length: > 0 and <= KeyCharsMax } key => key,
@@ -141,7 +145,7 @@ internal sealed class RoutedCall(
     public TransactionId? OnceOf(Request write)
     {
         ulong sentMs = 0;
-        if ((string?)http.Request.Headers["Kv-First-Sent"] is { Length: > 0 } text)
+        if (FirstSentHeader is { Length: > 0 } text)
         {
             if (IdempotencyKey is null
                 || !ulong.TryParse(text, CultureInfo.InvariantCulture, out sentMs) || sentMs == 0)

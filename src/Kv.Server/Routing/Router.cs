@@ -23,18 +23,7 @@ internal sealed record Router(
     {
         HttpContext http = (context as StreamContext)?.Http ?? context.GetHttpContext();
         using var call = new RoutedCall(this, http, "grpc", operation, context.CancellationToken);
-        if (context.Deadline != DateTime.MaxValue)
-        {
-            double left = (context.Deadline - Clock.GetUtcNow().UtcDateTime).TotalMilliseconds;
-            call.TimeoutMs = (int)Math.Clamp(left - Math.Min(left / 10, MarginMsMax), 1, RoutedCall.TimeoutMsMax);
-        }
-
-        // Unlike the deadline, this does not count the time that request and response spend on the network.
-        if (int.TryParse(http.Request.Headers[WorkHeader], out int workMs) && workMs > 0)
-        {
-            call.TimeoutMs = Math.Min(call.TimeoutMs, workMs);
-        }
-
+        call.TimeoutMs = TimeoutMsOf(context, http);
         GatewayException rejection;
         try
         {
@@ -47,6 +36,24 @@ internal sealed record Router(
 
         call.OnFailure(rejection.Kind);
         throw rejection;
+    }
+
+    public int TimeoutMsOf(ServerCallContext context, HttpContext http)
+    {
+        int timeoutMs = RoutedCall.TimeoutMsDefault;
+        if (context.Deadline != DateTime.MaxValue)
+        {
+            double left = (context.Deadline - Clock.GetUtcNow().UtcDateTime).TotalMilliseconds;
+            timeoutMs = (int)Math.Clamp(left - Math.Min(left / 10, MarginMsMax), 1, RoutedCall.TimeoutMsMax);
+        }
+
+        // Unlike the deadline, this does not count the time that request and response spend on the network.
+        if (int.TryParse(http.Request.Headers[WorkHeader], out int workMs) && workMs > 0)
+        {
+            timeoutMs = Math.Min(timeoutMs, workMs);
+        }
+
+        return timeoutMs;
     }
 
     public Task WatchAsync(

@@ -119,6 +119,10 @@ internal static class CallLoads
         yield return new Load("grpc.health.v1.Health/Check", "most callers", null) { Callers = 2_000 };
         yield return new Load("grpc.health.v1.Health/Watch", "most callers", null) { Callers = 2_000 };
 
+        var calls = new MultiplexRequest();
+        calls.Calls.Add(Enumerable.Repeat(new MultiplexedCall { Get = new() { Key = LargeKey(0) } }, 64));
+        yield return Large(Load.Of("kv.v1.Gateway/Multiplex", "stored values", calls)) with { Callers = 32 };
+
         string baggage = new('b', 30_000);
         Load gets = Load.Of("kv.v1.Gateway/Get", "largest headers", new GetRequest { Key = LargeKey(0) }) with
         {

@@ -55,6 +55,21 @@ WRITE_OUTCOME_SEQUENCE_EXHAUSTED: WriteOutcome
 WRITE_OUTCOME_TRANSACTION_ABORTED: WriteOutcome
 WRITE_OUTCOME_VALUE_TOO_LARGE: WriteOutcome
 
+class CallFailure(_message.Message):
+    __slots__ = ["message", "trailers"]
+    class TrailersEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    TRAILERS_FIELD_NUMBER: _ClassVar[int]
+    message: str
+    trailers: _containers.ScalarMap[str, str]
+    def __init__(self, message: _Optional[str] = ..., trailers: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
 class Change(_message.Message):
     __slots__ = ["end_key", "key", "kind", "revision", "value"]
     END_KEY_FIELD_NUMBER: _ClassVar[int]
@@ -236,6 +251,42 @@ class MultiGetResponse(_message.Message):
     region_time: int
     results: _containers.RepeatedCompositeFieldContainer[GetResult]
     def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., results: _Optional[_Iterable[_Union[GetResult, _Mapping]]] = ..., region_time: _Optional[int] = ...) -> None: ...
+
+class MultiplexRequest(_message.Message):
+    __slots__ = ["calls"]
+    CALLS_FIELD_NUMBER: _ClassVar[int]
+    calls: _containers.RepeatedCompositeFieldContainer[MultiplexedCall]
+    def __init__(self, calls: _Optional[_Iterable[_Union[MultiplexedCall, _Mapping]]] = ...) -> None: ...
+
+class MultiplexResponse(_message.Message):
+    __slots__ = ["results"]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[MultiplexedResult]
+    def __init__(self, results: _Optional[_Iterable[_Union[MultiplexedResult, _Mapping]]] = ...) -> None: ...
+
+class MultiplexedCall(_message.Message):
+    __slots__ = ["first_sent", "get", "idempotency_key", "write"]
+    FIRST_SENT_FIELD_NUMBER: _ClassVar[int]
+    GET_FIELD_NUMBER: _ClassVar[int]
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    first_sent: str
+    get: GetRequest
+    idempotency_key: str
+    write: WriteRequest
+    def __init__(self, get: _Optional[_Union[GetRequest, _Mapping]] = ..., write: _Optional[_Union[WriteRequest, _Mapping]] = ..., idempotency_key: _Optional[str] = ..., first_sent: _Optional[str] = ...) -> None: ...
+
+class MultiplexedResult(_message.Message):
+    __slots__ = ["failure", "get", "index", "write"]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    GET_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    failure: CallFailure
+    get: GetResponse
+    index: int
+    write: WriteResponse
+    def __init__(self, index: _Optional[int] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., failure: _Optional[_Union[CallFailure, _Mapping]] = ...) -> None: ...
 
 class Mutation(_message.Message):
     __slots__ = ["end_key", "expected", "key", "kind", "number", "ttl_ms", "value"]
