@@ -90,8 +90,8 @@ class Connection:
                 credentials = self.token.headers()
             seed = self.current
             began = time.monotonic()
-            headers = identity + credentials
-            outcome = await seed.call(method, body, headers, retries.attempt_seconds(), retries.deadline - began)
+            left = retries.deadline - began
+            outcome = await seed.call(method, body, identity, credentials, retries.attempt_seconds(), left)
             # Under gevent, a fork copies the calls in progress.
             check_not_forked(pid, "call")
             if isinstance(outcome, bytes):
@@ -124,7 +124,7 @@ class Connection:
         while (left := retries.deadline - time.monotonic()) > 0 and not self.closed.is_set:
             seed = self.current
             credentials = self.token.headers()
-            outcome = await seed.call("Write", body, credentials, left, left)
+            outcome = await seed.call("Write", body, [], credentials, left, left)
             if isinstance(outcome, bytes):
                 return
             retries.record(seed, outcome)

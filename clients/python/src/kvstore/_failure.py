@@ -38,14 +38,20 @@ class Failure:
         return _FINAL[self.kind](self.reason)
 
 
+NO_RESPONSE = Failure("in_doubt", "no response in time")
+
+
+def from_trailers(reason: str, trailers: dict[str, str]) -> Failure:
+    """Of a failure that a store has classified."""
+    return Failure("read_only" if "kv-read-only" in trailers else trailers["kv-error"], reason, trailers)
+
+
 def to_failure(error: grpc.RpcError) -> Failure:
     """Unless a store or gRPC says otherwise, an attempt is in doubt."""
     trailers = dict(error.trailing_metadata() or ())
     reason = error.details() or error.code().name
-    if "kv-read-only" in trailers:
-        return Failure("read_only", reason, trailers)
     if "kv-error" in trailers:
-        return Failure(trailers["kv-error"], reason, trailers)
+        return from_trailers(reason, trailers)
     if error.code() == grpc.StatusCode.UNIMPLEMENTED:
         return Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
     if reason.startswith(("failed to connect to all addresses", "DNS resolution failed", "errors resolving")):

@@ -10,7 +10,8 @@ import grpc
 
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
-from ._failure import Failure, to_failure
+from ._failure import NO_RESPONSE, Failure, to_failure
+from ._multiplex import BODY_BYTES_MAX, METHODS, Multiplexer
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
 from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Watchdog
@@ -36,11 +37,13 @@ _PINGS = [
 
 _REOPEN_SECONDS_MIN = 0.5
 
+# With fewer in progress, a call would rarely find others in its turn of the event loop.
+_MULTIPLEXED_ATTEMPTS_MIN = 8
+
 # A blocking call of gRPC outlasts its deadline until its request is written.
 _BLOCKING_BYTES_MAX = 64 << 10
 
 _CLOSED = Failure("unreachable", "the connection was closed")
-NO_RESPONSE = Failure("in_doubt", "no response in time")
 _TOO_SLOW = Failure("in_doubt", "the store responds, but the network is too slow for the requests in flight")
 
 # The store gives up a little earlier than the client, so that the client learns the reason.
@@ -58,6 +61,7 @@ class Seed:
         self._watch_channel: grpc.Channel | None = None
         self._channels_in_use = WeakSet[grpc.Channel]()
         self._opened = 0.0
+        self._multiplexer = Multiplexer()
         self._is_closed = False
 
     def __str__(self) -> str:
@@ -81,17 +85,25 @@ class Seed:
         if watchdog is None or time.monotonic() - watchdog.heard > SILENCE_SECONDS_MIN:
             self.reconnect()
 
-    async def call(self, method: str, body: bytes, headers: Headers, silence: float, seconds: float) -> bytes | Failure:
+    async def call(
+        self, method: str, body: bytes, identity: Headers, headers: Headers, silence: float, seconds: float
+    ) -> bytes | Failure:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
         watchdog = self._open()
         path = f"/kv.v1.Gateway/{method}"
         if silence < SILENCE_SECONDS_MIN:
-            return await _send(watchdog.channel, path, body, headers, silence)
+            return await _send(watchdog.channel, path, body, identity + headers, silence)
         began = time.monotonic()
         attempt = watchdog.begin(silence)
         try:
-            work = ("kv-work-ms", str(int(_WORK_SHARE * silence * 1000)))
-            outcome = await _send(watchdog.channel, path, body, [*headers, work], seconds)
+            headers = [*headers, ("kv-work-ms", str(int(_WORK_SHARE * silence * 1000)))]
+            outcome = None
+            is_small = method in METHODS and len(body) <= BODY_BYTES_MAX
+            if is_small and watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN and not is_blocking.get():
+                outcome = await self._multiplexer.send(watchdog.channel, method, body, identity, headers, seconds)
+            if outcome is None:
+                left = began + seconds - time.monotonic()
+                outcome = await _send(watchdog.channel, path, body, identity + headers, left)
         finally:
             watchdog.end(attempt)
         if isinstance(outcome, bytes):

@@ -7,10 +7,10 @@ import time
 
 from ._connection import Connection, Retries
 from ._credentials import Headers
-from ._failure import Failure
+from ._failure import NO_RESPONSE, Failure
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
-from ._seed import NO_RESPONSE, Stream
+from ._seed import Stream
 from ._values import Batch, to_batch
 
 _RESUME_SECONDS = 8

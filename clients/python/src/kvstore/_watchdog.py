@@ -34,6 +34,10 @@ class Watchdog:
         self._machines: set[bytes] = set()
         self._is_resolving = False
 
+    @property
+    def attempt_count(self) -> int:
+        return len(self._attempts)
+
     def begin(self, silence_seconds: float) -> object:
         attempt = object()
         self._attempts[attempt] = (time.monotonic(), silence_seconds)

@@ -1,0 +1,144 @@
+"""Sends the small calls of one turn of an event loop in one gRPC call, which costs Python more than anything else.
+
+Each keeps its own outcome and retries, and none waits for another's response.
+"""
+
+import asyncio
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+
+import grpc
+
+from ._credentials import Headers
+from ._exit import outlive_exit
+from ._failure import NO_RESPONSE, Failure, from_trailers, to_failure
+from ._process import process
+from ._proto import kv_pb2 as pb
+from ._waiting import run_in_thread
+
+# None = nothing was done, and the call has to be sent alone.
+Outcome = bytes | Failure | None
+
+METHODS = ("Get", "Write")
+BODY_BYTES_MAX = 4096
+
+_CALLS_MIN = 4
+_CALLS_MAX = 64
+
+# After a failed stream. Stores before 0.6.0 lack the call, and a proxy may not know it.
+_PAUSE_SECONDS = 10
+
+
+@dataclass
+class _Pause:
+    until: float = 0.0
+
+
+class Multiplexer:
+    """Of one seed. Each group is used only by its own event loop."""
+
+    def __init__(self) -> None:
+        self._open: dict[tuple[object, ...], _Group] = {}
+        self._pause = _Pause()
+
+    async def send(
+        self, channel: grpc.Channel, method: str, body: bytes, identity: Headers, headers: Headers, seconds: float
+    ) -> Outcome:
+        """`identity` is empty, or has the idempotency key and the time of the first attempt."""
+        if time.monotonic() < self._pause.until:
+            return None
+        loop = asyncio.get_running_loop()
+        key = (loop, channel, round(seconds, 1), *headers)
+        group = self._open.get(key)
+        if group is None or len(group.waiters) == _CALLS_MAX:
+            group = self._open[key] = _Group(loop, self._pause)
+            loop.call_soon(self._open.pop, key, None)
+            loop.call_soon(group.start, channel, headers, seconds)
+        try:
+            return await group.add(method, body, identity)
+        except asyncio.CancelledError:
+            group.stop_if_unwanted()
+            raise
+
+
+class _Group:
+    def __init__(self, loop: asyncio.AbstractEventLoop, pause: _Pause) -> None:
+        self.waiters: list[asyncio.Future[Outcome]] = []
+        self._loop = loop
+        self._pause = pause
+        self._request = pb.MultiplexRequest()
+        self._stream: grpc.Call | None = None
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, method: str, body: bytes, identity: Headers) -> asyncio.Future[Outcome]:
+        call = self._request.calls.add()
+        request = call.get if method == "Get" else call.write
+        request.SetInParent()
+        request.MergeFromString(body)
+        if identity:
+            (_, call.idempotency_key), (_, call.first_sent) = identity
+        self.waiters.append(self._loop.create_future())
+        return self.waiters[-1]
+
+    def start(self, channel: grpc.Channel, headers: Headers, seconds: float) -> None:
+        if len(self.waiters) < _CALLS_MIN or any(waiter.cancelled() for waiter in self.waiters):
+            self._end(None)
+            return
+        # gRPC outlasts its deadline until the request is written.
+        self._timer = self._loop.call_later(seconds, self._end, NO_RESPONSE)
+        try:
+            with process.calling_grpc():
+                send = channel.unary_stream("/kv.v1.Gateway/Multiplex")
+                self._stream = outlive_exit(send(self._request.SerializeToString(), timeout=seconds, metadata=headers))
+            run_in_thread("kvstore-multiplex", self._read(self._stream))
+        except (ValueError, RuntimeError) as error:  # The channel is closed, or no thread can be started.
+            is_unsent = str(error).startswith("Cannot invoke RPC")
+            self._fail(Failure("unreachable" if is_unsent else "in_doubt", str(error)))
+
+    def stop_if_unwanted(self) -> None:
+        if all(waiter.done() for waiter in self.waiters):
+            self._end(None)
+
+    async def _read(self, stream: grpc.Call) -> None:
+        """Runs in its own thread, because a read of gRPC blocks."""
+        failure = Failure("in_doubt", "the connection was closed")
+        with suppress(RuntimeError), process.calling_grpc():  # The event loop may be closed.
+            try:
+                for message in stream:
+                    self._loop.call_soon_threadsafe(self._deliver, message)
+            except grpc.RpcError as error:
+                failure = to_failure(error)
+            except ValueError:
+                pass
+            self._loop.call_soon_threadsafe(self._fail, failure)
+
+    def _deliver(self, message: bytes) -> None:
+        for result in pb.MultiplexResponse.FromString(message).results:
+            waiter = self.waiters[result.index]
+            if not waiter.done():
+                waiter.set_result(_outcome_of(result))
+
+    def _fail(self, failure: Failure) -> None:
+        """A rejection may be of the group alone, as for its size. So each call then gets its own."""
+        if not all(waiter.done() for waiter in self.waiters):
+            self._pause.until = time.monotonic() + _PAUSE_SECONDS
+        self._end(failure if failure.kind in ("in_doubt", "unreachable") else None)
+
+    def _end(self, outcome: Outcome) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        if self._stream is not None:
+            self._stream.cancel()
+        for waiter in self.waiters:
+            if not waiter.done():
+                waiter.set_result(outcome)
+
+
+def _outcome_of(result: pb.MultiplexedResult) -> Outcome:
+    kind = result.WhichOneof("outcome")
+    if kind == "get":
+        return result.get.SerializeToString()
+    if kind == "write":
+        return result.write.SerializeToString()
+    return from_trailers(result.failure.message, dict(result.failure.trailers))
