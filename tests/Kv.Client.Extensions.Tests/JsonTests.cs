@@ -120,12 +120,13 @@ public sealed partial class JsonTests : IDisposable
         await UpdateAsync<Place>($"{{'zip_code':{value}}}", place => new(place.ZipCode + 1)));
 
     [Fact]
-    public async Task SimilarName_WithANumberThatOtherOptionsWroteAsText_IsNeverSkipped()
+    public async Task SimilarName_WithANumberAsTextOrOutOfRange_IsNeverSkipped()
     {
         await Kv.PutAsync("k", """{"zip_code":"7"}""");
 
         Assert.Equal(new Place(7), await Kv.GetJsonAsync<Place>("k"));
         await Assert.ThrowsAsync<JsonException>(() => Kv.GetJsonAsync("k", Plain.Default.Place).AsTask());
+        await Assert.ThrowsAsync<JsonException>(() => UpdateAsync<Place>("{'zip_code':99999999999}", same => same));
     }
 
     [Fact]

@@ -145,12 +145,25 @@ internal static class JsonContract
         }
         catch (JsonException)
         {
-            // Other options write enums and numbers as text. Then the read has to fail, and not lose the value.
-            string text = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
-            return type.Type.IsEnum
-                ? Enum.TryParse(type.Type, LettersOf(text), ignoreCase: true, out _)
-                : double.TryParse(text, CultureInfo.InvariantCulture, out _);
+            return IsOtherForm(type.Type, value.ToString());
         }
+    }
+
+    /// <summary>Whether the value is of the type's kind. Its read then has to fail, and not give a default.</summary>
+    private static bool IsOtherForm(Type type, string text)
+    {
+        if (type.IsEnum)
+        {
+            return Enum.TryParse(type, LettersOf(text), ignoreCase: true, out _);
+        }
+
+        if (type == typeof(DateTime) || type == typeof(DateTimeOffset))
+        {
+            return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out _);
+        }
+
+        bool isNumber = Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Decimal;
+        return isNumber && double.TryParse(text, CultureInfo.InvariantCulture, out _);
     }
 
     private static void CheckNoSkippedField(JsonTypeInfo type, Func<FieldInfo, bool> counts)
