@@ -204,7 +204,7 @@ class ClientTests(unittest.TestCase):
     def test_a_definite_error_is_not_followed_by_an_attempt_without_time(self):
         now = 0.0
 
-        async def call(_seed, _method, _body, _headers, seconds, _left):
+        async def call(_seed, _method, _body, _identity, _headers, seconds, _left):
             nonlocal now
             now += seconds if seconds < 0.05 else 0.8 * seconds
             if seconds < 0.05:

@@ -44,6 +44,7 @@ _MULTIPLEXED_ATTEMPTS_MIN = 8
 _BLOCKING_BYTES_MAX = 64 << 10
 
 _CLOSED = Failure("unreachable", "the connection was closed")
+_UNSENT = Failure("unavailable", "the event loop was too busy to send the request in time")
 _TOO_SLOW = Failure("in_doubt", "the store responds, but the network is too slow for the requests in flight")
 
 # The store gives up a little earlier than the client, so that the client learns the reason.
@@ -103,6 +104,8 @@ class Seed:
                 outcome = await self._multiplexer.send(watchdog.channel, method, body, identity, headers, seconds)
             if outcome is None:
                 left = began + seconds - time.monotonic()
+                if left <= 0:
+                    return _UNSENT
                 outcome = await _send(watchdog.channel, path, body, identity + headers, left)
         finally:
             watchdog.end(attempt)
