@@ -121,7 +121,11 @@ internal static class CallLoads
 
         var calls = new MultiplexRequest();
         calls.Calls.Add(Enumerable.Repeat(new MultiplexedCall { Get = new() { Key = LargeKey(0) } }, 64));
-        yield return Large(Load.Of("kv.v1.Gateway/Multiplex", "stored values", calls)) with { Callers = 32 };
+        yield return Large(Load.Of("kv.v1.Gateway/Multiplex", "stored values", calls)) with
+        {
+            Callers = 32,
+            RequestCount = calls.Calls.Count,
+        };
 
         string baggage = new('b', 30_000);
         Load gets = Load.Of("kv.v1.Gateway/Get", "largest headers", new GetRequest { Key = LargeKey(0) }) with

@@ -223,7 +223,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         {
             byte[] message = new byte[BinaryPrimitives.ReadInt32BigEndian(prefix.AsSpan(1))];
             await body.ReadExactlyAsync(message, leaving);
-            responses += load.IsPipeline ? CountPipelined(message) : 1;
+            responses += load.IsPipeline ? CountPipelined(message) : load.IsMultiplex ? CountResults(message) : 1;
 
             if (load.HasRegionErrors && message is [0x0A, ..])
             {
@@ -246,7 +246,7 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         {
             _faults.Enqueue($"{responses} responses to {load.RequestCount} requests");
         }
-        else if (!load.IsPipeline)
+        else if (!load.IsPipeline && !load.IsMultiplex)
         {
             End(error is null ? "ok" : RequestNames.Of(error), error?.Message ?? "");
         }
@@ -261,6 +261,17 @@ internal sealed class Flood(Load load, Reader reader, string? token)
         }
 
         return parsed.Responses.Count;
+    }
+
+    private int CountResults(byte[] message)
+    {
+        MultiplexResponse parsed = MultiplexResponse.Parser.ParseFrom(message);
+        foreach (MultiplexedResult one in parsed.Results)
+        {
+            End(one.Failure?.Trailers["kv-error"] ?? "ok", one.Failure?.Message ?? "");
+        }
+
+        return parsed.Results.Count;
     }
 
     private void End(string outcome, string text)

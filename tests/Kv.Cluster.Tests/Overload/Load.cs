@@ -25,6 +25,8 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
 
     public bool IsPipeline => Call == "kv.v1.Kv/Pipeline";
 
+    public bool IsMultiplex => Call == "kv.v1.Gateway/Multiplex";
+
     public bool IsForPeers => Call.StartsWith("raft.", StringComparison.Ordinal)
         || Call.StartsWith("placement.", StringComparison.Ordinal);
 
@@ -58,7 +60,7 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
     /// <summary>Bodies that differ, as by their keys.</summary>
     public int Variants { get; init; } = 1;
 
-    /// <summary>In the message of a pipeline.</summary>
+    /// <summary>In the message of a pipeline or a Multiplex.</summary>
     public int RequestCount { get; init; } = 1;
 
     public Request.CommandOneofCase Command { get; init; }
