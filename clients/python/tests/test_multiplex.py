@@ -80,6 +80,11 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         await self.assert_each_add_counts_once(await self.connect(lose_half))
         self.assertGreater(self.proxy.multiplexed, 0)
 
+    async def test_range_deletes_are_sent_alone(self):
+        kv = await self.connect(lambda results, _: results)
+        await asyncio.gather(*(kv.delete_range(self.key) for _ in range(TASKS)))
+        self.assertEqual(self.proxy.multiplexed, 0)
+
     async def test_store_without_the_call_serves_each_alone(self):
         await self.assert_each_add_counts_once(await self.connect(None))
 

@@ -20,14 +20,19 @@ from ._waiting import run_in_thread
 # None = nothing was done, and the call has to be sent alone.
 Outcome = bytes | Failure | None
 
-METHODS = ("Get", "Write")
-BODY_BYTES_MAX = 4096
-
+_BODY_BYTES_MAX = 4096
 _CALLS_MIN = 4
 _CALLS_MAX = 64
 
 # After a failed stream. Stores before 0.6.0 lack the call, and a proxy may not know it.
 _PAUSE_SECONDS = 10
+
+
+def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
+    """A range delete has no identity, and is sent alone: in a group, it would continue after its cancellation."""
+    if len(body) > _BODY_BYTES_MAX:
+        return False
+    return method == "Get" or (method == "Write" and bool(identity))
 
 
 @dataclass
@@ -120,7 +125,7 @@ class _Group:
                 waiter.set_result(_outcome_of(result))
 
     def _fail(self, failure: Failure) -> None:
-        """A rejection may be of the group alone, as for its size. So each call then gets its own."""
+        """Ends the calls without a result. If the store has rejected the whole group, each is sent again alone."""
         if not all(waiter.done() for waiter in self.waiters):
             self._pause.until = time.monotonic() + _PAUSE_SECONDS
         self._end(failure if failure.kind in ("in_doubt", "unreachable") else None)

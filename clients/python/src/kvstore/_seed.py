@@ -11,7 +11,7 @@ import grpc
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
 from ._failure import NO_RESPONSE, Failure, to_failure
-from ._multiplex import BODY_BYTES_MAX, METHODS, Multiplexer
+from ._multiplex import Multiplexer, may_multiplex
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
 from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Watchdog
@@ -99,8 +99,8 @@ class Seed:
         try:
             headers = [*headers, ("kv-work-ms", str(int(_WORK_SHARE * silence * 1000)))]
             outcome = None
-            is_small = method in METHODS and len(body) <= BODY_BYTES_MAX
-            if is_small and watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN and not is_blocking.get():
+            is_busy = watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN
+            if is_busy and not is_blocking.get() and may_multiplex(method, body, identity):
                 outcome = await self._multiplexer.send(watchdog.channel, method, body, identity, headers, seconds)
             if outcome is None:
                 left = began + seconds - time.monotonic()
