@@ -12,7 +12,7 @@ internal sealed class LogHandOver(LoopParts loop)
 {
     private const int KeepAliveMs = 1_000;
 
-    private const int SmallWriteBytesMax = 2 * 1024;
+    private const int SmallWriteBytesMax = 8 * 1024;
     private const int SmallWritesMin = 32;
 
     private readonly ListPool<LogEntry> _entryLists = new();
@@ -33,7 +33,7 @@ internal sealed class LogHandOver(LoopParts loop)
     /// <summary>What joins the next write.</summary>
     public LogBatch Batch => _building.Batch;
 
-    /// <summary>Whether the last writes had hardly anything to batch. Any thread may read it.</summary>
+    /// <summary>Whether the last writes had little to batch. Any thread may read it.</summary>
     public bool AreWritesSmall => Volatile.Read(ref _smallWritesInARow) >= SmallWritesMin;
 
     public bool IsBusy => _logBusy;

@@ -12,7 +12,7 @@ namespace Kv.Store.Peers;
 internal sealed class WriteProposals(LoopParts loop)
 {
     /// <summary>Behind fewer writes, the store has time to send each to the followers at once.</summary>
-    public const int GatherBehindMin = 8;
+    public const int GatherBehindMin = 4;
 
     /// <summary>Small writes can rewrite large values. An entry of this cost is applied without a spill.</summary>
     private const long EntryCostTarget = 4 * 1024 * 1024;
