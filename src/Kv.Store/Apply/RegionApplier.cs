@@ -25,6 +25,8 @@ internal sealed partial class RegionApplier
 
     public const ulong FloorStep = 1_000_000;
 
+    public const int PrefetchedBytesBefore = 416;
+
     private readonly long _outcomeBytesMax;
     private readonly ulong _outcomeAge;
     private AppliedState _state;
@@ -110,7 +112,7 @@ internal sealed partial class RegionApplier
     /// <summary>Fetches the handle, which is made just before this, and the table of outcomes.</summary>
     public void Prefetch()
     {
-        CacheLines.Prefetch(this, bytesBefore: 416, bytesAfter: 448);
+        CacheLines.Prefetch(this, PrefetchedBytesBefore, bytesAfter: 448);
         if (_once is not null)
         {
             CacheLines.Prefetch(_once, bytesBefore: 0, bytesAfter: 1_024);

@@ -14,6 +14,9 @@ namespace Kv.Store.Peers;
 internal sealed class StorePeer(
     RegionHandle handle, RaftPeer core, RegionApplier applier, MergeState? merge, LogIndex cut)
 {
+    public const int PrefetchedBytesBefore = 1_984;
+    public const int PrefetchedBytesAfter = 512;
+
     public RegionHandle Handle { get; } = handle;
 
     public RaftPeer Core { get; } = core;
@@ -158,7 +161,7 @@ internal sealed class StorePeer(
     /// <summary>Fetches what a visit reads: the core, which lies before this, its first parts and handle.</summary>
     public void Prefetch()
     {
-        CacheLines.Prefetch(this, bytesBefore: 1_984, bytesAfter: 512);
+        CacheLines.Prefetch(this, PrefetchedBytesBefore, PrefetchedBytesAfter);
         CacheLines.Prefetch(Handle, bytesBefore: 0, bytesAfter: 256);
     }
 }
