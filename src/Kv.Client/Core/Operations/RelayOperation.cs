@@ -26,14 +26,30 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
 
     internal override bool AsksNearest => asked.Get is { Mode: ReadMode.ReadIndex };
 
-    internal override KvInvalidRequestException? Check(Limits limits) =>
-        !IsWrite ? RequestChecks.KnownKey(_key.Length, limits)
-        : asked.CalculateSize() > limits.MessageBytesMax - 1_024
-            ? new(
+    internal override KvInvalidRequestException? Check(Limits limits)
+    {
+        if (!IsWrite)
+        {
+            return RequestChecks.KnownKey(_key.Length, limits);
+        }
+
+        if (asked.CalculateSize() > limits.MessageBytesMax - 1_024)
+        {
+            return new(
                 "mutations",
                 $"mutations: the write does not fit a message of {limits.MessageBytesMax} bytes "
-                + "(limits.messageBytesMax)")
-        : RequestChecks.Bound("key", _key.Length, limits);
+                + "(limits.messageBytesMax)");
+        }
+
+        // The leader checks every key that is short enough to be routed.
+        if (RequestChecks.Bound("key", _key.Length, limits) is not { } tooLong)
+        {
+            return null;
+        }
+
+        Mutation first = asked.Write.Mutations[0];
+        return first.Kind == MutationKind.DeleteRange ? tooLong : RequestChecks.Mutation(first, limits);
+    }
 
     internal override void Begin(ClientPump pump) =>
         (_call = new RegionCall(pump, this, asked.CalculateSize())).Dispatch();
