@@ -21,7 +21,13 @@ internal sealed class ServiceChangeToken : IChangeToken
 
     public void OnChanged()
     {
-        _callbacks.OnReload();
-        _hasChanged = true;
+        try
+        {
+            _callbacks.OnReload();
+        }
+        finally
+        {
+            _hasChanged = true;
+        }
     }
 }
