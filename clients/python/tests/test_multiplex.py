@@ -5,6 +5,7 @@ import secrets
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import grpc
 from support import PATIENCE, SEEDS, run_program
@@ -67,6 +68,12 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         self.assertIsInstance(no_number, kvstore.WrongValueError)
         self.assertIsInstance(no_key, kvstore.InvalidRequestError)
 
+    async def test_long_key_is_rejected_with_its_limit(self):
+        for error in await asyncio.gather(
+            self.kv.put("k" * 9000, ""), self.kv.delete("k" * 9000), self.kv.get("k" * 9000), return_exceptions=True
+        ):
+            self.assertIn("9000 bytes, the limit is 8192", str(error))
+
     async def test_large_values_arrive_whole(self):
         value = secrets.token_bytes(700_000)
         await self.kv.put(self.key, value)
@@ -80,9 +87,10 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         await self.assert_each_add_counts_once(await self.connect(lose_half))
         self.assertGreater(self.proxy.multiplexed, 0)
 
-    async def test_range_deletes_are_sent_alone(self):
+    async def test_range_deletes_and_swaps_are_sent_alone(self):
         kv = await self.connect(lambda results, _: results)
         await asyncio.gather(*(kv.delete_range(self.key) for _ in range(TASKS)))
+        await asyncio.gather(*(kv.get_and_put(self.key, "next") for _ in range(TASKS)))
         self.assertEqual(self.proxy.multiplexed, 0)
 
     async def test_store_without_the_call_serves_each_alone(self):
@@ -107,6 +115,35 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
             self.assertEqual({task.result() for task in done}, {None})
         pending.pop().cancel()
         self.assertTrue(await asyncio.to_thread(ended.wait, PATIENCE))
+
+    async def test_cancelled_write_ends_its_stream_and_the_other_counts_once(self):
+        ended = threading.Event()
+        first = iter([True])
+
+        def withhold_two(results, context):
+            if next(first, False):
+                context.add_callback(ended.set)
+                yield from results[2:]
+                ended.wait(PATIENCE)
+            else:
+                yield from results
+
+        kv = await self.connect(withhold_two)
+        # The proxy has no health check, so the client's patience would end the stream too.
+        self.enterContext(mock.patch("kvstore._connection.Retries.attempt_seconds", return_value=10 * PATIENCE))
+        pending = {asyncio.create_task(kv.add(self.key)) for _ in range(TASKS)}
+        while len(pending) > 2:
+            _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
+        cancelled, other = pending
+        cancelled.cancel()
+        self.assertIn(await other, range(1, TASKS + 1))
+        self.assertTrue(await asyncio.to_thread(ended.wait, PATIENCE))
+        self.assertEqual(await kv.get(self.key), b"%d" % TASKS)
+
+    async def test_calls_beyond_the_limit_of_streams_are_sent_alone(self):
+        self.enterContext(mock.patch("kvstore._multiplex._STREAMS_MAX", 0))
+        await self.assert_each_add_counts_once(await self.connect(lambda results, _: results))
+        self.assertEqual(self.proxy.multiplexed, 0)
 
     def test_fork_from_the_event_loop(self):
         run_program("forks_in_loop.py")

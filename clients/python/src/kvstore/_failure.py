@@ -56,6 +56,8 @@ def to_failure(error: grpc.RpcError) -> Failure:
         return Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
     if reason.startswith(("failed to connect to all addresses", "DNS resolution failed", "errors resolving")):
         return Failure("unreachable", reason)
+    if reason == "Channel closed!":
+        return Failure("in_doubt", "the connection was closed")
     if reason.startswith("a message is over the limit"):
         return Failure("invalid", reason)
     return Failure("in_doubt", reason, trailers)

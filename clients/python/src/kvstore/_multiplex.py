@@ -6,7 +6,7 @@ Each keeps its own outcome and retries, and none waits for another's response.
 import asyncio
 import time
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import grpc
 
@@ -27,17 +27,26 @@ _CALLS_MAX = 64
 # After a failed stream. Stores before 0.6.0 lack the call, and a proxy may not know it.
 _PAUSE_SECONDS = 10
 
+# Each has a thread.
+_STREAMS_MAX = 256
+
+# A write that takes longer may be waiting for a retry in the store.
+_FIRST_ATTEMPT_SECONDS = 0.05
+
 
 def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
-    """A range delete has no identity, and is sent alone: in a group, it would continue after its cancellation."""
+    """A group may have to be retried. A range delete cannot be, and a retry may lose a key's previous value."""
     if len(body) > _BODY_BYTES_MAX:
         return False
-    return method == "Get" or (method == "Write" and bool(identity))
+    if method == "Write" and identity:
+        return all(one.kind != pb.MUTATION_KIND_GET_AND_PUT for one in pb.WriteRequest.FromString(body).mutations)
+    return method == "Get"
 
 
 @dataclass
-class _Pause:
-    until: float = 0.0
+class _Streams:
+    paused_until: float = 0.0
+    open: set[grpc.Call] = field(default_factory=set)
 
 
 class Multiplexer:
@@ -45,19 +54,19 @@ class Multiplexer:
 
     def __init__(self) -> None:
         self._open: dict[tuple[object, ...], _Group] = {}
-        self._pause = _Pause()
+        self._streams = _Streams()
 
     async def send(
         self, channel: grpc.Channel, method: str, body: bytes, identity: Headers, headers: Headers, seconds: float
     ) -> Outcome:
         """`identity` is empty, or has the idempotency key and the time of the first attempt."""
-        if time.monotonic() < self._pause.until:
+        if time.monotonic() < self._streams.paused_until:
             return None
         loop = asyncio.get_running_loop()
         key = (loop, channel, round(seconds, 1), *headers)
         group = self._open.get(key)
         if group is None or len(group.waiters) == _CALLS_MAX:
-            group = self._open[key] = _Group(loop, self._pause)
+            group = self._open[key] = _Group(loop, self._streams)
             loop.call_soon(self._open.pop, key, None)
             loop.call_soon(group.start, channel, headers, seconds)
         try:
@@ -68,10 +77,12 @@ class Multiplexer:
 
 
 class _Group:
-    def __init__(self, loop: asyncio.AbstractEventLoop, pause: _Pause) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, streams: _Streams) -> None:
         self.waiters: list[asyncio.Future[Outcome]] = []
         self._loop = loop
-        self._pause = pause
+        self._streams = streams
+        self._began = loop.time()
+        self._unanswered_writes: set[int] = set()
         self._request = pb.MultiplexRequest()
         self._stream: grpc.Call | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -83,11 +94,13 @@ class _Group:
         request.MergeFromString(body)
         if identity:
             (_, call.idempotency_key), (_, call.first_sent) = identity
+            self._unanswered_writes.add(len(self.waiters))
         self.waiters.append(self._loop.create_future())
         return self.waiters[-1]
 
     def start(self, channel: grpc.Channel, headers: Headers, seconds: float) -> None:
-        if len(self.waiters) < _CALLS_MIN or any(waiter.cancelled() for waiter in self.waiters):
+        is_worth_a_thread = len(self.waiters) >= _CALLS_MIN and len(self._streams.open) < _STREAMS_MAX
+        if not is_worth_a_thread or any(waiter.cancelled() for waiter in self.waiters):
             self._end(None)
             return
         # gRPC outlasts its deadline until the request is written.
@@ -104,11 +117,19 @@ class _Group:
     def stop_if_unwanted(self) -> None:
         if all(waiter.done() for waiter in self.waiters):
             self._end(None)
+        else:
+            self._loop.call_at(self._began + _FIRST_ATTEMPT_SECONDS, self._stop_cancelled_writes)
+
+    def _stop_cancelled_writes(self) -> None:
+        """While the stream is open, the store retries them, and they could overwrite the caller's later writes."""
+        if any(self.waiters[index].cancelled() for index in self._unanswered_writes):
+            self._fail(Failure("in_doubt", "it was interrupted together with a cancelled write"))
 
     async def _read(self, stream: grpc.Call) -> None:
         """Runs in its own thread, because a read of gRPC blocks."""
         failure = Failure("in_doubt", "the connection was closed")
         with suppress(RuntimeError), process.calling_grpc():  # The event loop may be closed.
+            self._streams.open.add(stream)
             try:
                 for message in stream:
                     self._loop.call_soon_threadsafe(self._deliver, message)
@@ -116,10 +137,13 @@ class _Group:
                 failure = to_failure(error)
             except ValueError:
                 pass
+            finally:
+                self._streams.open.discard(stream)
             self._loop.call_soon_threadsafe(self._fail, failure)
 
     def _deliver(self, message: bytes) -> None:
         for result in pb.MultiplexResponse.FromString(message).results:
+            self._unanswered_writes.discard(result.index)
             waiter = self.waiters[result.index]
             if not waiter.done():
                 waiter.set_result(_outcome_of(result))
@@ -127,7 +151,7 @@ class _Group:
     def _fail(self, failure: Failure) -> None:
         """Ends the calls without a result. If the store has rejected the whole group, each is sent again alone."""
         if not all(waiter.done() for waiter in self.waiters):
-            self._pause.until = time.monotonic() + _PAUSE_SECONDS
+            self._streams.paused_until = time.monotonic() + _PAUSE_SECONDS
         self._end(failure if failure.kind in ("in_doubt", "unreachable") else None)
 
     def _end(self, outcome: Outcome) -> None:
