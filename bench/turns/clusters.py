@@ -20,6 +20,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 BENCH = "bench/Kv.Bench/bin/Release/net10.0"
 PYTHON_CLIENTS = ("asyncio", "threads")
+ONE_LEADER = "leaders=together"
 
 # Outgoing connections use higher ports.
 _ports = itertools.count(10_000 + os.getpid() % 64 * 300)
@@ -94,6 +95,7 @@ class Cluster:
     def __init__(self, description: str, shape: Shape) -> None:
         self.name = description
         self.target, *variables = shlex.split(description)
+        self._prefers_one_store = ONE_LEADER in variables
         self.shape = shape
         self.folder = Path(tempfile.mkdtemp(prefix="kvturns-"))
         self.stores: list[subprocess.Popen[bytes]] = []
@@ -101,7 +103,7 @@ class Cluster:
         self.load: subprocess.Popen[str] | None = None
         self._checkout = ROOT if self.target == "etcd" else Path(self.target).resolve()
         self._environment = {name: value for name, value in os.environ.items() if not name.startswith("KVCTL_")}
-        self._environment.update(variable.partition("=")[::2] for variable in variables)
+        self._environment.update(variable.partition("=")[::2] for variable in variables if variable != ONE_LEADER)
         self._clients = [new_address() for _ in range(shape.stores)]
         self._peers = [new_address() for _ in range(shape.stores)]
         self._http: list[str] = self._clients if self.target == "etcd" else []
@@ -127,6 +129,9 @@ class Cluster:
         self.kvctl("cluster", "init", "--founders", ",".join(self._peers), *boundaries)
         if self.shape.secure:
             self._enable_access_control()
+        if self._prefers_one_store:
+            self.kvctl("placement", "rules", "set", "--leaders-prefer", "name=store0")
+            wait_until("one store leads all regions", self._has_one_leading_store)
 
     def add_store(self) -> None:
         self._start_store(new_address(), new_address(), "--join", self._peers[0])
@@ -218,6 +223,9 @@ class Cluster:
         self._require_running()
         return all(is_listening(client) for client in self._clients)
 
+    def _has_one_leading_store(self) -> bool:
+        return len([store for store in self.kvctl("store", "list")["stores"] if store["leader_count"] > 0]) == 1
+
     def _spawn(self, command: list[str]) -> None:
         command = self.shape.on_disk(command)
         with (self.folder / "log").open("a") as log:
@@ -232,6 +240,7 @@ class Cluster:
         self._http.append(new_address())
         command = [program, "--data", f"store{len(self.stores)}", "--listen-http", self._http[-1]]
         command += ["--set", "http.api=true"] if self.shape.via == "http" else []
+        command += ["--set", f"labels=name=store{len(self.stores)}"] if self._prefers_one_store else []
         command += ["--listen-client", client, "--listen-peer", peer, *more]
         if self.shape.secure:
             certificate = next(file for file in self.folder.rglob("*.crt") if file.name != "ca.crt")

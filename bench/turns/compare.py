@@ -11,6 +11,7 @@ import sys
 import time
 
 from clusters import PYTHON_CLIENTS, BenchError, Cluster, Shape
+from delay import DelayedLoopback
 from programs import PREFIX, Program
 from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times, unfrozen_block
 
@@ -18,6 +19,9 @@ from turns import BLOCKS, Tally, measure, report, resident_mb, thread_times, unf
 SIDES_MAX = 4
 
 CLOUD_SYNC_MS = 2
+
+# Packets travel on while their side is frozen, so a round trip has to be much shorter than a turn.
+RTT_MS_MAX = 5
 
 KINDS = "put|get|scan|grow|pair|apart|lock|rooms?|event|crowd|fanout|watched|import|[a-f]"
 
@@ -34,10 +38,13 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--tls", action="store_true", help="with TLS and access control")
     parser.add_argument("--via", choices=["grpc", "http", *PYTHON_CLIENTS], help="puts and gets of another client")
     parser.add_argument("--cloud", action="store_true", help=f"every sync takes {CLOUD_SYNC_MS} ms longer")
+    parser.add_argument("--rtt", type=float, default=0, help="milliseconds added to each round trip; needs root")
     parser.add_argument("--threads", action="store_true", help="also print CPU time by thread, and allocation")
     options = parser.parse_args()
     if len(options.sides) > SIDES_MAX:
         parser.error(f"at most {SIDES_MAX} sides can take turns")
+    if not 0 <= options.rtt <= RTT_MS_MAX:
+        parser.error(f"--rtt is 0 to {RTT_MS_MAX}; distance.py measures longer lines")
     if options.tls and (options.via or any(side.startswith(PREFIX) for side in options.sides)):
         parser.error("--tls is not available with --via or command=PATH")
     if "import:" in options.loads and any(side == "etcd" or side.startswith(PREFIX) for side in options.sides):
@@ -90,6 +97,8 @@ def main() -> None:
     options = read_options()
     delay = CLOUD_SYNC_MS if options.cloud else 0
     shape = Shape(options.regions, options.keys, options.value, options.tls, via=options.via, sync_delay_ms=delay)
+    if options.rtt > 0:
+        DelayedLoopback().set_round_trip(options.rtt)
     with contextlib.ExitStack() as stack:
         sides: list[Cluster | Program] = [
             Program(side, shape)

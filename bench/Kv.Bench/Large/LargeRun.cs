@@ -6,7 +6,7 @@ using Kv.Ctl.Playground;
 namespace Kv.Bench.Large;
 
 /// <summary>
-/// The benchmark beyond memory: a bulk load beside a light application, reads at rest, and the repair of a lost disk.
+/// The benchmark beyond memory: a bulk load beside a light application, reads, and the repair of a lost disk.
 /// It prints each figure, and checks the bounds that hold on every machine.
 /// </summary>
 internal sealed class LargeRun(LargeStores stores, LargeLoads bulk, LargeLoads application, int keyCount)
@@ -101,9 +101,13 @@ internal sealed class LargeRun(LargeStores stores, LargeLoads bulk, LargeLoads a
         Require(batches.StallMs <= StallMsMax, "the load stalled for more than 2 s");
         Require(puts.P99Ms <= SmallPutP99MsMax, "the p99 of small puts exceeded 250 ms");
 
-        seconds += await stores.SettleAsync();
+        double pending = await stores.MeanAsync("kv_engine_compaction_pending_bytes") / Mebibyte;
+        Say($"  {pending:F0} MiB of compaction debt remain");
+        await ReadAsync("scans during compactions", time => bulk.ScanAsync(callers: 16, time));
+        await ReadAsync("gets during compactions", time => bulk.GetAsync(callers: 64, time));
+        seconds = clock.Elapsed.TotalSeconds + await stores.SettleAsync();
         double times = stores.WrittenBytes / 3.0 / keyCount / LargeLoads.RowBytes;
-        Say($"load and compactions: {seconds:F0} s, {stores.CpuSeconds:F0} CPU s, {times:F1} bytes written per byte");
+        Say($"until rest: {seconds:F0} s, {stores.CpuSeconds:F0} CPU s, {times:F1} bytes written per byte");
         Say($"  {LargeStores.EngineBytesOf(stores.Last) / Mebibyte:F0} MiB of tables per store");
     }
 
