@@ -135,9 +135,12 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         while len(pending) > 2:
             _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
         cancelled, other = pending
+        moves = self.enterContext(mock.patch.object(kv._connection, "move_past"))
         cancelled.cancel()
+        await asyncio.sleep(0)
+        self.assertTrue(ended.wait(PATIENCE))  # Without a further turn of the event loop.
         self.assertIn(await other, range(1, TASKS + 1))
-        self.assertTrue(await asyncio.to_thread(ended.wait, PATIENCE))
+        moves.assert_not_called()
         self.assertEqual(await kv.get(self.key), b"%d" % TASKS)
 
     async def test_calls_beyond_the_limit_of_streams_are_sent_alone(self):

@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 
 from ._credentials import Headers, Tls, TokenSource, read_pem_files
 from ._errors import AccessDeniedError, InDoubtError, InvalidRequestError, KvError, UnavailableError
-from ._failure import Failure
+from ._failure import INTERRUPTED, Failure
 from ._nearest import NEAR_SECONDS, find_nearer
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
@@ -166,7 +166,10 @@ class Retries:
         return min(self.deadline - time.monotonic(), min(_ATTEMPT_SECONDS, self.timeout / 2) * 2.0**rounds)
 
     def record(self, seed: Seed, failure: Failure) -> None:
-        """Moves the connection to the next seed, unless the request itself is at fault."""
+        """Moves the connection to the next seed, unless the request or the client is at fault."""
+        if failure is INTERRUPTED:
+            self._failures["this client"] = failure
+            return
         self.count += 1
         self._failures[str(seed)] = failure
         if failure.kind == "unreachable":

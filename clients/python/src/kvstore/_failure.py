@@ -40,6 +40,9 @@ class Failure:
 
 NO_RESPONSE = Failure("in_doubt", "no response in time")
 
+# The client has ended the attempt itself, so it says nothing about the store.
+INTERRUPTED = Failure("in_doubt", "an attempt was interrupted together with another task's cancelled write")
+
 
 def from_trailers(reason: str, trailers: dict[str, str]) -> Failure:
     """Of a failure that a store has classified."""

@@ -12,7 +12,7 @@ import grpc
 
 from ._credentials import Headers
 from ._exit import outlive_exit
-from ._failure import NO_RESPONSE, Failure, from_trailers, to_failure
+from ._failure import INTERRUPTED, NO_RESPONSE, Failure, from_trailers, to_failure
 from ._process import process
 from ._proto import kv_pb2 as pb
 from ._waiting import run_in_thread
@@ -30,8 +30,8 @@ _PAUSE_SECONDS = 10
 # Each has a thread.
 _STREAMS_MAX = 256
 
-# A write that takes longer may be waiting for a retry in the store.
-_FIRST_ATTEMPT_SECONDS = 0.05
+# Interrupted calls are sent again alone, so that the next cancellation does not interrupt them too.
+_PAUSE_AFTER_CANCEL_SECONDS = 0.2
 
 
 def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
@@ -47,6 +47,9 @@ def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
 class _Streams:
     paused_until: float = 0.0
     open: set[grpc.Call] = field(default_factory=set)
+
+    def pause(self, seconds: float) -> None:
+        self.paused_until = max(self.paused_until, time.monotonic() + seconds)
 
 
 class Multiplexer:
@@ -81,7 +84,6 @@ class _Group:
         self.waiters: list[asyncio.Future[Outcome]] = []
         self._loop = loop
         self._streams = streams
-        self._began = loop.time()
         self._unanswered_writes: set[int] = set()
         self._request = pb.MultiplexRequest()
         self._stream: grpc.Call | None = None
@@ -117,13 +119,10 @@ class _Group:
     def stop_if_unwanted(self) -> None:
         if all(waiter.done() for waiter in self.waiters):
             self._end(None)
-        else:
-            self._loop.call_at(self._began + _FIRST_ATTEMPT_SECONDS, self._stop_cancelled_writes)
-
-    def _stop_cancelled_writes(self) -> None:
-        """While the stream is open, the store retries them, and they could overwrite the caller's later writes."""
-        if any(self.waiters[index].cancelled() for index in self._unanswered_writes):
-            self._fail(Failure("in_doubt", "it was interrupted together with a cancelled write"))
+        elif self._stream is not None and any(self.waiters[index].cancelled() for index in self._unanswered_writes):
+            # The store would keep retrying that write, which could then overwrite its caller's next one.
+            self._streams.pause(_PAUSE_AFTER_CANCEL_SECONDS)
+            self._end(INTERRUPTED)
 
     async def _read(self, stream: grpc.Call) -> None:
         """Runs in its own thread, because a read of gRPC blocks."""
@@ -151,7 +150,7 @@ class _Group:
     def _fail(self, failure: Failure) -> None:
         """Ends the calls without a result. If the store has rejected the whole group, each is sent again alone."""
         if not all(waiter.done() for waiter in self.waiters):
-            self._streams.paused_until = time.monotonic() + _PAUSE_SECONDS
+            self._streams.pause(_PAUSE_SECONDS)
         self._end(failure if failure.kind in ("in_doubt", "unreachable") else None)
 
     def _end(self, outcome: Outcome) -> None:

@@ -10,7 +10,7 @@ import grpc
 
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
-from ._failure import NO_RESPONSE, Failure, to_failure
+from ._failure import INTERRUPTED, NO_RESPONSE, Failure, to_failure
 from ._multiplex import Multiplexer, may_multiplex
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
@@ -111,7 +111,7 @@ class Seed:
             watchdog.end(attempt)
         if isinstance(outcome, bytes):
             watchdog.heard = time.monotonic()
-        elif outcome.kind == "in_doubt" and not outcome.trailers:
+        elif outcome.kind == "in_doubt" and not outcome.trailers and outcome is not INTERRUPTED:
             if watchdog.has_closed:
                 return NO_RESPONSE
             if watchdog.heard > began + silence / 2 and time.monotonic() - began > _WORK_SHARE * seconds:
