@@ -5,6 +5,7 @@ import http.client
 import itertools
 import json
 import os
+import re
 import shlex
 import shutil
 import socket
@@ -95,6 +96,9 @@ class Cluster:
     def __init__(self, description: str, shape: Shape) -> None:
         self.name = description
         self.target, *variables = shlex.split(description)
+        for variable in variables:
+            if variable != ONE_LEADER and not re.match(r"[A-Z]\w*=", variable):
+                raise BenchError(f"'{variable}' is neither a variable such as NAME=VALUE nor {ONE_LEADER}")
         self._prefers_one_store = ONE_LEADER in variables
         self.shape = shape
         self.folder = Path(tempfile.mkdtemp(prefix="kvturns-"))
@@ -224,7 +228,7 @@ class Cluster:
         return all(is_listening(client) for client in self._clients)
 
     def _has_one_leading_store(self) -> bool:
-        return len([store for store in self.kvctl("store", "list")["stores"] if store["leader_count"] > 0]) == 1
+        return len([store for store in self.kvctl("store", "list") if store["leader_count"] > 0]) == 1
 
     def _spawn(self, command: list[str]) -> None:
         command = self.shape.on_disk(command)
