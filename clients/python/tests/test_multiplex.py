@@ -55,6 +55,21 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(lambda: server.stop(0).wait())
         return await self.enterAsyncContext(kvstore.aio.Client(f"127.0.0.1:{port}", timeout=PATIENCE))
 
+    async def connect_withholding(self, count):
+        """The first stream withholds so many results. Also returns an event that is set when it ends."""
+        ended = threading.Event()
+        first = iter([True])
+
+        def withhold(results, context):
+            if next(first, False):
+                context.add_callback(ended.set)
+                yield from results[count:]
+                ended.wait(PATIENCE)
+            else:
+                yield from results
+
+        return await self.connect(withhold), ended
+
     async def assert_each_add_counts_once(self, kv):
         sums = await asyncio.gather(*(kv.add(self.key) for _ in range(TASKS)))
         self.assertEqual(sorted(sums), list(range(1, TASKS + 1)))
@@ -97,18 +112,7 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         await self.assert_each_add_counts_once(await self.connect(None))
 
     async def test_late_result_delays_no_other_and_can_be_cancelled(self):
-        ended = threading.Event()
-        first = iter([True])
-
-        def withhold_one(results, context):
-            if next(first, False):
-                context.add_callback(ended.set)
-                yield from results[1:]
-                ended.wait(PATIENCE)
-            else:
-                yield from results
-
-        kv = await self.connect(withhold_one)
+        kv, ended = await self.connect_withholding(1)
         pending = {asyncio.create_task(kv.get(self.key)) for _ in range(TASKS)}
         while len(pending) > 1:
             done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
@@ -117,18 +121,7 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         self.assertTrue(await asyncio.to_thread(ended.wait, PATIENCE))
 
     async def test_cancelled_write_ends_its_stream_and_the_other_counts_once(self):
-        ended = threading.Event()
-        first = iter([True])
-
-        def withhold_two(results, context):
-            if next(first, False):
-                context.add_callback(ended.set)
-                yield from results[2:]
-                ended.wait(PATIENCE)
-            else:
-                yield from results
-
-        kv = await self.connect(withhold_two)
+        kv, ended = await self.connect_withholding(2)
         # The proxy has no health check, so the client's patience would end the stream too.
         self.enterContext(mock.patch("kvstore._connection.Retries.attempt_seconds", return_value=10 * PATIENCE))
         pending = {asyncio.create_task(kv.add(self.key)) for _ in range(TASKS)}
