@@ -36,6 +36,22 @@ public sealed class TransactionTests
         Assert.Equal(StepKind.Ask, rig.ExpectSoon(storeId: 2).Step.Kind);
     }
 
+    [Fact]
+    public void Timeout_BetweenTwoStatusQueriesOfTheStore_StillNamesTheAwaitedRegion()
+    {
+        var rig = new Rig();
+        GetOperation get = rig.Submit(new GetOperation("a"u8) { TimeoutMs = 500 });
+        foreach (string wait in (string[])["", ", and its outcome waits for region 7", ""])
+        {
+            var error = new RegionError { Message = "a transaction holds the key" + wait, KeyHeld = new KeyHeld() };
+            rig.ReplyError(1, NextGet(rig), error);
+        }
+
+        rig.AdvanceMs(1_000);
+
+        Assert.EndsWith("holds the key, and its outcome waits for region 7", get.Error?.Message);
+    }
+
     [Theory]
     [InlineData(5, 1_000)]
     [InlineData(300, 3_600)]

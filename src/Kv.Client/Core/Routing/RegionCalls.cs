@@ -121,6 +121,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
 
     private void OnError(RegionCall call, StoreLane lane, RegionError error)
     {
+        string? earlierError = call.LastError;
         call.LastError = string.Create(
             CultureInfo.InvariantCulture, $"{call.Region} at {lane.Address}: {error.KindCase}: {error.Message}");
         if (call.Wanted && (DenialRetry.TryStart(pump, call, error) || call.Operation.OnError(pump, call, error)))
@@ -131,10 +132,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         switch (error.KindCase)
         {
             case RegionError.KindOneofCase.KeyHeld:
-                call.HasQueued = true;
-                call.LastError += pump.Abandoned.DescribeWait(error.KeyHeld);
-                pump.Abandoned.OnHeld(error.KeyHeld);
-                Wait(call, BackoffKind.KeyHeld);
+                OnKeyHeld(call, error.KeyHeld, earlierError);
                 break;
             case RegionError.KindOneofCase.NotLeader:
                 OnNotLeader(call, lane, error.NotLeader);
@@ -187,6 +185,21 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
                 TurnAway(call, BackoffKind.RegionMiss);
                 break;
         }
+    }
+
+    private void OnKeyHeld(RegionCall call, KeyHeld held, string? earlierError)
+    {
+        call.HasQueued = true;
+        call.LastError += pump.Abandoned.DescribeWait(held);
+
+        // Between two status queries, neither the client nor the store knows which region the outcome waits for.
+        if (earlierError is not null && earlierError.StartsWith(call.LastError, StringComparison.Ordinal))
+        {
+            call.LastError = earlierError;
+        }
+
+        pump.Abandoned.OnHeld(held);
+        Wait(call, BackoffKind.KeyHeld);
     }
 
     private void OnLargeResponse(RegionCall call, uint bytes)
