@@ -166,17 +166,16 @@ public sealed partial class SimCluster
         List<string> seeds = _stores.ConvertAll(static store => store.Info.ClientAddress);
         LineClient NewClient() => new(seeds, _clock, _events, _random, _network);
         void Fail(string problem) => AddProblem($"{_options.Sickness}: {problem}");
-        bool areClocksApart = _options.WallOffsetMinutes > 0 || _faults.Fired(FaultKind.WallJump) > 0;
         if (_options.Sickness == Sickness.LostRegion)
         {
-            var outage = new OutageRun(NewClient, _raft, _random, RunFor, Fail) { AreWallClocksApart = areClocksApart };
+            var outage = new OutageRun(NewClient, _raft, _random, RunFor, Fail);
             _hadOutage = outage.TryRun(_stores);
             return;
         }
 
         var run = new SickRun(NewClient(), _stores, _network, _events, _random, RunFor, Fail)
         {
-            AreWallClocksApart = areClocksApart,
+            AreWallClocksApart = _options.WallOffsetMinutes > 0 || _faults.Fired(FaultKind.WallJump) > 0,
         };
         run.Run(_options.Sickness);
     }

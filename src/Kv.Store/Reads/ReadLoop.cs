@@ -294,7 +294,7 @@ internal sealed class ReadLoop : Pump
         new(result, read.ExistsOnly, read.Sink.Memory);
 
     private void FailHeld(ReadRequest read, byte[] key, Hold hold) => read.Fail(
-        Errors.KeyHeld(key, hold, Math.Max(_regionClock.Now(), read.Region.RegionTime)));
+        Errors.KeyHeld(key, hold, _regionClock.Now(read.Region)));
 
     private void AskRaft(ReadRequest read)
     {

@@ -103,7 +103,7 @@ internal sealed class KeyQueues : Pump
         {
             if (queue.IsChanged || isDue || Buggify.At("store.keys.serveEarly"))
             {
-                queue.Serve(now, Math.Max(_regionClock.Now(), queue.Region.RegionTime), _costs, _ready);
+                queue.Serve(now, _regionClock.Now(queue.Region), _costs, _ready);
                 queue.Region.IsContended = queue.IsContended;
             }
             else

@@ -23,9 +23,6 @@ public sealed class OutageRun(
     private byte[] _lost = [];
     private byte[] _healthy = [];
 
-    /// <summary>Then an intent may look young for an hour, and no client asks what it waits for.</summary>
-    public bool AreWallClocksApart { get; init; }
-
     /// <summary>False = no two stores take some user regions with them, and leave others.</summary>
     public bool TryRun(IReadOnlyList<SimStore> stores)
     {
@@ -155,7 +152,7 @@ public sealed class OutageRun(
         {
             problem($"a key of a healthy region is unavailable: {error}");
         }
-        else if (!namesRegion && !AreWallClocksApart)
+        else if (!namesRegion)
         {
             problem($"an error does not name the lost region: {error}");
         }

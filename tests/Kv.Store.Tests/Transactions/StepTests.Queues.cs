@@ -1,5 +1,6 @@
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Store.Loop;
 using Kv.Store.Requests;
 using Kv.Store.Tests.Requests;
 
@@ -103,6 +104,27 @@ public sealed partial class StepTests
         _rig.Pass(isUsed ? 100 : 800);
         Assert.NotNull(Assert.Single(_responses).Write);
         Assert.Equal("other", _rig.Get("a"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Hold_InAnIdleRegionWhoseTimeIsAheadOfTheLeader_BecomesLate(bool isRead)
+    {
+        LoopParts loop = _rig.Store.Pumps.OfType<RaftLoop>().Single().Parts;
+        loop.Table.All.Single(region => region.Id.Value == StoreRig.Left).RegionTime =
+            _rig.Ask(StoreRig.WriteRequest(Put("b", "1"))).RegionTime + 3_600_000_000;
+        Hold(NewTransaction(), Put("a", "held"));
+
+        foreach (ulong id in (ulong[])[1, 2])
+        {
+            Request request = isRead ? Get("a") : StoreRig.WriteRequest(Put("a", "other"));
+            request.Wait = new KeyWait { MaxMs = 100 };
+            Send(id, request);
+            _rig.Pass(2_100);
+        }
+
+        Assert.Equal([false, true], _responses.Select(static response => response.Error.KeyHeld.IsLate));
     }
 
     [Fact]
