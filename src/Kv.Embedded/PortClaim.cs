@@ -1,12 +1,8 @@
-using System.Net;
-using System.Net.Sockets;
+using Kv.Os;
 
 namespace Kv.Embedded;
 
-/// <summary>
-/// Free loopback ports for one store. Until the store listens, another one could choose the same ports. So the claim
-/// holds the UDP port with the first port's number, which every process sees and the store does not need.
-/// </summary>
+/// <summary>Consecutive loopback ports for one store, which no other store chooses meanwhile.</summary>
 internal sealed class PortClaim : IDisposable
 {
     /// <summary>Below the ports that Linux gives to outgoing connections, which could take one in a restart.</summary>
@@ -14,11 +10,11 @@ internal sealed class PortClaim : IDisposable
     private const int BlockCount = 4_000;
     private const int AttemptsMax = 100;
 
-    private readonly Socket _claim;
+    private readonly IDisposable?[] _claims;
 
-    private PortClaim(Socket claim, int port)
+    private PortClaim(IDisposable?[] claims, int port)
     {
-        _claim = claim;
+        _claims = claims;
         Address = new MemberAddress("127.0.0.1", port);
     }
 
@@ -30,42 +26,18 @@ internal sealed class PortClaim : IDisposable
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             int port = PortMin + (Random.Shared.Next(BlockCount) * MemberAddress.PortCount);
-            if (TryBind(port, SocketType.Dgram) is not { } claim)
+            IDisposable?[] claims = [.. Enumerable.Range(port, MemberAddress.PortCount).Select(LoopbackPort.TryClaim)];
+            var block = new PortClaim(claims, port);
+            if (!claims.Contains(null))
             {
-                continue;
+                return block;
             }
 
-            if (Enumerable.Range(port, MemberAddress.PortCount).All(IsFree))
-            {
-                return new PortClaim(claim, port);
-            }
-
-            claim.Dispose();
+            block.Dispose();
         }
 
         throw new InvalidOperationException($"KvStore finds no free loopback ports from {PortMin} on");
     }
 
-    public void Dispose() => _claim.Dispose();
-
-    private static bool IsFree(int port)
-    {
-        using Socket? socket = TryBind(port, SocketType.Stream);
-        return socket is not null;
-    }
-
-    private static Socket? TryBind(int port, SocketType type)
-    {
-        var socket = new Socket(AddressFamily.InterNetwork, type, ProtocolType.Unspecified);
-        try
-        {
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return socket;
-        }
-        catch (SocketException)
-        {
-            socket.Dispose();
-            return null;
-        }
-    }
+    public void Dispose() => Array.ForEach(_claims, static claim => claim?.Dispose());
 }

@@ -1,37 +1,27 @@
-using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
+using System.Collections.Concurrent;
+using Kv.Os;
 
 namespace Kv.Server.Tests;
 
 /// <summary>Free loopback ports, below the range that outgoing connections take theirs from.</summary>
 internal static class TestPorts
 {
+    private static readonly ConcurrentQueue<IDisposable> Claims = [];
+
     public static string[] Addresses(int count)
     {
-        var held = new List<TcpListener>();
-        try
+        var addresses = new List<string>();
+        for (int tries = 0; addresses.Count < count; tries++)
         {
-            for (int tries = 0; held.Count < count; tries++)
+            Assert.True(tries < 1_000, "no free ports");
+            int port = Random.Shared.Next(11_000, 32_000);
+            if (LoopbackPort.TryClaim(port) is { } claim)
             {
-                Assert.True(tries < 1_000, "no free ports");
-                var listener = new TcpListener(IPAddress.Loopback, Random.Shared.Next(11_000, 32_000));
-                try
-                {
-                    listener.Start();
-                    held.Add(listener);
-                }
-                catch (SocketException)
-                {
-                    listener.Dispose();
-                }
+                Claims.Enqueue(claim);
+                addresses.Add($"127.0.0.1:{port}");
             }
+        }
 
-            return [.. held.Select(static l => string.Create(CultureInfo.InvariantCulture, $"{l.LocalEndpoint}"))];
-        }
-        finally
-        {
-            held.ForEach(static listener => listener.Dispose());
-        }
+        return [.. addresses];
     }
 }

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
+using Kv.Os;
 
 namespace Kv.Ctl.Playground;
 
@@ -21,8 +20,8 @@ internal static class FreePorts
 
     private const string OutgoingRangePath = "/proc/sys/net/ipv4/ip_local_port_range";
 
-    /// <summary>Nobody may listen yet on what was chosen before: this process never chooses a port twice.</summary>
-    private static readonly ConcurrentDictionary<int, bool> Chosen = [];
+    /// <summary>Kept until this process ends, since it may restart a server at any time.</summary>
+    private static readonly ConcurrentQueue<IDisposable> Claims = [];
 
     /// <exception cref="LocalClusterException">So many free ports were not found.</exception>
     public static int[] Choose(int count)
@@ -31,7 +30,7 @@ internal static class FreePorts
         int[] ports =
         [
             .. Enumerable.Range(0, count * TriesPerPort).Select(_ => RandomNumberGenerator.GetInt32(LowestPort, below))
-                .Where(static port => IsFree(port) && Chosen.TryAdd(port, true)).Take(count),
+                .Where(TryClaim).Take(count),
         ];
         return ports.Length == count
             ? ports
@@ -40,22 +39,15 @@ internal static class FreePorts
                     + "listens there");
     }
 
-    /// <summary>
-    /// Binds without listening. A child that another thread is starting inherits the socket until it has loaded its
-    /// program, and a listening socket would block the port for that long.
-    /// </summary>
-    private static bool IsFree(int port)
+    private static bool TryClaim(int port)
     {
-        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
-        }
-        catch (SocketException)
+        if (LoopbackPort.TryClaim(port) is not { } claim)
         {
             return false;
         }
+
+        Claims.Enqueue(claim);
+        return true;
     }
 
     private static int LowestOutgoingPort()

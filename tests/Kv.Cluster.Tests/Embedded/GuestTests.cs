@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Cluster.Tests.Monitoring;
+using Kv.Ctl.Playground;
 using Kv.Embedded;
 using Kv.Os;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -92,6 +93,18 @@ public sealed class GuestTests : IDisposable
 
         Assert.DoesNotContain(claims, one =>
             claims.Any(other => other != one && Math.Abs(other.Address.Port - one.Address.Port) < 3));
+    }
+
+    [Fact]
+    public void EmbeddedStoresAndPlaygrounds_ThatDoNotListenYet_ShareNoPort()
+    {
+        int[] earlier = FreePorts.Choose(300);
+        List<PortClaim> claims = [.. Enumerable.Range(0, 300).Select(_ => PortClaim.Take())];
+        int[] later = FreePorts.Choose(300);
+        claims.ForEach(claim => claim.Dispose());
+
+        IEnumerable<int> embedded = claims.SelectMany(claim => Enumerable.Range(claim.Address.Port, 3));
+        Assert.Empty(embedded.Intersect([.. earlier, .. later]));
     }
 
     [Fact]
