@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Net;
 using System.Security.Cryptography;
 using Kv.Os;
 
@@ -37,6 +38,18 @@ internal static class FreePorts
             : throw new LocalClusterException(
                 $"no {count} free ports were found on 127.0.0.1 between {LowestPort} and {below}; stop what "
                     + "listens there");
+    }
+
+    /// <summary>Claims the ports of an earlier run. If one is in use, its server reports that.</summary>
+    public static void Reclaim(IEnumerable<string> addresses)
+    {
+        foreach (string address in addresses)
+        {
+            if (IPEndPoint.TryParse(address, out IPEndPoint? point))
+            {
+                TryClaim(point.Port);
+            }
+        }
     }
 
     private static bool TryClaim(int port)

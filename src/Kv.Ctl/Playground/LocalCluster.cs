@@ -82,6 +82,10 @@ internal sealed class LocalCluster : IDisposable
         {
             LocalClusterFile.Save(path, layout);
         }
+        else
+        {
+            FreePorts.Reclaim(kept.Stores.SelectMany(static store => (string[])[store.Client, store.Peer, store.Http]));
+        }
 
         LocalStoreProcess[] stores = layout.Stores
             .Select((address, i) => new LocalStoreProcess(

@@ -62,6 +62,18 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
+    public void Open_ClusterOfAnEarlierRun_ClaimsItsPorts()
+    {
+        // Below the ports that other tests choose.
+        var store = new LocalStoreAddresses("127.0.0.1:9871", "127.0.0.1:9872", "127.0.0.1:9873");
+        LocalClusterFile.Save(Path.Combine(_folder, "cluster.json"), new LocalClusterLayout([store], SplitKeys: null));
+
+        using LocalCluster resumed = LocalCluster.Open(_folder, null, "kvserver", []);
+
+        Assert.All([9871, 9872, 9873], port => Assert.Null(Os.LoopbackPort.TryClaim(port)));
+    }
+
+    [Fact]
     public void Save_LayoutWithAndWithoutSplitKeys_IsReadBackAsTheSame()
     {
         string path = Path.Combine(_folder, "cluster.json");
