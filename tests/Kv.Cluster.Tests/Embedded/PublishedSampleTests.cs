@@ -3,13 +3,15 @@ using k8s;
 using k8s.Models;
 using Kv.Base;
 using Kv.Cluster.Tests.Deployment;
-using Kv.Cluster.Tests.Packages;
 
 namespace Kv.Cluster.Tests.Embedded;
 
-/// <summary>The sample, built from the packages, as three instances in network namespaces.</summary>
+/// <summary>
+/// The sample, built from the packages, as three instances in network namespaces. Up to nine servers run under load
+/// with default timeouts, which leaves no CPU for other tests.
+/// </summary>
 [Long]
-[Collection(nameof(Packing))]
+[Collection(nameof(Alone))]
 public sealed class PublishedSampleTests(ITestOutputHelper output)
 {
     private static readonly string[] Victims = ["parent", "child", "both"];
