@@ -33,7 +33,9 @@ public static class LoopbackPort
     /// </summary>
     private static Socket? TryBind(int port, SocketType type)
     {
-        var socket = new Socket(AddressFamily.InterNetwork, type, ProtocolType.Unspecified);
+        // Unless the protocol is named, .NET cannot bind a port that still has closed connections (TIME_WAIT).
+        ProtocolType protocol = type == SocketType.Stream ? ProtocolType.Tcp : ProtocolType.Udp;
+        var socket = new Socket(AddressFamily.InterNetwork, type, protocol);
         try
         {
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));

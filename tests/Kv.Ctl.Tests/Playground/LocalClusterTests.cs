@@ -74,6 +74,21 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
+    public void Port_OfAServerThatHasJustClosedAConnection_CanBeClaimed()
+    {
+        const int Port = 9874;
+        using (var listener = new TcpListener(IPAddress.Loopback, Port))
+        {
+            listener.Start();
+            using var client = new TcpClient("127.0.0.1", Port);
+            listener.AcceptSocket().Dispose();
+        }
+
+        // A child that another test is starting may hold the listener for a moment. TIME_WAIT lasts much longer.
+        Assert.True(SpinWait.SpinUntil(() => Os.LoopbackPort.TryClaim(Port) is not null, TimeSpan.FromSeconds(10)));
+    }
+
+    [Fact]
     public void Save_LayoutWithAndWithoutSplitKeys_IsReadBackAsTheSame()
     {
         string path = Path.Combine(_folder, "cluster.json");
