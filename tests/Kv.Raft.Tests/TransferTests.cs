@@ -156,6 +156,28 @@ public sealed class TransferTests
         Assert.Equal([1UL], TestGroup.ValuesOf(group[3].Applied));
     }
 
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 1)]
+    public void Resign_SuccessorLacksAnEntry_TheOldLeaderWinsOnlyIfNoOtherPeerCan(bool isThirdUp, ulong winner)
+    {
+        var group = new TestGroup(3);
+        group.Elect(1);
+        group.Isolate(2);
+        group.Propose(1, 1);
+        group.Settle();
+        group.Heal();
+        group[3].IsPaused = !isThirdUp;
+
+        group[1].Core.ResignFor(new PeerId(2));
+        group.Settle();
+        group[1].Core.ElectionTimeoutTicks = 10;
+        group[3].Core.ElectionTimeoutTicks = 19;
+        group.Tick(60);
+
+        Assert.Equal(new PeerId(winner), group[2].Core.Leader);
+    }
+
     /// <summary>Nobody waits for a peer that may not be there.</summary>
     [Fact]
     public void Transfer_TargetWasNotHeardOfLately_IsAskedFirstWhileWritesGoOn()

@@ -19,6 +19,9 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
     private int _electionTimeout;
     private int _priorityRefusals;
 
+    // Use: it has resigned for a successor. If that one loses, another voter should campaign before this peer does.
+    private bool _awaitsSuccessor;
+
     // Use: the leader that was forgotten last, and its term. Its order to campaign still counts in that term.
     private (PeerId Leader, Term Term) _forgotten;
 
@@ -72,12 +75,13 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
 
     public bool HasForgotten(PeerId leader) => Leader.IsNone && _forgotten == (leader, Term);
 
-    public void Resign()
+    public void Resign(bool forSuccessor = false)
     {
         if (core.IsLeader)
         {
             core.Sleep.WakeFollower();
             BecomeFollower(Term, default);
+            _awaitsSuccessor = forSuccessor;
         }
     }
 
@@ -98,7 +102,7 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
             TicksSinceContact++;
         }
 
-        int patience = core.AvoidsLeading ? StandBackTimeouts : 1;
+        int patience = core.AvoidsLeading || _awaitsSuccessor ? StandBackTimeouts : 1;
         if (_electionElapsed < _electionTimeout * patience || !IsPromotable || core.Lease.PromiseForbids(core.Id, now))
         {
             return;
@@ -152,6 +156,7 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
 
     private void RequestVotes(MessageKind kind, Term term, bool transfer)
     {
+        _awaitsSuccessor = false;
         LogIndex last = core.Log.LastIndex;
         Term lastTerm = core.Log.LastTerm;
         foreach (PeerId peer in core.Tracker.Peers)
@@ -343,6 +348,7 @@ internal sealed class Election(PeerCore core, Term term, PeerId vote)
         if (!leader.IsNone)
         {
             _priorityRefusals = 0;
+            _awaitsSuccessor = false;
         }
     }
 

@@ -96,7 +96,7 @@ internal sealed class LeaderTransfer(PeerCore core)
         if (core.IsLeader)
         {
             core.Output.Send(core.NewMessage(MessageKind.TimeoutNow, successor));
-            core.Election.Resign();
+            core.Election.Resign(forSuccessor: true);
         }
     }
 
