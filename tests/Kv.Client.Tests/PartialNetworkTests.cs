@@ -87,6 +87,42 @@ public sealed class PartialNetworkTests
     }
 
     [Fact]
+    public void SeedHasMissedALookup_TheNextLookupAsksAnotherStoreFirst()
+    {
+        var rig = new Rig(new KvClientOptions { Seeds = [Messages.Address(1), Messages.Address(2)] })
+        {
+            AnswersRoutes = false,
+        };
+        rig.Get("a");
+        rig.Expect(storeId: 1);
+        var routes = new RoutesResponse
+        {
+            FromStore = true,
+            Stores = { Messages.Store(2) },
+            Routes = { Messages.Route(10, "", "m", leader: 2) },
+        };
+        rig.Reply(2, new Response { Id = rig.ExpectSoon(storeId: 2).Id, Routes = routes });
+        rig.ReplyGet(2, rig.Expect(storeId: 2), "value");
+
+        rig.Get("z");
+
+        Assert.NotNull(rig.Expect(storeId: 2).Routes);
+    }
+
+    [Fact]
+    public void LookupGetsNoResponse_TheTimeoutNamesTheStore()
+    {
+        var rig = new Rig { AnswersRoutes = false };
+        GetOperation get = rig.Submit(new GetOperation(Messages.Bytes("a")) { TimeoutMs = 700 });
+        rig.Reply(1, new Response { Id = rig.Expect(storeId: 1).Id, Routes = new RoutesResponse() });
+
+        rig.AdvanceMs(800);
+
+        Assert.EndsWith(
+            $"routes at {Messages.Address(1)}: no response in time", get.Error!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void PlacementIsUnreachable_ANewClientTakesTheRoutesOfAStore()
     {
         var rig = new Rig { AnswersRoutes = false };

@@ -75,6 +75,9 @@ internal abstract class Call(int costBytes)
     /// <summary>When the caller's time is over; <see cref="Instant.Never"/> for the client's own lookups.</summary>
     public abstract Instant Deadline { get; }
 
+    /// <summary>The last error of the route lookup that it waits for; null = none.</summary>
+    protected virtual string? LookupError => null;
+
     public abstract int AttemptTimeoutMs(KvClientOptions options);
 
     /// <summary>Chooses a store and queues for it, or waits.</summary>
@@ -115,6 +118,6 @@ internal abstract class Call(int costBytes)
                 .Append(" was still transferring data: the network is too slow for the requests in flight");
         }
 
-        return text.Append("; last error: ").Append(LastError ?? "none").ToString();
+        return text.Append("; last error: ").Append(LastError ?? LookupError ?? "none").ToString();
     }
 }

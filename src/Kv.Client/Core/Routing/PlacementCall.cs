@@ -111,6 +111,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
     public override void OnInDoubt(StoreLane lane)
     {
         LastError = $"routes at {lane.Address}: {lane.WhyUnanswered}";
+        lane.HasMissedLookup = true;
         AskElsewhere(lane);
     }
 
@@ -150,12 +151,17 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         for (int i = 0; i < pump.Lanes.Count; i++)
         {
             StoreLane lane = pump.Lanes[(Rotation + i) % pump.Lanes.Count];
-            if (!lane.IsDown || (triesAll && lane.MayProbe(pump.Now)))
+            if (lane.IsDown && !lane.MayProbe(pump.Now))
+            {
+                continue;
+            }
+
+            if (triesAll || lane is { IsDown: false, HasMissedLookup: false })
             {
                 return lane;
             }
 
-            if (spare is null && lane.MayProbe(pump.Now))
+            if (spare is null || (spare.IsDown && !lane.IsDown))
             {
                 spare = lane;
             }

@@ -78,6 +78,8 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public override Instant Deadline => Operation.Deadline;
 
+    protected override string? LookupError => Region is null ? pump.Finder.LastError : null;
+
     public override int AttemptTimeoutMs(KvClientOptions options) =>
         Math.Min((int)options.AttemptTimeout.TotalMilliseconds, Operation.AttemptMsMax);
 

@@ -23,6 +23,8 @@ internal sealed class RouteFinder(ClientPump pump, RegionCache cache) : IRoutesA
     private PlacementCall? _fruitless;
     private PlacementCall? _lookup;
 
+    public string? LastError => _lookup?.LastError;
+
     bool IRoutesAsker.Wanted => PruneAndLook();
 
     bool IRoutesAsker.AcceptsStoreRoutes => true;

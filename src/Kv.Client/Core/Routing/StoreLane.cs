@@ -43,6 +43,9 @@ internal sealed class StoreLane(string address)
 
     public bool IsDown { get; private set; }
 
+    /// <summary>A lookup got no response, and nothing was heard since. That is too soon to count as down.</summary>
+    public bool HasMissedLookup { get; set; }
+
     /// <summary>Its last failure was a response from another cluster.</summary>
     public bool IsForeign { get; set; }
 
@@ -112,6 +115,7 @@ internal sealed class StoreLane(string address)
     {
         LastHeardAt = now;
         IsDown = false;
+        HasMissedLookup = false;
         _probe = null;
         _failureCount = 0;
     }
