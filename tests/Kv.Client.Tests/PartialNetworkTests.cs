@@ -123,6 +123,32 @@ public sealed class PartialNetworkTests
     }
 
     [Fact]
+    public void TimeoutEndsTheFirstAttempt_TheErrorNamesTheStore()
+    {
+        var rig = new Rig();
+        GetOperation get = rig.Submit(new GetOperation(Messages.Bytes("a")) { TimeoutMs = 400 });
+
+        rig.AdvanceMs(500);
+
+        Assert.Contains($"still waiting for {Messages.Address(1)};", get.Error!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void TimeoutEndsBeforeTheLastSeedIsAsked_TheErrorDoesNotNameIt()
+    {
+        var rig = new Rig(new KvClientOptions { Seeds = [Messages.Address(1), Messages.Address(2)] })
+        {
+            AnswersRoutes = false,
+        };
+        GetOperation get = rig.Submit(new GetOperation(Messages.Bytes("a")) { TimeoutMs = 300 });
+
+        rig.AdvanceMs(400);
+
+        Assert.StartsWith(
+            $"no store responded at {Messages.Address(1)};", get.Error!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void PlacementIsUnreachable_ANewClientTakesTheRoutesOfAStore()
     {
         var rig = new Rig { AnswersRoutes = false };

@@ -95,7 +95,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
             await client.DisposeAsync().ConfigureAwait(false);
             throw lookup.IsPlacementMissing
                 ? KvUnavailableException.NoPlacement(e.Message, e)
-                : KvUnavailableException.NoStore(client.Options.Seeds, e);
+                : KvUnavailableException.NoStore(client._pump.AskedSeeds, e);
         }
         catch
         {

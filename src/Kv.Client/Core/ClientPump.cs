@@ -122,6 +122,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal List<StoreLane> Lanes => _stores.Lanes;
 
+    internal IReadOnlyList<string> AskedSeeds => _stores.AskedOf(_options.Seeds);
+
     internal ulong ClusterId => _clusterId;
 
     /// <summary>Why a store did not respond, until one responds again. Safe from any thread.</summary>
@@ -341,7 +343,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         }
 
         Finish(operation, error is KvTimeoutException && !_hasHeard && operation is RegionOperation
-            ? KvUnavailableException.NoStore(_options.Seeds, error)
+            ? KvUnavailableException.NoStore(AskedSeeds, error)
             : error);
     }
 

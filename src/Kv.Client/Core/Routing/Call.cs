@@ -117,6 +117,10 @@ internal abstract class Call(int costBytes)
             text.Append("; the connection to ").Append(Lane.Address)
                 .Append(" was still transferring data: the network is too slow for the requests in flight");
         }
+        else if (InFlight)
+        {
+            text.Append("; still waiting for ").Append(Lane!.Address);
+        }
 
         return text.Append("; last error: ").Append(LastError ?? LookupError ?? "none").ToString();
     }

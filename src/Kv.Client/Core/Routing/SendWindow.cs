@@ -245,6 +245,7 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
             lane.AttemptsDue = due;
         }
 
+        lane.WasAsked = true;
         lane.Flying.Add(call);
         lane.ParkedCount += Math.Sign(call.ParkMs);
         lane.FlyingBytes += call.CostBytes + RequestOverheadBytes;

@@ -47,6 +47,13 @@ internal sealed class StoreBook
 
     public StoreLane? FindLane(string address) => _byAddress.GetValueOrDefault(address);
 
+    /// <summary>The seeds that were sent a request, or all if none was. A short timeout ends before the last.</summary>
+    public IReadOnlyList<string> AskedOf(IReadOnlyList<string> seeds)
+    {
+        string[] asked = [.. seeds.Where(seed => FindLane(seed)?.WasAsked == true)];
+        return asked.Length > 0 ? asked : seeds;
+    }
+
     public void AddMachines(string seed, int count)
     {
         for (int index = 1; index < Math.Min(count, SeedMachine.CountMax); index++)

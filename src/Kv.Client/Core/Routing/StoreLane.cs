@@ -41,6 +41,8 @@ internal sealed class StoreLane(string address)
     /// <summary>Key and value bytes under way.</summary>
     public long FlyingBytes { get; set; }
 
+    public bool WasAsked { get; set; }
+
     public bool IsDown { get; private set; }
 
     /// <summary>A lookup got no response, and nothing was heard since. That is too soon to count as down.</summary>
