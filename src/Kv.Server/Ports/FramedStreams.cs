@@ -98,7 +98,14 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
         {
             using var patience = new CancellationTokenSource(LeaveTime);
             await connection.Transport.Output.WriteAsync(call.StatusMessage(), patience.Token);
-            await ConnectionGuard.ReadToEndAsync(connection.Transport.Input, patience.Token);
+            try
+            {
+                await ConnectionGuard.ReadToEndAsync(connection.Transport.Input, patience.Token);
+            }
+            catch (InvalidOperationException)
+            {
+                // A connection that has closed within a message leaves the handler's last read open. Nothing follows.
+            }
         }
     }
 }
