@@ -180,6 +180,34 @@ public class ServerProcessTests
         }
     }
 
+    [Fact]
+    public async Task ChangeOfPeers_DuringWhichPlacementMoves_IsInDoubt()
+    {
+        RunningServer.SkipWithoutRocksDb();
+        using var folder = new TestFolder();
+        string[] addresses = TestPorts.Addresses(9);
+        await using RunningServer first = Start(folder, addresses, 0, "--wait-init");
+        await using RunningServer second = Start(folder, addresses, 1, "--wait-init");
+        await using RunningServer third = Start(folder, addresses, 2, "--wait-init");
+        RunningServer[] stores = [first, second, third];
+        await FoundAsync(stores, addresses);
+
+        // Each store is asked to remove itself from region 1. Only the one that runs placement begins that.
+        int turn = 0;
+        RpcException? failure = null;
+        await first.UntilAsync(async () =>
+        {
+            RunningServer store = stores[turn++ % stores.Length];
+            var removal = new ChangePeersRequest { RegionId = 1 };
+            removal.Changes.Add(new PeerChange { Kind = PeerChangeKind.Remove, StoreId = await JoinedAsync(store) });
+            failure = await Assert.ThrowsAsync<RpcException>(() => store.Channel.CallUnaryAsync(
+                RunningServer.ChangePeers, removal, cancellationToken: Token).AsTask());
+            return failure.Detail.Contains("placement moved", StringComparison.Ordinal) ? null : failure.Detail;
+        });
+
+        Assert.Equal(StatusCode.Unavailable, failure!.StatusCode);
+    }
+
     /// <summary>Others could never reach it, and a living store must not be taken for lost.</summary>
     [Fact]
     public async Task StoreThatIsNotWhereItSays_IsNotTakenIn()

@@ -223,9 +223,7 @@ internal sealed class AdminService(
         SplitResult split = await source.Task.WaitAsync(context.CancellationToken);
         if (split.Refusal is not null)
         {
-            throw split.Refusal.EndsWith(Answer.Moved, StringComparison.Ordinal)
-                ? Refusal.Of(StatusCode.Unavailable, Answer.Moved)
-                : Refused(split.Refusal);
+            throw ChangeFailed(split.Refusal);
         }
 
         var response = new SplitRegionResponse();
@@ -242,7 +240,7 @@ internal sealed class AdminService(
         ChangePeersResult changed = await source.Task.WaitAsync(context.CancellationToken);
         return changed.Refusal is null
             ? new ChangePeersResponse { Region = changed.Region }
-            : throw Refused(changed.Refusal);
+            : throw ChangeFailed(changed.Refusal);
     }
 
     /// <summary>What was begun goes on when the caller waits no longer.</summary>
@@ -256,7 +254,7 @@ internal sealed class AdminService(
         MergeResult merged = await source.Task.WaitAsync(context.CancellationToken);
         return merged.Refusal is null
             ? new MergeRegionsResponse { Region = merged.Region }
-            : throw Refused(merged.Refusal);
+            : throw ChangeFailed(merged.Refusal);
     }
 
     public override async Task<UnsafeSurveyResponse> UnsafeSurvey(
@@ -350,6 +348,11 @@ internal sealed class AdminService(
         (T? value, string? refusal) = await source.Task.WaitAsync(context.CancellationToken);
         return value ?? throw Refused(refusal ?? Answer.NotHere);
     }
+
+    /// <summary>A change of a region is in doubt if placement has moved meanwhile.</summary>
+    private RpcException ChangeFailed(string failure) => failure.EndsWith(Answer.Moved, StringComparison.Ordinal)
+        ? Refusal.Of(StatusCode.Unavailable, Answer.Moved)
+        : Refused(failure);
 
     private RpcException Refused(string refusal) => refusal != Answer.NotHere
         ? Refusal.Of(StatusCode.FailedPrecondition, refusal)
