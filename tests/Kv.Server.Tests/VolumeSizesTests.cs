@@ -58,6 +58,19 @@ public sealed class VolumeSizesTests
         Assert.InRange(options.Store.DiskCompactionBytesMax, 52 * memtableMebi * Mebi, volumeGibi * Gibi / 32);
     }
 
+    /// <summary>While compactions are behind, the base level grows larger than a full level 0.</summary>
+    [Theory]
+    [InlineData(64)]
+    [InlineData(160)]
+    [InlineData(1_024)]
+    public void SmallVolume_HasSpaceToCompactThreeTimesLevel0(long mebi)
+    {
+        ServerOptions options = VolumeSizes.Fit(new ServerOptions(), mebi * Mebi, Nothing);
+        long level0 = VolumeSizes.NewTables(mebi * Mebi) * EngineSizes.For(options, "engine").DataWriteBufferBytes;
+
+        Assert.InRange(3 * level0, 1, options.Store.DiskCompactionBytesMax);
+    }
+
     [Fact]
     public void WhatIsSetByHand_StaysOnSmallVolumes()
     {

@@ -22,7 +22,7 @@ internal static class EngineSizes
         return defaults with
         {
             BlockCacheBytes = options.Memory.CacheBytes(options.RocksDbCacheBytes),
-            DataWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.DataWriteBufferBytes),
+            DataWriteBufferBytes = Math.Clamp(volume / 256, 512 << 10, defaults.DataWriteBufferBytes),
             DataWriteBufferBytesMax = Math.Min(VolumeSizes.MemtableBytesMax(volume), buffers / Memtables),
             AuxWriteBufferBytes = Math.Clamp(volume / 128, 1 << 20, defaults.AuxWriteBufferBytes),
             MetaWriteBufferBytes = Math.Clamp(volume / 64, 1 << 20, defaults.MetaWriteBufferBytes),
