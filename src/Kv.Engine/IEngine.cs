@@ -112,6 +112,9 @@ public interface IEngine : IEngineReader, IDisposable
     /// <summary>How far flushes and compactions are behind the writes. Cheap, any thread.</summary>
     EngineBacklog Backlog => EngineBacklog.None;
 
+    /// <summary>The most that a compaction of level 0 would rewrite now. Cheap, any thread.</summary>
+    long Level0CompactionBytes => 0;
+
     /// <summary>Whether there is so much data that many reads wait for the disk. Cheap, any thread.</summary>
     bool ExceedsMemory => false;
 

@@ -1,5 +1,7 @@
 // Owns the engine's backlog as flow control sees it (decision 0044). Writers measure it as they write, and the tuner
 // once a second, so that it also falls without writes. Thread-safe.
+using System.Globalization;
+
 namespace Kv.Engine.RocksDb;
 
 internal sealed class BacklogMeter(RocksDbEngineOptions options)
@@ -16,8 +18,11 @@ internal sealed class BacklogMeter(RocksDbEngineOptions options)
 
     private volatile EngineBacklog _current = EngineBacklog.None;
     private long _unmeasuredBytes;
+    private long _level0CompactionBytes;
 
     public EngineBacklog Current => _current;
+
+    public long Level0CompactionBytes => Volatile.Read(ref _level0CompactionBytes);
 
     /// <summary>The backlog of an engine whose data family has this shape.</summary>
     public static EngineBacklog Judge(
@@ -42,6 +47,23 @@ internal sealed class BacklogMeter(RocksDbEngineOptions options)
     /// <summary>Counts a write. True = enough was written for a new measurement.</summary>
     public bool IsDueAfter(long writtenBytes) =>
         Interlocked.Add(ref _unmeasuredBytes, writtenBytes) >= BytesPerMeasurement;
+
+    /// <summary>It takes the whole base level too, which outgrows its target while compactions are behind.</summary>
+    public void MeasureLevel0Compaction(DatabaseHandle.Use use)
+    {
+        string baseLevel = use.Property(ColumnFamily.Data, "rocksdb.base-level");
+        long mebibytes = 0;
+        foreach (string line in use.Property(ColumnFamily.Data, "rocksdb.levelstats").Split('\n'))
+        {
+            string[] columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (columns is [var level, _, var size] && (level == "0" || level == baseLevel))
+            {
+                mebibytes += long.Parse(size, CultureInfo.InvariantCulture);
+            }
+        }
+
+        Volatile.Write(ref _level0CompactionBytes, mebibytes << 20);
+    }
 
     public void Measure(DatabaseHandle.Use use, LevelShape shape)
     {

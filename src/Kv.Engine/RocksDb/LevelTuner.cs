@@ -80,6 +80,7 @@ internal sealed class LevelTuner : IDisposable
     internal void Step(long freeBytes)
     {
         Run("measure_backlog", use => _backlog.Measure(use, Shape));
+        Run("measure_backlog", _backlog.MeasureLevel0Compaction);
         Run("shape_levels", use => ShapeLevels(use, freeBytes));
         Run("shape_levels", _auxLevels.Step);
         Run("partition_indexes", _indexes.Step);

@@ -281,6 +281,8 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     public EngineBacklog Backlog => _backlog.Current;
 
+    public long Level0CompactionBytes => _backlog.Level0CompactionBytes;
+
     public bool ExceedsMemory => Tuner.ExceedsMemory;
 
     public ulong? TrySkipWal(long bytesPerSecond)

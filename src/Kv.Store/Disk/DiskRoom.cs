@@ -35,10 +35,10 @@ internal sealed class DiskRoom
     /// </summary>
     public bool Look(
         Instant now, StoreOptions options, long freeBytes, long dataBytes, StoreId self, IReadOnlyList<StoreId> full,
-        IReadOnlyList<StoreId> silent)
+        IReadOnlyList<StoreId> silent, long level0CompactionBytes = 0)
     {
         DiskPicture before = _picture;
-        long compaction = Math.Min(dataBytes, options.DiskCompactionBytesMax);
+        long compaction = Math.Min(dataBytes, Math.Max(options.DiskCompactionBytesMax, level0CompactionBytes));
         long neededBytes = options.DiskTightBytes + compaction;
 
         // Half as much again is left to what other leaders still send: else a store that is full a little earlier than

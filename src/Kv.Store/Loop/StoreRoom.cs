@@ -139,20 +139,21 @@ internal sealed class StoreRoom(LoopParts loop)
         DiskRoom room = loop.Context.Room;
         long free = loop.Options.DiskTightBytes == 0 ? long.MaxValue
             : loop.Context.FreeBytes?.Invoke() ?? loop.Context.Files.FreeBytes(loop.Context.SnapshotFolder);
+        long level0Bytes = loop.Context.Engine.Level0CompactionBytes;
         if (free < long.MaxValue && loop.Now.MsSince(_roomEstimatedAt) >= RoomIntervalMs)
         {
             (_takenLately, _takenBefore) = (0, _takenLately);
 
             // Only where it makes a difference: an estimate walks a part of the memory tables.
             _roomEstimatedAt = loop.Now;
-            bool matters = free < 2 * (loop.Options.DiskTightBytes + loop.Options.DiskCompactionBytesMax);
+            bool matters = free < 2 * (loop.Options.DiskTightBytes + loop.Options.DiskCompactionBytesMax + level0Bytes);
             _dataBytes = matters ? DataSize.Estimate(loop.Context.Engine, [], [], _dataBytes) : 0;
         }
 
         StoreId[] full = [.. loop.Contacts.All.Where(static one => one.Value is { Silent: false, Disk: DiskState.Full })
             .Select(static one => one.Key)];
         StoreId[] silent = [.. loop.Contacts.All.Where(static one => one.Value.Silent).Select(static one => one.Key)];
-        if (room.Look(loop.Now, loop.Options, free, _dataBytes, loop.Context.Id, full, silent))
+        if (room.Look(loop.Now, loop.Options, free, _dataBytes, loop.Context.Id, full, silent, level0Bytes))
         {
             DiskPicture now = room.Picture;
             DiskLog.Changed(loop.Context.Logger, now);

@@ -46,6 +46,27 @@ public sealed class LevelTunerTests : IDisposable
     }
 
     [Fact]
+    public void Level0CompactionBytes_CountLevel0AndTheBaseLevel()
+    {
+        string path = Path.Combine(_folder, "base.table");
+        using (IEngineTableWriter table = _engine.NewTableWriter(path))
+        {
+            byte[] value = new byte[5 * Mebi];
+            new Random(1).NextBytes(value);
+            table.Put("key"u8, value);
+            table.Finish();
+        }
+
+        _engine.IngestTable(ColumnFamily.Data, path);
+        Write(rows: 3_000);
+        _engine.Flush();
+
+        _engine.Tuner.Step(freeBytes: long.MaxValue);
+
+        Assert.Equal((1, 8 * Mebi), (Level0Files, _engine.Level0CompactionBytes));
+    }
+
+    [Fact]
     public void DataGrows_TheOpenEngineGetsLargerMemtables()
     {
         Assert.Equal(2 * Mebi, Option("write_buffer_size"));

@@ -35,6 +35,16 @@ public sealed class DiskRoomTests
         Assert.Equal(expected, _room.Picture.State);
     }
 
+    [Theory]
+    [InlineData(10, 80)]
+    [InlineData(100, 116)]
+    public void Level0Compaction_LargerThanUsual_GetsItsSpace(int compaction, int needed)
+    {
+        _room.Look(_now, Marks, 200 * Mebi, 500 * Mebi, new StoreId(1), [], [], compaction * Mebi);
+
+        Assert.Equal(needed * Mebi, _room.Picture.NeededBytes);
+    }
+
     /// <summary>A compaction takes space and gives it back: nobody is told that the disk is full.</summary>
     [Fact]
     public void ShortOfRoomForAMoment_WritesWait_AndNothingIsFull()
