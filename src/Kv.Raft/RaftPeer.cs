@@ -166,9 +166,23 @@ public sealed class RaftPeer
         return _core.Leading.Append(EntryKind.Normal, data, dataCrc);
     }
 
+    /// <summary>
+    /// Apply has begun this entry on another thread, which may show it to clients before <see cref="OnApplied"/>.
+    /// To be called before a follower's ReadIndex request is stepped.
+    /// </summary>
+    public void OnApplying(LogIndex index) => _core.Reads.Applying = LogIndex.Min(index, _core.Log.Committed);
+
+    /// <summary>Whether a follower's read waits for <see cref="OnApplied"/>.</summary>
+    public bool ReadAwaitsApply => _core.Reads.Applying > _core.Log.Applied;
+
     /// <summary>Apply has finished everything up to <paramref name="applied"/>.</summary>
     public void OnApplied(LogIndex applied)
     {
+        if (ReadAwaitsApply)
+        {
+            TellCommit();
+        }
+
         _core.Log.OnApplied(applied);
         _core.Output.ReleaseApplyBytes();
         if (_core.IsLeader && !_core.Sleep.IsAsleep && _core.Config.CommitAtOnce)

@@ -28,6 +28,9 @@ internal sealed class ReadRounds(PeerCore core)
     // Use: the number of the newest round; heartbeats carry it. Invariant: only rises.
     public ulong Round { get; private set; }
 
+    /// <summary>See <see cref="RaftPeer.OnApplying"/>.</summary>
+    public LogIndex Applying { get; set; }
+
     public bool HasNew => _newReads is not null;
 
     public bool HasAnswers => _readStates is not null;
@@ -75,7 +78,8 @@ internal sealed class ReadRounds(PeerCore core)
     /// What a read that comes now must show: whatever was answered before it was applied here, or by a leader before
     /// this one (dissertation §6.4 takes the commit index; followers hear of no more than this, see CommitToTell).
     /// </summary>
-    private LogIndex IndexToRead => core.Log.Applied >= core.Leading.TermStart ? core.Log.Applied : core.Log.Committed;
+    private LogIndex IndexToRead =>
+        core.Log.Applied >= core.Leading.TermStart ? LogIndex.Greater(core.Log.Applied, Applying) : core.Log.Committed;
 
     public int PendingCount => (_newReads?.Count ?? 0) + (_waitingReads?.Count ?? 0);
 

@@ -233,6 +233,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 return;
             }
 
+            applier.Handle.Applying = entry.Index;
             if (needs == EntryNeeds.Alone)
             {
                 WriteBatch();

@@ -195,6 +195,11 @@ internal sealed class Inbox(LoopParts loop)
             return;
         }
 
+        if (message.Kind == MessageKind.ReadIndex)
+        {
+            peer.Core.OnApplying(peer.Handle.Applying);
+        }
+
         // What answers a message sent before the sleep wakes nobody: else a region whose heartbeats are answered slowly
         // would never get to sleep. A higher term in it does wake, through the core.
         if (!message.IsResponse)

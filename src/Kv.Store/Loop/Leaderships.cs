@@ -132,6 +132,7 @@ internal sealed class Leaderships(LoopParts loop)
         bool waits = peer.Rounds.Indexed.Count > 0
             || (peer.Core.IsLeader && peer.Handle.Gate is null)
             || peer.Core.HoldsBackCommitted
+            || peer.Core.ReadAwaitsApply
             || peer.Handle.Id == RegionId.System;
         if (waits != peer.Handle.WakesOnApply)
         {

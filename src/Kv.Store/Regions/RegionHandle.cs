@@ -31,6 +31,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     // Written by the apply loop.
     private long _regionTime;
     private long _stampTime;
+    private long _applying;
     private long _applied;
     private long _appliedTerm;
     private int _copyCount;
@@ -187,6 +188,13 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
 
     /// <summary>For reports only, since apply enforces it. Written by the apply loop; null = none was set.</summary>
     public Protocol.V1.WriteMode? WriteMode { get; set; }
+
+    /// <summary>The last entry that apply has begun. No client has seen a later one here (Read law).</summary>
+    public LogIndex Applying
+    {
+        get => new((ulong)Volatile.Read(ref _applying));
+        set => Volatile.Write(ref _applying, (long)value.Value);
+    }
 
     /// <summary>Applied and written to the engine (not necessarily synced there).</summary>
     public LogIndex Applied => new((ulong)Volatile.Read(ref _applied));
