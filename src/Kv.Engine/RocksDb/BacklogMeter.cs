@@ -1,5 +1,6 @@
 // Owns the engine's backlog as flow control sees it (decision 0044). Writers measure it as they write, and the tuner
-// once a second, so that it also falls without writes. Thread-safe.
+// once a second, so that it also falls without writes. The tuner also measures the next compaction of level 0, for
+// which the store keeps disk space. Thread-safe.
 using System.Globalization;
 
 namespace Kv.Engine.RocksDb;
@@ -48,13 +49,16 @@ internal sealed class BacklogMeter(RocksDbEngineOptions options)
     public bool IsDueAfter(long writtenBytes) =>
         Interlocked.Add(ref _unmeasuredBytes, writtenBytes) >= BytesPerMeasurement;
 
-    /// <summary>It takes the whole base level too, which outgrows its target while compactions are behind.</summary>
+    /// <summary>
+    /// A compaction of level 0 also rewrites the base level, which outgrows its target while compactions are behind.
+    /// </summary>
     public void MeasureLevel0Compaction(DatabaseHandle.Use use)
     {
         string baseLevel = use.Property(ColumnFamily.Data, "rocksdb.base-level");
         long mebibytes = 0;
         foreach (string line in use.Property(ColumnFamily.Data, "rocksdb.levelstats").Split('\n'))
         {
+            // The columns are the level, its number of files, and its size in MiB.
             string[] columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (columns is [var level, _, var size] && (level == "0" || level == baseLevel))
             {

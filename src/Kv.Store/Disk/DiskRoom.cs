@@ -38,7 +38,8 @@ internal sealed class DiskRoom
         IReadOnlyList<StoreId> silent, long level0CompactionBytes = 0)
     {
         DiskPicture before = _picture;
-        long compaction = Math.Min(dataBytes, Math.Max(options.DiskCompactionBytesMax, level0CompactionBytes));
+        long compactionMax = Math.Max(options.DiskCompactionBytesMax, level0CompactionBytes);
+        long compaction = Math.Min(dataBytes, compactionMax);
         long neededBytes = options.DiskTightBytes + compaction;
 
         // Half as much again is left to what other leaders still send: else a store that is full a little earlier than

@@ -47,7 +47,7 @@ internal sealed class StoreBook
 
     public StoreLane? FindLane(string address) => _byAddress.GetValueOrDefault(address);
 
-    /// <summary>The seeds that were sent a request, or all if none was. A short timeout ends before the last.</summary>
+    /// <summary>The seeds that were sent a request, or all if none was.</summary>
     public IReadOnlyList<string> AskedOf(IReadOnlyList<string> seeds)
     {
         string[] asked = [.. seeds.Where(seed => FindLane(seed)?.WasAsked == true)];
