@@ -127,6 +127,8 @@ public sealed class MemoryEngine : IEngine
 
     public EngineBacklog Backlog => _disk.Backlog;
 
+    public long Level0CompactionBytes => _disk.Level0CompactionBytes;
+
     public bool ExceedsMemory => _disk.UncachedEvery > 0;
 
     public void MakeDurable()

@@ -76,6 +76,9 @@ public sealed class MemoryEngineDisk
     /// <summary>What the engine reports as its backlog. Nothing else depends on it.</summary>
     public EngineBacklog Backlog { get; set; } = EngineBacklog.None;
 
+    /// <summary>What the engine reports as the size of its next compaction. Nothing else depends on it.</summary>
+    public long Level0CompactionBytes { get; set; }
+
     /// <summary>Whether the write-ahead log is skipped. A sync ends that.</summary>
     public bool SkipsWal
     {

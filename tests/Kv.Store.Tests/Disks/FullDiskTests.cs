@@ -192,6 +192,23 @@ public sealed class FullDiskTests
         Assert.Equal(held + 4, group[full].Show().LogLast);
     }
 
+    [Fact]
+    public void NextCompaction_OutgrowsTheFreeSpace_TheLeaderMovesAway()
+    {
+        using var group = new StoreGroup(3, configure: static options => options with { DiskTightBytes = Mebi / 4 });
+        ulong leader = Spread(group);
+        group.Put(leader, "k", new string('x', 1_000_000));
+        group.Pass(2_000);
+        Fill(group, leader);
+        group.Pass(6_000);
+        Assert.Equal(leader, group[leader].Show().Status.LeaderStoreId);
+
+        group[leader].EngineDisk.Level0CompactionBytes = Mebi;
+        group.Pass(6_000);
+
+        Assert.DoesNotContain(group[leader].Show().Status.LeaderStoreId, new[] { 0UL, leader });
+    }
+
     private static StoreOptions WithMarks(StoreOptions options) => options with { DiskTightBytes = 16 * Mebi };
 
     /// <summary>Gives every store a disk with room; the one that leads.</summary>
