@@ -78,6 +78,16 @@ internal sealed class ClusterHealth
     private bool Counts(SurveyedRegion region, PeerDescriptor peer) => _usable.Contains(peer.Store.Value)
         && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is { Behind: false, Corrupt: false });
 
+    private bool Runs(SurveyedRegion region, PeerDescriptor peer) => _survey.Runs(peer.Store.Value)
+        && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is not null);
+
+    private bool WaitsForCatchUp(SurveyedRegion region)
+    {
+        // Some quorum holds every applied entry. If none seems to, the followers have responded before the leader.
+        bool isConsistent = region.Descriptor.HasQuorum(peer => !region.LacksEntries(peer));
+        return isConsistent && !_survey.HasQuorum(region, peer => Runs(region, peer) && !region.LacksEntries(peer));
+    }
+
     private IEnumerable<Finding> OfCorruption()
     {
         if (_survey.Regions.Where(static region => region.IsAllCorrupt).ToArray() is { Length: > 0 } stopped)
@@ -133,10 +143,8 @@ internal sealed class ClusterHealth
 
     private IEnumerable<Finding> OfRegions()
     {
-        ILookup<bool, SurveyedRegion> byQuorum = _survey.Regions.ToLookup(region => _survey.HasQuorum(
-            region,
-            peer => _survey.Runs(peer.Store.Value)
-                && (_survey.AnswerOf(peer.Store.Value) is null || region.ReportOf(peer) is not null)));
+        ILookup<bool, SurveyedRegion> byQuorum = _survey.Regions.ToLookup(
+            region => _survey.HasQuorum(region, peer => Runs(region, peer)));
         if (byQuorum[false].ToArray() is { Length: > 0 } lost)
         {
             yield return new Finding(
@@ -148,6 +156,16 @@ internal sealed class ClusterHealth
         {
             yield return new Finding(
                 Severity.Critical, "no-leader", $"{Have(leaderless)} no leader", "an election takes a few seconds");
+        }
+
+        if (alive.Where(WaitsForCatchUp).ToArray() is { Length: > 0 } waiting)
+        {
+            yield return new Finding(
+                Severity.Critical,
+                "quorum-behind",
+                $"{Named(waiting)} cannot commit writes until a lagging replica catches up",
+                "bring the other stores or their links back, or follow the progress with "
+                    + $"'kvctl region show {waiting[0].Descriptor.Id}'");
         }
 
         int votersMin = _survey.Answers.Select(static answer => (int)answer.VotersMin).DefaultIfEmpty().Max();

@@ -42,6 +42,10 @@ internal sealed record SurveyedRegion(RegionDescriptor Descriptor, IReadOnlyList
 
     public UnsafePeer? ReportOf(PeerDescriptor peer) => Reports.FirstOrDefault(one => one.PeerId == peer.Id.Value);
 
+    /// <summary>Whether the peer is behind, and its log ends before what the leader has applied.</summary>
+    public bool LacksEntries(PeerDescriptor peer) => ReportOf(peer) is { Behind: true } report
+        && Reports.Any(other => other.Led && other.Applied > report.LastIndex);
+
     /// <summary>Whether no voter can restore the data of the others.</summary>
     public bool IsAllCorrupt => Voters.All(peer => ReportOf(peer) is { Corrupt: true });
 

@@ -141,6 +141,34 @@ public sealed class HealthCommandTests
         Assert.Equal(ExitCode.Unhealthy, (await _ctl.RunAsync("store", "can-stop", "1")).ExitCode);
     }
 
+    [Theory]
+    [InlineData(true, 40, "unavailable", "quorum-behind")]
+    [InlineData(true, 900, "degraded", "store-unreachable")]
+    [InlineData(false, 899, "degraded", "store-unreachable")]
+    public async Task StoreIsDown_AndTheOtherFollowerLacksEntries_TheRegionIsUnavailable(
+        bool isBehind, ulong lastIndex, string state, string firstKind)
+    {
+        Down(2);
+        _stores[1].Peers[1].Applied = 900;
+        _stores[3].Peers[1].Behind = isBehind;
+        _stores[3].Peers[1].LastIndex = lastIndex;
+
+        (_, string shown, string kinds) = await CheckAsync();
+
+        Assert.Equal((state, firstKind), (shown, kinds.Split(' ')[0]));
+    }
+
+    [Fact]
+    public async Task FollowersLag_WhileAllStoresRun_TheRegionIsAvailable()
+    {
+        _stores[1].Peers[1].Applied = 900;
+        _stores[3].Peers[1].Behind = true;
+        Assert.Equal("degraded", (await CheckAsync()).State);
+
+        _stores[2].Peers[1].Behind = true;
+        Assert.Equal("degraded", (await CheckAsync()).State);
+    }
+
     [Fact]
     public async Task PeerIsBehind_CanStopWaitsForIt()
     {
