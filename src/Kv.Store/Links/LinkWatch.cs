@@ -43,6 +43,9 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
 
     public bool IsTooLate(StoreId to) => FindHeard(to)?.IsTooLate == true;
 
+    /// <summary>The bytes per second that reach the store; null = it sends no news of its link.</summary>
+    public double? RateTo(StoreId to) => _links.GetValueOrDefault(to)?.Sent.PerSecond;
+
     /// <summary>Sends on the append lane.</summary>
     public bool TrySend(StoreId to, StoreEnvelope envelope, Instant now)
     {

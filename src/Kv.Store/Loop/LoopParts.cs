@@ -17,8 +17,6 @@ internal sealed class LoopParts
         Post = post;
         StartedAt = Instant.Now(Context.Clock);
         Now = StartedAt;
-        Windows = new SendWindows(Context.Transport, Options.SendBytesMax);
-        Factory = new PeerFactory(Context, Windows, Lists);
         Random = new DeterministicRandom(Context.Seed);
         Log = new LogHandOver(this);
         Outbox = new Outbox(this);
@@ -30,6 +28,8 @@ internal sealed class LoopParts
         Applied = new ApplyResults(this);
         Contacts = new StoreContacts(this);
         Links = new LinkWatch(Context, Contacts);
+        Windows = new SendWindows(Context.Transport, Links.RateTo, Options.SendBytesMax);
+        Factory = new PeerFactory(Context, Windows, Lists);
         Resignations = new Resignations(Context.Id, Links, Contacts, Peers);
         Slowness = new SlownessWatch(Context, Links, Peers);
         Flow = new FlowControl(Context, Contacts);

@@ -8,9 +8,13 @@ using Kv.Raft;
 namespace Kv.Store.Loop;
 
 /// <param name="transport">Knows the bytes of earlier turns that have not left yet.</param>
+/// <param name="rateOf">The bytes per second that reach a store; null = not known.</param>
 /// <param name="bytesMax">For each store. The last append may go beyond.</param>
-internal sealed class SendWindows(ITransport transport, long bytesMax)
+internal sealed class SendWindows(ITransport transport, Func<StoreId, double?> rateOf, long bytesMax)
 {
+    /// <summary>The window of an idle link.</summary>
+    private const long BytesMin = 512 * 1024;
+
     private readonly Dictionary<StoreId, Window> _windows = [];
 
     /// <summary>The windows that this turn has used, or for which regions wait.</summary>
@@ -27,7 +31,7 @@ internal sealed class SendWindows(ITransport transport, long bytesMax)
         foreach (Window window in _active)
         {
             window.Resumed = default;
-            if (window.Bytes < bytesMax && window.Queue.TryDequeue(out region))
+            if (window.HasRoom && window.Queue.TryDequeue(out region))
             {
                 window.Waiting.Remove(region);
                 window.Resumed = region;
@@ -45,7 +49,10 @@ internal sealed class SendWindows(ITransport transport, long bytesMax)
         foreach (Window window in _active)
         {
             window.IsActive = window.Queue.Count > 0;
-            window.Bytes = window.IsActive ? transport.UnsentAppendBytes(window.Store) : 0;
+            if (window.IsActive)
+            {
+                Measure(window);
+            }
         }
 
         _active.RemoveAll(static window => !window.IsActive);
@@ -55,7 +62,7 @@ internal sealed class SendWindows(ITransport transport, long bytesMax)
     {
         Window window = Activate(store);
         bool hasTurn = window.Queue.Count == 0 || window.Resumed == region;
-        if (hasTurn && window.Bytes < bytesMax)
+        if (hasTurn && window.HasRoom)
         {
             _entered = window;
             return true;
@@ -80,11 +87,21 @@ internal sealed class SendWindows(ITransport transport, long bytesMax)
         if (!window.IsActive)
         {
             window.IsActive = true;
-            window.Bytes = transport.UnsentAppendBytes(store);
+            Measure(window);
             _active.Add(window);
         }
 
         return window;
+    }
+
+    /// <summary>
+    /// A window holds what its link carries in a second. All regions wait behind it, and an election wastes it.
+    /// </summary>
+    private void Measure(Window window)
+    {
+        long perSecond = (long)(rateOf(window.Store) ?? bytesMax);
+        window.Limit = Math.Min(Math.Max(perSecond, BytesMin), bytesMax);
+        window.Bytes = transport.UnsentAppendBytes(window.Store);
     }
 
     private sealed class Window(StoreId store)
@@ -95,6 +112,10 @@ internal sealed class SendWindows(ITransport transport, long bytesMax)
 
         /// <summary>In the transport, and read in this turn.</summary>
         public long Bytes { get; set; }
+
+        public long Limit { get; set; }
+
+        public bool HasRoom => Bytes < Limit;
 
         public Queue<RegionId> Queue { get; } = new();
 

@@ -36,4 +36,49 @@ public sealed class SendWindowTests
         Assert.InRange(largest, ValueBytes, ValueBytes * 3 / 2);
         Assert.All(led, id => Assert.Equal(group[1].Show(id).Status.Applied, group[3].Show(id).Status.Applied));
     }
+
+    [Theory]
+    [InlineData(0, 500_000, 800_000)]
+    [InlineData(8, 1_400_000, 2_300_000)]
+    public void LaggingStore_IsSentAtOnce_WhatItsLinkCarriesInASecond(int busySeconds, int bytesMin, int bytesMax)
+    {
+        using var group = new StoreGroup(3);
+        ulong leader = group.AwaitLeader();
+        ulong lagging = (leader % 3) + 1;
+        group.Pass(1_000);
+        for (int second = 0; second < busySeconds; second++)
+        {
+            Write(group, leader, bytes: 2_000_000);
+            group.Pass(1_000);
+        }
+
+        group.Clogged.Add(lagging);
+        Write(group, leader, bytes: 5_000_000);
+
+        // The line takes the appends of one turn.
+        int sent = 0;
+        group.Isolated = (_, to, envelope) =>
+        {
+            if (to == lagging && envelope.CalculateSize() >= ValueBytes)
+            {
+                sent += envelope.CalculateSize();
+                group.Clogged.Add(lagging);
+            }
+
+            return null;
+        };
+        group.Clogged.Clear();
+        group.Pass(500);
+
+        Assert.InRange(sent, bytesMin, bytesMax);
+    }
+
+    private static void Write(StoreGroup group, ulong leader, int bytes)
+    {
+        for (int written = 0; written < bytes; written += ValueBytes)
+        {
+            group.Put(leader, "key", new string('v', ValueBytes));
+            group.Settle();
+        }
+    }
 }
