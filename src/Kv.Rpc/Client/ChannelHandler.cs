@@ -141,6 +141,11 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
 
     private NetworkStream Watch(Socket socket)
     {
+        if (options.UnsentBytesMax is { } bytes)
+        {
+            ThisSystem.Sockets.LimitUnsent(socket, bytes);
+        }
+
         if (options.AcknowledgeTimeout is not { } timeout)
         {
             return new NetworkStream(socket, ownsSocket: true);

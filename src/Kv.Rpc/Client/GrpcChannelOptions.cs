@@ -36,6 +36,11 @@ public sealed record GrpcChannelOptions
     /// </summary>
     public Action? OnBytesReceived { get; init; }
 
+    /// <summary>
+    /// A write waits while the kernel holds so many unsent bytes, on Linux. Null = the whole send buffer may fill.
+    /// </summary>
+    public int? UnsentBytesMax { get; init; }
+
     /// <summary>A connection without calls for this long is closed; the next call opens a new one.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 

@@ -22,6 +22,9 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>What waits shares a message up to so much: small envelopes are what gains by it.</summary>
     private const int JoinedBytesMax = 1024 * 1024;
 
+    /// <summary>The send window cannot see the appends that wait in the kernel (Link law).</summary>
+    private const int KernelBytesMax = 128 * 1024;
+
     /// <summary>First wait after a connection broke or did not come about; doubled up to the longest one.</summary>
     public const int BackOffMsMin = 50;
 
@@ -76,6 +79,7 @@ internal sealed class PeerLane : IAsyncDisposable
 
             // A stuck append lane has to last until its link counts as blocked (Link law).
             AcknowledgeTimeout = TimeSpan.FromSeconds(lane == Lane.Control ? 2 : 4),
+            UnsentBytesMax = lane == Lane.Append ? KernelBytesMax : null,
             OnSegmentsSent = loss is null ? null : loss.Count,
             KeepAlivePingDelay = Timeout.InfiniteTimeSpan,
             KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,
