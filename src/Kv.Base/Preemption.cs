@@ -1,0 +1,38 @@
+// Owns the seam through which a test pauses one thread while the others run. Invariant: outside such a test no place
+// pauses.
+using System.Runtime.CompilerServices;
+
+namespace Kv.Base;
+
+/// <summary>
+/// Marks the places where a thread touches state that it shares, and where a scheduler may therefore do harm by pausing
+/// it. A place must not be under a lock, since the simulator runs one thread at a time.
+/// </summary>
+public static class Preemption
+{
+    [ThreadStatic]
+    private static Action<string>? _pause;
+
+    // Saves the access to thread-local storage in a process that has armed no thread.
+    private static bool _isUsed;
+
+    /// <summary>Other threads may run here, and time may pass.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void At(string place)
+    {
+        if (_isUsed)
+        {
+            Pause(place);
+        }
+    }
+
+    /// <summary>Calls <paramref name="pause"/> at each place that this thread passes. Null ends that.</summary>
+    public static void Arm(Action<string>? pause)
+    {
+        _isUsed = true;
+        _pause = pause;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void Pause(string place) => _pause?.Invoke(place);
+}
