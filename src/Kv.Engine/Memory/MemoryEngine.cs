@@ -1,19 +1,22 @@
 // Owns the memory engine: the contract of IEngine over immutable trees, with RocksDB's durability modelled by its disk.
 // Invariants: the published state is whole and immutable, so readers take no lock; writers take one; nothing is written
-// after a failed write, flush or sync.
+// after a failed write, flush or sync; no place of preemption is under the lock.
 using System.Buffers;
 using System.Globalization;
+using Kv.Base;
 using Kv.Engine.Files;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Memory;
 
 /// <summary>
 /// The engine of simulations and tests, and of <c>--engine memory</c>. See <see cref="IEngine"/> for the contract.
-/// Deterministic: it has no thread, clock or random source.
+/// Deterministic: it has no thread or clock, and its results depend only on the order of calls.
 /// </summary>
 public sealed class MemoryEngine : IEngine
 {
     private readonly MemoryEngineDisk _disk;
+    private readonly MemoryShortcuts? _shortcuts;
     private readonly Lock _writeLock = new();
     private MemoryState _state = MemoryState.Empty;
     private string? _failure;
@@ -22,7 +25,14 @@ public sealed class MemoryEngine : IEngine
     // Written under the disk's lock when the engine ends; read by all.
     private string? _dead;
 
-    private MemoryEngine(MemoryEngineDisk disk) => _disk = disk;
+    private MemoryEngine(MemoryEngineDisk disk, ShortcutOptions? shortcuts)
+    {
+        _disk = disk;
+        _shortcuts = shortcuts is null ? null : new MemoryShortcuts(this, shortcuts);
+    }
+
+    /// <summary>Can be read after the engine has ended, too.</summary>
+    public ShortcutCounts ShortcutCounts => _shortcuts?.Counts ?? default;
 
     private MemoryState State
     {
@@ -35,22 +45,21 @@ public sealed class MemoryEngine : IEngine
 
     /// <summary>
     /// Opens what the disk holds; all of it is durable on return. Throws <see cref="EngineException"/> when an engine
-    /// is open on the disk.
+    /// is open on the disk. Without <paramref name="shortcuts"/>, the engine has no row cache and no gaps.
     /// </summary>
-    public static MemoryEngine Open(MemoryEngineDisk disk)
+    public static MemoryEngine Open(MemoryEngineDisk disk, ShortcutOptions? shortcuts = null)
     {
         ArgumentNullException.ThrowIfNull(disk);
-        var engine = new MemoryEngine(disk);
+        var engine = new MemoryEngine(disk, shortcuts);
         engine._state = disk.Attach(engine);
         return engine;
     }
 
-    public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        MemoryReads.Get(State, _disk.Damaged, family, key);
+    public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key) => Find(family, key)?.AsSpan().ToArray();
 
     public bool TryRead<TState>(
         ColumnFamily family, ReadOnlySpan<byte> key, TState state, ReadOnlySpanAction<byte, TState> read) =>
-        MemoryReads.TryRead(State, _disk.Damaged, family, key, state, read);
+        MemoryReads.TryRead(Find(family, key), state, read);
 
     /// <remarks>
     /// With <see cref="MemoryEngineDisk.UncachedEvery"/> set, some reads are said to need the disk.
@@ -64,26 +73,62 @@ public sealed class MemoryEngine : IEngine
             return CachedRead.NotInMemory;
         }
 
-        return TryRead(family, key, state, read) ? CachedRead.Found : CachedRead.Absent;
+        if (_shortcuts is null)
+        {
+            return TryRead(family, key, state, read) ? CachedRead.Found : CachedRead.Absent;
+        }
+
+        // A cached row does not hide an injected fault.
+        CheckAlive();
+        _disk.Damaged.Check(family, key);
+        var get = new RawGet(this);
+        return _shortcuts.Shared.Read(ref get, family, key, state, read);
     }
 
     public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        new MemoryIterator(State, _disk.Damaged, family, start, end);
+        _shortcuts is null
+            ? IterateRaw(family, start, end)
+            : GapIterator.Open(new WalkRange(_shortcuts, family, start, end.GetValueOrDefault(), WalkKind.Short));
 
     public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
         Iterate(family, start, end);
 
-    public IEngineSnapshot Snapshot() => new MemorySnapshot(State, _disk.Damaged);
+    public IEngineSnapshot Snapshot()
+    {
+        if (_shortcuts is null)
+        {
+            return SnapshotRaw();
+        }
+
+        MemorySnapshot view = _shortcuts.Gaps.TakeView(this, static engine => engine.SnapshotRaw(), out ViewGaps gaps);
+        view.Gaps = gaps;
+        return view;
+    }
 
     public IEngineBatch NewBatch() => new MemoryBatch(this);
 
-    public void Write(IEngineBatch batch, bool sync)
+    public void Write(IEngineBatch batch, bool sync) => Write(batch, sync, isAhead: false);
+
+    private void Write(IEngineBatch batch, bool sync, bool isAhead)
     {
         if (batch is not MemoryBatch own || own.Engine != this)
         {
             throw new ArgumentException("the batch was made by another engine", nameof(batch));
         }
 
+        if (_shortcuts is null)
+        {
+            WriteRaw(own, sync, isAhead);
+        }
+        else
+        {
+            _shortcuts.Write(own.Writes, () => WriteRaw(own, sync, isAhead));
+        }
+    }
+
+    private void WriteRaw(MemoryBatch own, bool sync, bool isAhead)
+    {
+        Preemption.At("engine.write.before");
         lock (_writeLock)
         {
             CheckWritable();
@@ -97,7 +142,15 @@ public sealed class MemoryEngine : IEngine
             {
                 Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
             }
+
+            if (isAhead)
+            {
+                var writes = own.Writes.ToList();
+                Latch(() => _disk.SyncLast(state => state.Apply(writes)));
+            }
         }
+
+        Preemption.At("engine.write.after");
     }
 
     public void SyncWal()
@@ -111,15 +164,7 @@ public sealed class MemoryEngine : IEngine
 
     public ulong? TrySkipWal(long bytesPerSecond) => _disk.TrySkipWal();
 
-    public void WriteAhead(IEngineBatch batch)
-    {
-        lock (_writeLock)
-        {
-            Write(batch, sync: false);
-            var writes = ((MemoryBatch)batch).Writes.ToList();
-            Latch(() => _disk.SyncLast(state => state.Apply(writes)));
-        }
-    }
+    public void WriteAhead(IEngineBatch batch) => Write(batch, sync: false, isAhead: true);
 
     public ulong FlushedPosition => _disk.FlushedPosition;
 
@@ -187,9 +232,8 @@ public sealed class MemoryEngine : IEngine
             _disk.Damaged.Check(family, write.Key, write.Value, isEndTouched: false);
         }
 
-        lock (_writeLock)
+        ChangeTables(() =>
         {
-            CheckWritable();
             if (!_disk.SkipsWal)
             {
                 Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
@@ -198,7 +242,7 @@ public sealed class MemoryEngine : IEngine
             MemoryState state = _state.Apply(writes);
             _disk.Ingest(this, state, earlier => earlier.Apply(writes));
             Volatile.Write(ref _state, state);
-        }
+        });
     }
 
     /// <summary>RocksDB copies a table that it cannot link.</summary>
@@ -220,9 +264,8 @@ public sealed class MemoryEngine : IEngine
     public void DropTable(TableDamage table)
     {
         ArgumentNullException.ThrowIfNull(table);
-        lock (_writeLock)
+        ChangeTables(() =>
         {
-            CheckWritable();
             if (_disk.Damaged.Find(table) is not { } damaged)
             {
                 return;
@@ -234,7 +277,7 @@ public sealed class MemoryEngine : IEngine
                 [new MemoryWrite(MemoryWriteKind.DeleteRange, damaged.Family, damaged.FirstKey, end)]);
             _disk.Drop(this, state, damaged);
             Volatile.Write(ref _state, state);
-        }
+        });
     }
 
     public string Statistics()
@@ -249,6 +292,47 @@ public sealed class MemoryEngine : IEngine
     public void Dispose() => _disk.Detach(this);
 
     internal void Kill(string reason) => Volatile.Write(ref _dead, reason);
+
+    internal MemoryIterator IterateRaw(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end)
+    {
+        Preemption.At("engine.iterate.before");
+        MemoryState state = State;
+        Preemption.At("engine.iterate.after");
+        return new MemoryIterator(state, _disk.Damaged, family, start, end) { Shortcuts = _shortcuts };
+    }
+
+    private MemorySnapshot SnapshotRaw()
+    {
+        Preemption.At("engine.snapshot.before");
+        MemoryState state = State;
+        Preemption.At("engine.snapshot.after");
+        return new MemorySnapshot(state, _disk.Damaged, _shortcuts);
+    }
+
+    private byte[]? Find(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        Preemption.At("engine.get.before");
+        return MemoryReads.Find(State, _disk.Damaged, family, key);
+    }
+
+    /// <summary>Runs an ingest or a drop under the lock.</summary>
+    private void ChangeTables(Action change)
+    {
+        _ = _shortcuts is null ? ChangeRaw() : _shortcuts.Shared.ChangeTables(ChangeRaw);
+
+        bool ChangeRaw()
+        {
+            Preemption.At("engine.tables.before");
+            lock (_writeLock)
+            {
+                CheckWritable();
+                change();
+            }
+
+            Preemption.At("engine.tables.after");
+            return true;
+        }
+    }
 
     private void CheckAlive()
     {
@@ -277,6 +361,16 @@ public sealed class MemoryEngine : IEngine
         {
             _failure = e.Message;
             throw;
+        }
+    }
+
+    private readonly struct RawGet(MemoryEngine engine) : IRawGet
+    {
+        public CachedRead Read(ColumnFamily family, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        {
+            byte[]? found = engine.Find(family, key);
+            value = found;
+            return found is null ? CachedRead.Absent : CachedRead.Found;
         }
     }
 }

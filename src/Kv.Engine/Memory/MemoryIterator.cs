@@ -1,15 +1,16 @@
 // Owns a walk over one immutable tree inside bounds. Invariants: valid means standing on a key inside the bounds; no
 // move passes over damage.
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Memory;
 
-internal sealed class MemoryIterator : IEngineIterator
+internal sealed class MemoryIterator : IRawIterator
 {
     private readonly MemoryDamage _damage;
     private readonly ColumnFamily _family;
-    private readonly ReadOnlyMemory<byte> _start;
-    private readonly ReadOnlyMemory<byte>? _end;
+    private ReadOnlyMemory<byte> _start;
+    private ReadOnlyMemory<byte>? _end;
     private KeyTreeCursor _cursor;
     private bool _valid;
     private bool _disposed;
@@ -28,6 +29,8 @@ internal sealed class MemoryIterator : IEngineIterator
         _end = end is { IsEmpty: false } bound ? bound.ToArray() : (ReadOnlyMemory<byte>?)null;
         _cursor = new KeyTreeCursor(state[family]);
     }
+
+    public MemoryShortcuts? Shortcuts { get; init; }
 
     public bool Valid => _valid;
 
@@ -110,6 +113,22 @@ internal sealed class MemoryIterator : IEngineIterator
         byte[] from = _cursor.Key;
         _cursor.Prev();
         SettleBack(from, isFromTouched: true);
+    }
+
+    public void SetBounds(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        CheckOpen();
+        _valid = false;
+        _start = start.ToArray();
+        _end = end.ToArray();
+    }
+
+    public long StartCounting() => 0;
+
+    public long SkippedSince(long start) => Shortcuts?.DrawGap() == true ? GapIterator.TombstonesMin : 0;
+
+    public void StopCounting()
+    {
     }
 
     public void Dispose()

@@ -1,11 +1,16 @@
-// Owns a reference to one immutable state; that is all a snapshot is here.
+// Owns a reference to one immutable state, with the gaps of the same moment.
 using System.Buffers;
+using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Memory;
 
-internal sealed class MemorySnapshot(MemoryState state, MemoryDamage damage) : IEngineSnapshot
+internal sealed class MemorySnapshot(MemoryState state, MemoryDamage damage, MemoryShortcuts? shortcuts)
+    : IEngineSnapshot
 {
     private MemoryState? _state = state;
+
+    internal ViewGaps Gaps { get; set; }
 
     private MemoryState State
     {
@@ -17,18 +22,29 @@ internal sealed class MemorySnapshot(MemoryState state, MemoryDamage damage) : I
         }
     }
 
-    public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        MemoryReads.Get(State, damage, family, key);
+    public byte[]? Get(ColumnFamily family, ReadOnlySpan<byte> key) => Find(family, key)?.AsSpan().ToArray();
 
     public bool TryRead<TState>(
         ColumnFamily family, ReadOnlySpan<byte> key, TState state, ReadOnlySpanAction<byte, TState> read) =>
-        MemoryReads.TryRead(State, damage, family, key, state, read);
+        MemoryReads.TryRead(Find(family, key), state, read);
 
-    public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        new MemoryIterator(State, damage, family, start, end);
+    public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end)
+    {
+        Preemption.At("engine.snapshot.iterate");
+        var rows = new MemoryIterator(State, damage, family, start, end) { Shortcuts = shortcuts };
+        return shortcuts is null
+            ? rows
+            : GapIterator.Wrap(new(shortcuts, family, start, end.GetValueOrDefault(), WalkKind.Short), rows, Gaps);
+    }
 
     public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
         Iterate(family, start, end);
 
     public void Dispose() => _state = null;
+
+    private byte[]? Find(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        Preemption.At("engine.get.before");
+        return MemoryReads.Find(State, damage, family, key);
+    }
 }

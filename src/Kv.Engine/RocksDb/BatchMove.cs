@@ -2,15 +2,13 @@
 // name column families by number. The form is that of RocksDB's log: 8 bytes sequence, 4 bytes count, then records of a
 // kind, the family as varint, and one or two byte strings with varint lengths.
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
 internal static unsafe class BatchMove
 {
     internal const int HeaderBytes = 12;
-    internal const byte Deletion = 0x04;
-    internal const byte Value = 0x05;
-    internal const byte RangeDeletion = 0x0E;
 
     /// <summary>A new native batch with the same writes, for the families that <paramref name="to"/> returns.</summary>
     internal static nint Copy(nint batch, DatabaseHandle from, Func<ColumnFamily, nint> to)
@@ -38,10 +36,10 @@ internal static unsafe class BatchMove
         while (at < batch.Length)
         {
             byte kind = batch[at++];
-            Invariant.Require(kind is Deletion or Value or RangeDeletion);
+            Invariant.Require(kind is BatchReader.Deletion or BatchReader.Value or BatchReader.RangeDeletion);
             moved.Add(kind);
             AddVarint(moved, numbers[ReadVarint(batch, ref at)]);
-            for (int strings = kind == Deletion ? 1 : 2; strings > 0; strings--)
+            for (int strings = kind == BatchReader.Deletion ? 1 : 2; strings > 0; strings--)
             {
                 int start = at;
                 int length = checked((int)ReadVarint(batch, ref at));

@@ -4,10 +4,11 @@
 // Invariant: a family that was replaced (TableDrop) is closed with the last reference to its generation.
 using System.Runtime.InteropServices;
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
-internal sealed unsafe class DatabaseHandle : SafeHandle
+internal sealed unsafe class DatabaseHandle : SafeHandle, IRawEngine
 {
     private readonly NativeDatabase _native;
     private readonly string[] _names;
@@ -41,6 +42,12 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
 
     internal DamageLog Damage => _native.State.Damage;
 
+    internal EngineShortcuts Shortcuts => new(Options.Rows, Gaps);
+
+    internal bool IsReplaced => Volatile.Read(ref _next) is not null;
+
+    public EngineGaps Gaps => State.Gaps;
+
     internal static DatabaseHandle Open(string folder, DatabaseOptions options, EngineState state)
     {
         try
@@ -70,6 +77,15 @@ internal sealed unsafe class DatabaseHandle : SafeHandle
             throw;
         }
     }
+
+    public IRawIterator Iterate(WalkRange range) => Iterate(range, snapshot: 0);
+
+    public RocksDbIterator Iterate(WalkRange range, nint snapshot) =>
+        new(this, range.Family, snapshot, range.Start.Span, range.End, range.Kind);
+
+    public bool SampleWalk() => State.Skips.SampleWalk();
+
+    public void OnWalked(WalkRange range, long skippedCount, int gapCount) => State.Skips.Add(range, skippedCount);
 
     internal nint Family(ColumnFamily family)
     {

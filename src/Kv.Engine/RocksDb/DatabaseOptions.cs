@@ -1,5 +1,6 @@
 // Owns the translation of RocksDbEngineOptions into option objects of the C API. What is set here and is not an option
 // is a decision: see docs/internals/engine.md.
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 

@@ -2,6 +2,7 @@
 // halves the largest range again and again, and measures what the tables hold outside each half's live keys. In the
 // ranges that are left, it samples the share of deleted rows.
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 

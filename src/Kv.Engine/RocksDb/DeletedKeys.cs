@@ -3,6 +3,7 @@
 // thread steps the search.
 // Invariant: only disk space depends on it, so keys and ranges may be forgotten.
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 

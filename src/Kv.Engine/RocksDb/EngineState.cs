@@ -1,5 +1,7 @@
 // Owns what one open database learns while it runs. It lives as long as the database's options, because RocksDB's
 // callbacks use it until the database is closed.
+using Kv.Engine.Shortcuts;
+
 namespace Kv.Engine.RocksDb;
 
 internal sealed class EngineState

@@ -1,5 +1,6 @@
 // Owns the reads that the newest state and a snapshot share; they differ in the read options only.
 using System.Buffers;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
@@ -54,57 +55,17 @@ internal static unsafe class ReadView
         TState state,
         ReadOnlySpanAction<byte, TState> read)
     {
-        // Before the generation is chosen, since a table's drop can replace it.
-        RowCache rows = database.Options.Rows;
-        long stamp = rows.Stamp;
+        // This also keeps the memory of the row cache.
         using DatabaseHandle.Use use = database.Enter();
-        if (family == ColumnFamily.Data && rows.TryRead(key, state, read))
-        {
-            return CachedRead.Found;
-        }
-
-        use.Database.State.Load.AddGet(family);
-        byte* error = null;
-        nint slice;
-        fixed (byte* k = key)
-        {
-            slice = Native.GetPinned(
-                use.Pointer, readOptions, use.Family(family), Native.OrEmpty(k), (nuint)key.Length, &error);
-        }
-
-        if (error is not null)
-        {
-            return RocksDbError.IsIncomplete(error)
-                ? CachedRead.NotInMemory
-                : throw Explain(use, error, family, key);
-        }
-
-        if (slice == 0)
-        {
-            return CachedRead.Absent;
-        }
-
+        var get = new PinnedGet(use, readOptions);
         try
         {
-            // Of a table that is not open RocksDB 7 tells an empty value. One that truly is empty costs a read more.
-            ReadOnlySpan<byte> value = Value(slice);
-            if (value.IsEmpty)
-            {
-                return CachedRead.NotInMemory;
-            }
-
-            read(value, state);
-            if (family == ColumnFamily.Data)
-            {
-                rows.Add(key, value, stamp);
-            }
+            return use.Database.Shortcuts.Read(ref get, family, key, state, read);
         }
         finally
         {
-            Native.PinnedDestroy(slice);
+            get.Release();
         }
-
-        return CachedRead.Found;
     }
 
     private static nint Pin(DatabaseHandle.Use use, nint readOptions, ColumnFamily family, ReadOnlySpan<byte> key)
@@ -128,5 +89,53 @@ internal static unsafe class ReadView
         nuint length;
         byte* value = Native.PinnedValue(slice, &length);
         return new ReadOnlySpan<byte>(value, checked((int)length));
+    }
+
+    private ref struct PinnedGet(DatabaseHandle.Use use, nint readOptions) : IRawGet
+    {
+        private readonly DatabaseHandle.Use _use = use;
+        private nint _slice;
+
+        public CachedRead Read(ColumnFamily family, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        {
+            value = default;
+            if (_use.Database.IsReplaced)
+            {
+                // A table was dropped, perhaps before the cache's stamp, so this generation's rows must not be cached.
+                return CachedRead.NotInMemory;
+            }
+
+            _use.Database.State.Load.AddGet(family);
+            byte* error = null;
+            fixed (byte* k = key)
+            {
+                _slice = Native.GetPinned(
+                    _use.Pointer, readOptions, _use.Family(family), Native.OrEmpty(k), (nuint)key.Length, &error);
+            }
+
+            if (error is not null)
+            {
+                return RocksDbError.IsIncomplete(error)
+                    ? CachedRead.NotInMemory
+                    : throw Explain(_use, error, family, key);
+            }
+
+            if (_slice == 0)
+            {
+                return CachedRead.Absent;
+            }
+
+            // Of a table that is not open RocksDB 7 tells an empty value. One that truly is empty costs a read more.
+            value = Value(_slice);
+            return value.IsEmpty ? CachedRead.NotInMemory : CachedRead.Found;
+        }
+
+        public readonly void Release()
+        {
+            if (_slice != 0)
+            {
+                Native.PinnedDestroy(_slice);
+            }
+        }
     }
 }

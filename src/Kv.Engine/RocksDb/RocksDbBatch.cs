@@ -1,10 +1,11 @@
 // Owns one native write batch. One user at a time; the bytes are copied in by each call.
 using System.Runtime.InteropServices;
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
-internal sealed unsafe class RocksDbBatch : IEngineBatch
+internal sealed unsafe class RocksDbBatch : IEngineBatch, IRawBatch
 {
     // A batch is a header of 12 bytes; a record has a kind, a family and its lengths before the bytes.
     private const int HeaderBytes = 12;
@@ -26,7 +27,7 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
     public long ByteCount { get; private set; }
 
     /// <summary>Ranges that the batch deletes; null = none. Those of meta are too small to count.</summary>
-    internal List<DeletedRange>? Deleted { get; private set; }
+    public List<DeletedRange>? Deleted { get; private set; }
 
     /// <summary>Of data.</summary>
     internal long LongKeyBytes { get; private set; }
@@ -50,6 +51,15 @@ internal sealed unsafe class RocksDbBatch : IEngineBatch
         EndRun(ColumnFamily.Data);
         _handle.MoveTo(database, keepRecords: true);
         return _handle.Pointer;
+    }
+
+    /// <remarks>After <see cref="For"/>. A write in progress changes only the header.</remarks>
+    public BatchReader Read(ColumnFamily family)
+    {
+        nuint length;
+        byte* data = Native.BatchData(_handle.Pointer, &length);
+        var bytes = new ReadOnlySpan<byte>(data, checked((int)length));
+        return new BatchReader(bytes[HeaderBytes..], Native.FamilyId(Database.Family(family)));
     }
 
     public void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

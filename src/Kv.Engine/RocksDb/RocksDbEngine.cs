@@ -7,6 +7,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Kv.Engine.Files;
+using Kv.Engine.Shortcuts;
 using Kv.Os;
 
 namespace Kv.Engine.RocksDb;
@@ -35,7 +36,6 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private readonly string _folder;
     private readonly bool _maySkipWal;
-    private readonly DatabaseOptions _options;
     private readonly SpaceReclaimer _reclaimer;
     private readonly TableDrop _drop;
     private readonly BacklogMeter _backlog;
@@ -60,7 +60,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         _folder = folder;
         _maySkipWal = options.MaySkipWal;
         _database = database;
-        _options = database.Options;
+        Options = database.Options;
         State = database.State;
         _drop = new TableDrop(CheckWrite);
         _reclaimer = new SpaceReclaimer(database, options.ReclaimBytesMin, options.Maintenance);
@@ -86,7 +86,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         }
     }
 
-    private DatabaseOptions Options => _options;
+    private DatabaseOptions Options { get; }
 
     private EngineState State { get; }
 
@@ -178,10 +178,12 @@ public sealed unsafe class RocksDbEngine : IEngine
 
     private void Write(WriteTurn turn, RocksDbBatch batch, NativeObject how)
     {
-        Options.Rows.BeginWrite(new BatchBytes(batch.For(turn.Database), turn.Database));
-        byte* error = State.Gaps.Write(turn.Database, batch, how);
-        Options.Rows.EndChange();
-        CheckWrite(error, how == Options.WriteSynced ? "synced write" : "write");
+        turn.Database.Shortcuts.Write(batch, (Engine: this, Batch: batch.For(turn.Database), How: how), static call =>
+        {
+            byte* error = null;
+            Native.Write(call.Engine._database.Pointer, call.How.Pointer, call.Batch, &error);
+            call.Engine.CheckWrite(error, call.How == call.Engine.Options.WriteSynced ? "synced write" : "write");
+        });
         if (how == Options.WriteSynced)
         {
             SyncFileNames();
@@ -381,8 +383,7 @@ public sealed unsafe class RocksDbEngine : IEngine
         SyncFileNames();
     }
 
-    private TResult ChangeTables<TResult>(Func<TResult> change) =>
-        Options.Rows.ChangeTables(() => State.Gaps.ChangeTables(change));
+    private TResult ChangeTables<TResult>(Func<TResult> change) => _database.Shortcuts.ChangeTables(change);
 
     /// <summary>RocksDB's error; null = done.</summary>
     private string? IngestOnce(ColumnFamily family, string path, nint options)
@@ -476,9 +477,8 @@ public sealed unsafe class RocksDbEngine : IEngine
     private static ulong EstimateMemoryTables(
         DatabaseHandle.Use use, ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> endOrEmpty)
     {
-        ReadOnlyMemory<byte>? end = endOrEmpty.IsEmpty ? null : endOrEmpty.ToArray();
         using var iterator = new RocksDbIterator(
-            use.Database, family, snapshot: 0, start, end, WalkKind.MemoryTables);
+            use.Database, family, snapshot: 0, start, endOrEmpty.ToArray(), WalkKind.MemoryTables);
         ulong bytes = 0;
         int keys = 0;
         for (iterator.SeekToFirst(); iterator.Valid; iterator.Next())

@@ -2,31 +2,17 @@
 // key; the end of a walk is told from a failed read on every move; the database outlives it.
 using System.Runtime.InteropServices;
 using Kv.Base;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
-/// <summary>What a walk may read, and what it leaves in the block cache.</summary>
-internal enum WalkKind : byte
-{
-    /// <summary>Everything, and what is read is cached.</summary>
-    Short = 0,
-
-    /// <summary>Everything, and the cache stays as it is.</summary>
-    Long = 1,
-
-    /// <summary>No table file.</summary>
-    MemoryTables = 2,
-
-    /// <summary>No blob file: the values that lie there are empty.</summary>
-    Keys = 3,
-}
-
-internal sealed unsafe class RocksDbIterator : IEngineIterator
+internal sealed unsafe class RocksDbIterator : IRawIterator
 {
     private readonly IteratorHandle _handle;
     private bool _valid;
     private byte* _key;
     private int _keyLength;
+    private nint _counters;
 
     internal RocksDbIterator(
         DatabaseHandle database,
@@ -112,7 +98,16 @@ internal sealed unsafe class RocksDbIterator : IEngineIterator
         Settle();
     }
 
-    /// <summary>Replaces both bounds, none of which is or was open. The next move has to be a seek.</summary>
+    public long StartCounting()
+    {
+        _counters = SkippedTombstones.StartCounting();
+        return SkippedTombstones.Read(_counters);
+    }
+
+    public long SkippedSince(long start) => SkippedTombstones.Read(_counters) - start;
+
+    public void StopCounting() => SkippedTombstones.StopCounting();
+
     public void SetBounds(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         Invariant.Require(!start.IsEmpty && !end.IsEmpty);

@@ -2,6 +2,7 @@
 // gone.
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.RocksDb;
 
@@ -42,7 +43,7 @@ internal sealed class RocksDbSnapshot : IEngineSnapshot
 
     private IEngineIterator Open(WalkRange range)
     {
-        RocksDbIterator rows = range.Open(_snapshot.Pointer);
+        RocksDbIterator rows = _database.Iterate(range, _snapshot.Pointer);
         GC.KeepAlive(_snapshot);
         return GapIterator.Wrap(range, rows, _gaps);
     }

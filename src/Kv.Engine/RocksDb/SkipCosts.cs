@@ -2,6 +2,8 @@
 // over them has cost as much as rewriting it. Any thread adds; the tuner's thread steps.
 // It also chooses the walks that count their tombstones.
 // Invariant: only speed and the metrics of skipped rows depend on it.
+using Kv.Engine.Shortcuts;
+
 namespace Kv.Engine.RocksDb;
 
 internal sealed class SkipCosts

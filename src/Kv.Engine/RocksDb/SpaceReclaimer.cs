@@ -5,10 +5,6 @@
 // loses nothing, its space comes back with the compactions of later writes.
 namespace Kv.Engine.RocksDb;
 
-/// <summary>[Start, End) of one family, deleted by a batch that is written.</summary>
-/// <remarks>A range that <c>IsMeasured</c> is compacted whatever its size.</remarks>
-internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, byte[] End, bool IsMeasured = false);
-
 /// <summary>
 /// Compacts deleted ranges on a thread of its own, one by one, where table files still
 /// hold enough of them: a compaction also rewrites what lies beside the range in the same files.

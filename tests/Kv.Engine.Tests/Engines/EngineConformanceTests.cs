@@ -9,3 +9,8 @@ public sealed class MemoryConformanceTests : EngineConformance
 {
     protected override EngineHarness NewHarness() => new MemoryHarness();
 }
+
+public sealed class MemoryShortcutsConformanceTests : EngineConformance
+{
+    protected override EngineHarness NewHarness() => new MemoryHarness(new(RowCacheBytes: 512, GapEvery: 2));
+}

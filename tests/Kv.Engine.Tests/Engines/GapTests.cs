@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Engine.RocksDb;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Tests.Engines;
 

@@ -6,12 +6,14 @@ namespace Kv.Engine.Tests.Engines;
 public sealed class MemoryHarness : EngineHarness
 {
     private readonly DictionaryFiles _files = new();
+    private readonly ShortcutOptions? _shortcuts;
     private MemoryEngine _engine;
 
-    public MemoryHarness()
+    public MemoryHarness(ShortcutOptions? shortcuts = null)
     {
+        _shortcuts = shortcuts;
         Disk = new MemoryEngineDisk(_files);
-        _engine = MemoryEngine.Open(Disk);
+        _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
 
     public MemoryEngineDisk Disk { get; }
@@ -28,13 +30,13 @@ public sealed class MemoryHarness : EngineHarness
     public override void Restart()
     {
         _engine.Dispose();
-        _engine = MemoryEngine.Open(Disk);
+        _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
 
     public override void Kill(DeterministicRandom random)
     {
         Disk.ProcessKill(random);
-        _engine = MemoryEngine.Open(Disk);
+        _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
 
     // The disk knows by itself what is durable; that is the model.
@@ -45,7 +47,7 @@ public sealed class MemoryHarness : EngineHarness
     public override void PowerCut(DeterministicRandom random)
     {
         Disk.PowerCut(random);
-        _engine = MemoryEngine.Open(Disk);
+        _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
 
     public override IEngine OpenCheckpoint(string folder) =>

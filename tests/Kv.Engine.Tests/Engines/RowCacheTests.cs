@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Engine.RocksDb;
+using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Tests.Engines;
 
@@ -58,15 +59,15 @@ public sealed class RowCacheTests : IDisposable
     [Fact]
     public void RowThatWasReadBeforeOrDuringAChange_IsNotAdded()
     {
-        long before = Rows.Stamp;
+        long before = Rows.TakeStamp();
         Put("new");
         Rows.Add("k"u8, "old"u8, before);
         Assert.Null(Cached(Rows, "k"));
 
-        long during = Rows.ChangeTables(() =>
+        long during = _engine.Database.Shortcuts.ChangeTables(() =>
         {
-            Rows.Add("k"u8, "old"u8, Rows.Stamp);
-            return Rows.Stamp;
+            Rows.Add("k"u8, "old"u8, Rows.TakeStamp());
+            return Rows.TakeStamp();
         });
         Rows.Add("k"u8, "old"u8, during);
         Assert.Null(Cached(Rows, "k"));
@@ -112,7 +113,7 @@ public sealed class RowCacheTests : IDisposable
                     Interlocked.Increment(ref hits);
                 }
 
-                rows.Add(Bytes.Of(key), Bytes.Of(value), rows.Stamp);
+                rows.Add(Bytes.Of(key), Bytes.Of(value), rows.TakeStamp());
             }
         });
 

@@ -2,8 +2,9 @@
 // Thread-safe; a lookup takes no lock.
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Kv.Base;
 
-namespace Kv.Engine.RocksDb;
+namespace Kv.Engine.Shortcuts;
 
 /// <summary>
 /// Rows lie in a ring, in which each overwrites the oldest. A row's position counts the bytes before it in all laps.
@@ -46,13 +47,19 @@ internal sealed unsafe class RowCache : SafeHandle
 
     public long UsedBytes => Math.Min(Volatile.Read(ref _next) - 1, _ringBytes);
 
-    /// <summary>To be taken before a row is read from RocksDB, for <see cref="Add"/>.</summary>
-    public long Stamp => Volatile.Read(ref _endedChanges);
+    /// <summary>To be taken before a row is read from the engine, for <see cref="Add"/>.</summary>
+    public long TakeStamp()
+    {
+        Preemption.At("engine.rows.stamp");
+        return Volatile.Read(ref _endedChanges);
+    }
 
     [System.Runtime.CompilerServices.SkipLocalsInit]
     public bool TryRead<TState>(ReadOnlySpan<byte> key, TState state, ReadOnlySpanAction<byte, TState> read)
     {
+        Preemption.At("engine.rows.read");
         long position = Volatile.Read(ref SlotOf(key));
+        Preemption.At("engine.rows.slot");
         if (position < Volatile.Read(ref _oldest))
         {
             return false;
@@ -60,6 +67,7 @@ internal sealed unsafe class RowCache : SafeHandle
 
         // Another row may overwrite this one meanwhile, so the copy counts only after the second look at _oldest.
         Span<byte> place = PlaceOf(position);
+        Preemption.At("engine.rows.header");
         (ushort keyBytes, ushort valueBytes) = MemoryMarshal.Read<Header>(place);
         if (keyBytes != key.Length || HeaderBytes + keyBytes + valueBytes > RowBytesMax)
         {
@@ -67,7 +75,9 @@ internal sealed unsafe class RowCache : SafeHandle
         }
 
         Span<byte> row = stackalloc byte[RowBytesMax];
+        Preemption.At("engine.rows.copy");
         place.Slice(HeaderBytes, keyBytes + valueBytes).CopyTo(row);
+        Preemption.At("engine.rows.copied");
         Volatile.ReadBarrier();
         if (position < Volatile.Read(ref _oldest) || !row.StartsWith(key))
         {
@@ -82,6 +92,7 @@ internal sealed unsafe class RowCache : SafeHandle
     /// <summary>Keeps the row, unless a change was in progress at the stamp or has begun since.</summary>
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long stamp)
     {
+        Preemption.At("engine.rows.add");
         int bytes = HeaderBytes + key.Length + value.Length;
         if (bytes > RowBytesMax || !_lock.TryEnter())
         {
@@ -110,15 +121,16 @@ internal sealed unsafe class RowCache : SafeHandle
     }
 
     /// <summary>Removes the rows that the batch may change. None is added until <see cref="EndChange"/>.</summary>
-    public void BeginWrite(BatchBytes batch)
+    public void BeginWrite(IRawBatch batch)
     {
+        Preemption.At("engine.rows.write");
         lock (_lock)
         {
             _begunChanges++;
             BatchReader records = batch.Read(ColumnFamily.Data);
             while (_oldest < _next && records.TryRead(out byte kind, out ReadOnlySpan<byte> key))
             {
-                if (kind == BatchMove.RangeDeletion)
+                if (kind == BatchReader.RangeDeletion)
                 {
                     _oldest = _next;
                 }
@@ -130,26 +142,22 @@ internal sealed unsafe class RowCache : SafeHandle
         }
     }
 
-    /// <summary>Removes all rows, and ingests or drops a table.</summary>
-    public TResult ChangeTables<TResult>(Func<TResult> change)
+    /// <summary>Removes all rows. None is added until <see cref="EndChange"/>.</summary>
+    public void BeginTableChange()
     {
+        Preemption.At("engine.rows.tables");
         lock (_lock)
         {
             _begunChanges++;
             _oldest = _next;
         }
-
-        try
-        {
-            return change();
-        }
-        finally
-        {
-            EndChange();
-        }
     }
 
-    public void EndChange() => Interlocked.Increment(ref _endedChanges);
+    public void EndChange()
+    {
+        Preemption.At("engine.rows.end");
+        Interlocked.Increment(ref _endedChanges);
+    }
 
     protected override bool ReleaseHandle()
     {
@@ -157,12 +165,8 @@ internal sealed unsafe class RowCache : SafeHandle
         return true;
     }
 
-    private ref long SlotOf(ReadOnlySpan<byte> key)
-    {
-        HashCode hash = default;
-        hash.AddBytes(key);
-        return ref ((long*)handle)[(uint)hash.ToHashCode() % _slotCount];
-    }
+    // The hash is the same in every process, so that a simulation depends only on its seed.
+    private ref long SlotOf(ReadOnlySpan<byte> key) => ref ((long*)handle)[Crc32C.Compute(key) % _slotCount];
 
     private Span<byte> PlaceOf(long position) =>
         new((byte*)((long*)handle + _slotCount) + (position % _ringBytes), RowBytesMax);

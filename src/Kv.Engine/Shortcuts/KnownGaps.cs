@@ -3,7 +3,7 @@
 // written, and a new gap excludes every put that was in progress while the gap was checked (Gap law). Thread-safe.
 using Kv.Base;
 
-namespace Kv.Engine.RocksDb;
+namespace Kv.Engine.Shortcuts;
 
 internal sealed class KnownGaps(ColumnFamily family)
 {
@@ -15,7 +15,7 @@ internal sealed class KnownGaps(ColumnFamily family)
     private const int KeyBytesMax = 1 << 20;
 
     private readonly Lock _lock = new();
-    private readonly List<BatchBytes> _writes = [];
+    private readonly List<IRawBatch> _writes = [];
 
     /// <summary>The ranges that are being checked, without the keys that were put meanwhile.</summary>
     private readonly List<GapList> _candidates = [];
@@ -28,8 +28,9 @@ internal sealed class KnownGaps(ColumnFamily family)
     public GapList Current => _current;
 
     /// <summary>Before the batch is written. Its bytes have to stay valid until <see cref="EndWrite"/>.</summary>
-    public void BeginWrite(BatchBytes batch)
+    public void BeginWrite(IRawBatch batch)
     {
+        Preemption.At("engine.gaps.write.begin");
         lock (_lock)
         {
             _writes.Add(batch);
@@ -47,8 +48,9 @@ internal sealed class KnownGaps(ColumnFamily family)
         }
     }
 
-    public void EndWrite(BatchBytes batch)
+    public void EndWrite(IRawBatch batch)
     {
+        Preemption.At("engine.gaps.write.end");
         lock (_lock)
         {
             Invariant.Require(_writes.Remove(batch));
@@ -58,6 +60,7 @@ internal sealed class KnownGaps(ColumnFamily family)
     /// <summary>Before a table is ingested or dropped, which can make any key live.</summary>
     public void BeginTableChange()
     {
+        Preemption.At("engine.gaps.tables.begin");
         lock (_lock)
         {
             _tableChangeCount++;
@@ -68,6 +71,7 @@ internal sealed class KnownGaps(ColumnFamily family)
 
     public void EndTableChange()
     {
+        Preemption.At("engine.gaps.tables.end");
         lock (_lock)
         {
             Invariant.Require(--_tableChangeCount >= 0);
@@ -77,10 +81,11 @@ internal sealed class KnownGaps(ColumnFamily family)
     /// <summary>Before the range is read or deleted. <see cref="EndCheck"/> has to follow.</summary>
     public GapList BeginCheck(byte[] start, byte[] end)
     {
+        Preemption.At("engine.gaps.check.begin");
         lock (_lock)
         {
             var candidate = new GapList([new Gap(start, end, _step)]);
-            foreach (BatchBytes batch in _writes)
+            foreach (IRawBatch batch in _writes)
             {
                 ExcludePuts(candidate, batch);
             }
@@ -96,13 +101,15 @@ internal sealed class KnownGaps(ColumnFamily family)
 
     /// <param name="candidate">The result of <see cref="BeginCheck"/>.</param>
     /// <param name="liveKeys">All keys that the range had at one moment since then; null = not known.</param>
-    public void EndCheck(GapList candidate, List<byte[]>? liveKeys)
+    /// <returns>The number of gaps that the check has found.</returns>
+    public int EndCheck(GapList candidate, List<byte[]>? liveKeys)
     {
+        Preemption.At("engine.gaps.check.end");
         lock (_lock)
         {
             if (!_candidates.Remove(candidate) || liveKeys is null)
             {
-                return;
+                return 0;
             }
 
             liveKeys.ForEach(key => candidate.Exclude(key));
@@ -113,6 +120,7 @@ internal sealed class KnownGaps(ColumnFamily family)
             }
 
             Publish(next);
+            return candidate.Count;
         }
     }
 
@@ -126,7 +134,7 @@ internal sealed class KnownGaps(ColumnFamily family)
         }
     }
 
-    private bool HasPutInGap(BatchBytes batch)
+    private bool HasPutInGap(IRawBatch batch)
     {
         BatchReader records = batch.Read(family);
         while (records.TryReadPut(out ReadOnlySpan<byte> key))
@@ -140,7 +148,7 @@ internal sealed class KnownGaps(ColumnFamily family)
         return false;
     }
 
-    private void ExcludePuts(GapList gaps, BatchBytes batch)
+    private void ExcludePuts(GapList gaps, IRawBatch batch)
     {
         BatchReader records = batch.Read(family);
         while (records.TryReadPut(out ReadOnlySpan<byte> key))

@@ -1,16 +1,14 @@
 // Owns a walk that seeks past known gaps, and finds new ones where a move has skipped many tombstones. Window n is the
 // range between the gaps n - 1 and n.
-// Invariants: the native iterator is bounded to one window; the gaps hold for its view (Gap law).
-namespace Kv.Engine.RocksDb;
+// Invariants: the raw iterator is bounded to one window; the gaps hold for its view (Gap law).
+namespace Kv.Engine.Shortcuts;
 
 /// <summary>What an iterator reads: [Start, End) of a family. An empty bound is open.</summary>
 internal readonly record struct WalkRange(
-    DatabaseHandle Database, ColumnFamily Family, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, WalkKind Kind)
+    IRawEngine Engine, ColumnFamily Family, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, WalkKind Kind)
 {
     /// <summary>RocksDB can change only the bounds that an iterator was created with.</summary>
     public bool UsesGaps => Family != ColumnFamily.Meta && !Start.IsEmpty && Start.Span.SequenceCompareTo(End.Span) < 0;
-
-    public RocksDbIterator Open(nint snapshot) => new(Database, Family, snapshot, Start.Span, End, Kind);
 }
 
 internal sealed class GapIterator : IEngineIterator
@@ -31,10 +29,11 @@ internal sealed class GapIterator : IEngineIterator
     private const int CountedMovesMin = 8;
 
     private readonly WalkRange _range;
-    private readonly RocksDbIterator _rows;
+    private readonly IRawIterator _rows;
     private readonly GapList _gaps;
     private int _window;
     private int _checksLeft;
+    private int _passedGapCount;
     private long _moveCount;
     private bool _isCounting = true;
 
@@ -42,7 +41,7 @@ internal sealed class GapIterator : IEngineIterator
     private byte[] _from = [];
     private int _fromLength;
 
-    private GapIterator(WalkRange range, RocksDbIterator rows, GapList gaps)
+    private GapIterator(WalkRange range, IRawIterator rows, GapList gaps)
     {
         _range = range with { Start = range.Start.ToArray(), End = range.End.ToArray() };
         _rows = rows;
@@ -75,12 +74,12 @@ internal sealed class GapIterator : IEngineIterator
     /// <summary>Opens an iterator over the newest state.</summary>
     public static IEngineIterator Open(WalkRange range)
     {
-        RocksDbIterator rows = range.Database.State.Gaps.TakeView(
-            range, static range => range.Open(snapshot: 0), out ViewGaps gaps);
+        IRawIterator rows = range.Engine.Gaps.TakeView(
+            range, static range => range.Engine.Iterate(range), out ViewGaps gaps);
         return Wrap(range, rows, gaps);
     }
 
-    public static IEngineIterator Wrap(WalkRange range, RocksDbIterator rows, ViewGaps gaps) =>
+    public static IEngineIterator Wrap(WalkRange range, IRawIterator rows, ViewGaps gaps) =>
         range.UsesGaps ? new GapIterator(range, rows, gaps.Of(range.Family)) : rows;
 
     public void SeekToFirst() => Run(Move.Seek, Start);
@@ -118,7 +117,7 @@ internal sealed class GapIterator : IEngineIterator
     public void Dispose()
     {
         _rows.Dispose();
-        _range.Database.State.Skips.Add(_range, SkippedCount);
+        _range.Engine.OnWalked(_range, SkippedCount, _passedGapCount);
     }
 
     private static ReadOnlySpan<byte> Lesser(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) =>
@@ -137,11 +136,11 @@ internal sealed class GapIterator : IEngineIterator
         from.CopyTo(_from);
         _fromLength = from.Length;
 
-        nint counters = SkippedTombstones.StartCounting();
-        long before = SkippedTombstones.Read(counters);
+        long before = _rows.StartCounting();
         int seekCount = move is Move.Seek or Move.Next ? Forward(move) : Backward(move);
-        long skipped = SkippedTombstones.Read(counters) - before;
+        long skipped = _rows.SkippedSince(before);
         SkippedCount += skipped;
+        _passedGapCount += seekCount;
         if (skipped + (seekCount * TombstonesPerSeek) >= TombstonesMin && _checksLeft > 0)
         {
             _checksLeft--;
@@ -150,12 +149,12 @@ internal sealed class GapIterator : IEngineIterator
 
         if (++_moveCount == CountedMovesMin && SkippedCount == 0 && _range.Kind != WalkKind.Keys)
         {
-            _isCounting = _range.Database.State.Skips.SampleWalk();
+            _isCounting = _range.Engine.SampleWalk();
         }
 
         if (!_isCounting)
         {
-            SkippedTombstones.StopCounting();
+            _rows.StopCounting();
         }
     }
 
@@ -242,7 +241,7 @@ internal sealed class GapIterator : IEngineIterator
             return;
         }
 
-        KnownGaps known = _range.Database.State.Gaps.Of(_range.Family);
+        KnownGaps known = _range.Engine.Gaps.Of(_range.Family);
         GapList candidate = known.BeginCheck(start, end);
         List<byte[]>? liveKeys = null;
         try
@@ -255,7 +254,7 @@ internal sealed class GapIterator : IEngineIterator
         }
         finally
         {
-            known.EndCheck(candidate, liveKeys);
+            _range.Engine.Gaps.CountScanned(known.EndCheck(candidate, liveKeys));
         }
     }
 

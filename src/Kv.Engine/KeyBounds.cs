@@ -1,5 +1,5 @@
 // Owns the key that stands for the end of a family, and the choice between two bounds.
-namespace Kv.Engine.RocksDb;
+namespace Kv.Engine;
 
 internal static class KeyBounds
 {

@@ -1,5 +1,7 @@
-// Owns the order in which writes and views of the engine use its known gaps (Gap law). Thread-safe.
-namespace Kv.Engine.RocksDb;
+// Owns the known gaps of both families, and the order in which a view takes them (Gap law). Thread-safe.
+using Kv.Base;
+
+namespace Kv.Engine.Shortcuts;
 
 /// <summary>The gaps that hold for one view of the engine.</summary>
 internal readonly record struct ViewGaps(GapList Data, GapList Aux)
@@ -7,21 +9,29 @@ internal readonly record struct ViewGaps(GapList Data, GapList Aux)
     public GapList Of(ColumnFamily family) => family == ColumnFamily.Data ? Data : Aux;
 }
 
-internal sealed unsafe class EngineGaps
+internal sealed class EngineGaps
 {
     private const int ViewAttemptsMax = 8;
     private const int RangesPerBatchMax = 16;
 
     private readonly KnownGaps _data = new(ColumnFamily.Data);
     private readonly KnownGaps _aux = new(ColumnFamily.Aux);
+    private long _deletedCount;
+    private long _scannedCount;
 
-    private ViewGaps Current => new(_data.Current, _aux.Current);
+    /// <summary>The gaps that came from deleted ranges.</summary>
+    public long DeletedCount => Volatile.Read(ref _deletedCount);
+
+    /// <summary>The gaps that scans have found.</summary>
+    public long ScannedCount => Volatile.Read(ref _scannedCount);
+
+    public void CountScanned(int count) => Interlocked.Add(ref _scannedCount, count);
 
     public KnownGaps Of(ColumnFamily family) => family switch
     {
         ColumnFamily.Data => _data,
         ColumnFamily.Aux => _aux,
-        _ => throw Base.Invariant.Unreachable(family),
+        _ => throw Invariant.Unreachable(family),
     };
 
     /// <summary>Takes a snapshot or an iterator, together with the gaps of the same moment.</summary>
@@ -30,9 +40,9 @@ internal sealed unsafe class EngineGaps
     {
         for (int attempt = 0; attempt < ViewAttemptsMax; attempt++)
         {
-            gaps = Current;
+            gaps = ReadCurrent();
             TView view = take(state);
-            if (gaps == Current)
+            if (gaps == ReadCurrent())
             {
                 return view;
             }
@@ -44,46 +54,42 @@ internal sealed unsafe class EngineGaps
         return take(state);
     }
 
-    /// <summary>Writes the batch, and returns RocksDB's error or null.</summary>
-    /// <remarks>
-    /// Deleted ranges become gaps at once, since RocksDB does not count the rows that it skips under them.
-    /// </remarks>
-    public byte* Write(DatabaseHandle database, RocksDbBatch batch, NativeObject options)
+    public void BeginWrite(IRawBatch batch)
     {
-        var bytes = new BatchBytes(batch.For(database), database);
-        _data.BeginWrite(bytes);
-        _aux.BeginWrite(bytes);
-        (KnownGaps Gaps, GapList Candidate)[] checks = batch.Deleted is { } ranges
-            ? [.. ranges.Take(RangesPerBatchMax).Select(BeginCheck)]
-            : [];
-
-        byte* error = null;
-        Native.Write(database.Pointer, options.Pointer, bytes.Batch, &error);
-
-        _data.EndWrite(bytes);
-        _aux.EndWrite(bytes);
-        foreach ((KnownGaps gaps, GapList candidate) in checks)
-        {
-            gaps.EndCheck(candidate, liveKeys: error is null ? [] : null);
-        }
-
-        return error;
+        _data.BeginWrite(batch);
+        _aux.BeginWrite(batch);
     }
 
-    /// <summary>Ingests or drops a table.</summary>
-    public TResult ChangeTables<TResult>(Func<TResult> change)
+    public void EndWrite(IRawBatch batch)
+    {
+        _data.EndWrite(batch);
+        _aux.EndWrite(batch);
+    }
+
+    /// <summary>
+    /// Deleted ranges become gaps at once, since RocksDB does not count the rows that it skips under them.
+    /// </summary>
+    public (KnownGaps, GapList)[] BeginDeletes(IRawBatch batch) =>
+        batch.Deleted is { } ranges ? [.. ranges.Take(RangesPerBatchMax).Select(BeginCheck)] : [];
+
+    public void EndDeletes((KnownGaps, GapList)[] checks, bool isWritten)
+    {
+        foreach ((KnownGaps gaps, GapList candidate) in checks)
+        {
+            Interlocked.Add(ref _deletedCount, gaps.EndCheck(candidate, liveKeys: isWritten ? [] : null));
+        }
+    }
+
+    public void BeginTableChange()
     {
         _data.BeginTableChange();
         _aux.BeginTableChange();
-        try
-        {
-            return change();
-        }
-        finally
-        {
-            _data.EndTableChange();
-            _aux.EndTableChange();
-        }
+    }
+
+    public void EndTableChange()
+    {
+        _data.EndTableChange();
+        _aux.EndTableChange();
     }
 
     /// <inheritdoc cref="KnownGaps.Step"/>
@@ -91,6 +97,12 @@ internal sealed unsafe class EngineGaps
     {
         _data.Step();
         _aux.Step();
+    }
+
+    private ViewGaps ReadCurrent()
+    {
+        Preemption.At("engine.gaps.current");
+        return new ViewGaps(_data.Current, _aux.Current);
     }
 
     private (KnownGaps, GapList) BeginCheck(DeletedRange range) =>

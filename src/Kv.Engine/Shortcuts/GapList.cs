@@ -2,7 +2,7 @@
 // Invariants: the gaps of a list are sorted, and neither overlap nor touch; a list that was published never changes.
 using Kv.Base;
 
-namespace Kv.Engine.RocksDb;
+namespace Kv.Engine.Shortcuts;
 
 /// <summary>[Start, End) has no live key.</summary>
 /// <param name="Start">The first key of the gap.</param>

@@ -1,23 +1,15 @@
-// Owns the reading of a native batch's keys. BatchMove describes the format.
+// Owns the reading of a batch's keys. Records have RocksDB's format, so that its batches need no copy: a kind, the
+// family as a varint, and one or two byte strings with varint lengths.
 using Kv.Base;
 
-namespace Kv.Engine.RocksDb;
-
-/// <summary>A native batch whose records name the families of this generation of the database.</summary>
-internal readonly unsafe record struct BatchBytes(nint Batch, DatabaseHandle Database)
-{
-    /// <summary>Also while another thread writes the batch, which changes only its header.</summary>
-    public BatchReader Read(ColumnFamily family)
-    {
-        nuint length;
-        byte* data = Native.BatchData(Batch, &length);
-        var bytes = new ReadOnlySpan<byte>(data, checked((int)length));
-        return new BatchReader(bytes[BatchMove.HeaderBytes..], Native.FamilyId(Database.Family(family)));
-    }
-}
+namespace Kv.Engine.Shortcuts;
 
 internal ref struct BatchReader(ReadOnlySpan<byte> records, uint familyId)
 {
+    internal const byte Deletion = 0x04;
+    internal const byte Value = 0x05;
+    internal const byte RangeDeletion = 0x0E;
+
     private SpanReader _reader = new(records);
 
     /// <summary>Reads up to the family's next put. False = there is none.</summary>
@@ -25,7 +17,7 @@ internal ref struct BatchReader(ReadOnlySpan<byte> records, uint familyId)
     {
         while (TryRead(out byte kind, out key))
         {
-            if (kind == BatchMove.Value)
+            if (kind == Value)
             {
                 return true;
             }
@@ -40,10 +32,10 @@ internal ref struct BatchReader(ReadOnlySpan<byte> records, uint familyId)
         while (!_reader.AtEnd)
         {
             kind = _reader.ReadByte();
-            Invariant.Require(kind is BatchMove.Deletion or BatchMove.Value or BatchMove.RangeDeletion);
+            Invariant.Require(kind is Deletion or Value or RangeDeletion);
             ulong family = _reader.ReadVarUInt64();
             key = _reader.ReadBytes();
-            if (kind != BatchMove.Deletion)
+            if (kind != Deletion)
             {
                 _reader.ReadBytes();
             }
