@@ -47,7 +47,8 @@ if [ "$tier" = long ]; then
   for version in $(released_versions); do
     eng/release.sh "$version"
   done
-  for version in $(judging_versions); do
+  # The companion packages of 0.4.0 and 0.5.0 accept any later client, so their tests always run.
+  for version in $(printf '%s\n' 0.4.0 0.5.0 "$(judging_versions)" | sort -u); do
     eng/released-tests.sh "$version"
   done
   export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}

@@ -6,7 +6,7 @@
 # It writes into artifacts/releases:
 #   VERSION/packages   the release's libraries, as packages
 #   sources/VERSION    the release's tests of its companion packages, compiled with those packages
-#   suites/VERSION     the release's tests, compiled again with today's projects
+#   suites/VERSION     the release's tests, compiled again with today's projects; only for the last two releases
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -51,14 +51,12 @@ build_suite() {
   find "$suite" -name '*.csproj' -exec sed -i "s|\"\.\./\.\./src/|\"$PWD/src/|" {} +
   cp Directory.Build.props Directory.Packages.props "$suite"
   awk -v version="$version" '$1 ~ version && $2 ~ /\.cs$/ { print $2 }' "$exceptions" | (cd "$suite/tests" && xargs -r rm)
-  # The tests of 0.4.0 send signals with a class that kvctl had then.
-  if [ "$version" = 0.4.0 ]; then
-    tee "$suite"/tests/Kv.{Cluster,Ctl}.Tests/UnixSignal.cs <"$sources/src/Kv.Ctl/Playground/UnixSignal.cs" >/dev/null
-  fi
   build_projects "$suite/tests.slnx" tests/Kv.{Client,Client.Extensions,Cluster,Ctl,Orleans,Server}.Tests
 }
 
 eng/release.sh "$version"
 [ -d "$packages" ] || build_own
-build_suite
+if grep -qxF "$version" <<<"$(judging_versions)"; then
+  build_suite
+fi
 say "the tests of $version are built, after $SECONDS s"

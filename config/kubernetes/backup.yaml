@@ -41,7 +41,7 @@ items:
                             kvbackup.sh, --points, /var/lib/kvstore/backups, &keep "7"]
                   <<: &container
                     name: kvbackup
-                    image: kvstore-backup:0.6.0
+                    image: kvstore-backup:0.7.0
                     envFrom:
                       - secretRef: { name: kvstore-restic }
                     env:

@@ -45,6 +45,7 @@ public sealed class ReleasedCallTests
     [Theory]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
     public void Call_ThatCompiledWithARelease_Compiles_AndCanStillBeMocked(string version)
     {
         string[] calls = [.. Calls().Distinct()];

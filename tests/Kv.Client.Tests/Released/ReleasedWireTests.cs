@@ -29,6 +29,10 @@ public sealed partial class ReleasedWireTests
     [InlineData("0.5.0/common.proto", 60)]
     [InlineData("0.5.0/admin.proto", 200)]
     [InlineData("0.5.0/access.proto", 20)]
+    [InlineData("0.6.0/kv.proto", 70)]
+    [InlineData("0.6.0/common.proto", 60)]
+    [InlineData("0.6.0/admin.proto", 200)]
+    [InlineData("0.6.0/access.proto", 20)]
     public void ReleasedWire_IsPartOfTheWireOfNow(string file, int countMin)
     {
         string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Released", file));

@@ -209,6 +209,7 @@ public sealed class ScheduledBackupTests
     [InlineData("0.3.0", "025ddb8")]
     [InlineData("0.4.0", "b9fd249f")]
     [InlineData("0.5.0", "b6722022")]
+    [InlineData("0.6.0", "1e491303")]
     public async Task PointsOfARelease_AreBasesAndAreContinued_AndTheReleaseRestoresANewFullBackup(
         string version, string commit)
     {

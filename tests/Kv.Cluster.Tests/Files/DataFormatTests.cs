@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Kv.Client;
+using Kv.Client.Queues;
 using Kv.Ctl.Playground;
 
 namespace Kv.Cluster.Tests.Files;
@@ -21,52 +23,8 @@ public sealed partial class DataFormatTests : IDisposable
     [InlineData("data-format-2.tar.gz", 100)]
     [InlineData("data-format-3.tar.gz", 100)]
     [InlineData("data-0.2.0.tar.gz", 105, "--sequences")]
-    public async Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture, int nextOrder, params string[] flags)
-    {
-        await ExtractAsync(fixture);
-        string data = _folder["pg"];
-        string expected = await File.ReadAllTextAsync(_folder["expected.jsonl"], Token);
-
-        // Its ports may be in use here: all stores move at once, and find each other by --join.
-        string layoutPath = Path.Combine(data, "cluster.json");
-        LocalClusterLayout layout = LocalClusterFile.Load(layoutPath)!;
-        layout = layout with { Stores = [.. layout.Stores.Select(static _ => KvServerRun.FreeAddresses())] };
-        LocalClusterFile.Save(layoutPath, layout);
-        string peers = string.Join(',', layout.Stores.Select(static store => store.Peer));
-        using LocalCluster cluster = LocalCluster.Open(
-            data, null, Programs.KvServer, ["--join", peers, "--set", "cluster.founding=auto"]).OwnedByTest();
-        try
-        {
-            cluster.Start();
-            await cluster.WaitReadyAsync(Timeout.InfiniteTimeSpan, Token);
-
-            string exported = (await Kvctl.RunAsync(cluster.Seeds, ["export", "-", .. flags])).Succeeded().Output;
-            Assert.True(expected == exported, $"{exported.Length} characters were exported, not {expected.Length}");
-            Assert.Equal(
-                $"next\t{nextOrder}\n",
-                (await Kvctl.RunAsync(cluster.Seeds, "sequence", "get", "orders")).Succeeded().Output);
-            if (File.Exists(_folder["policy.json"]))
-            {
-                await CheckPolicyAndCursorAsync(cluster.Seeds);
-            }
-
-            if (Directory.Exists(_folder["backup"]))
-            {
-                await CheckBackupServesAsBaseAsync(cluster.Seeds);
-            }
-
-            Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
-        }
-        finally
-        {
-            await cluster.KillAndKeepLogsAsync();
-        }
-
-        foreach (LocalStoreProcess store in cluster.Stores)
-        {
-            (await Kvctl.RunAsync([], "debug", "verify", Path.Combine(data, store.Name))).Succeeded();
-        }
-    }
+    public Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture, int nextOrder, params string[] flags) =>
+        OpenAsync(fixture, nextOrder, flags, static _ => Task.CompletedTask);
 
     /// <summary>Format 3 with what protocol 7 adds: delete notes, kept changes and an access policy.</summary>
     [Long]
@@ -144,6 +102,36 @@ public sealed partial class DataFormatTests : IDisposable
         await CheckRestoredRowsAsync(seeds, "standby-expected.jsonl");
     }
 
+    /// <summary>Killed stores in maintenance, with trimmed ranges, a queue, and times in tuple keys.</summary>
+    [Long]
+    [Fact]
+    public Task DataOfRelease060_OpensWithEveryKeyAndJob_AndStaysReadOnly() =>
+        OpenAsync("data-0.6.0.tar.gz", 106, ["--sequences"], static async seeds =>
+        {
+            await using KvClient client = NewClient(seeds);
+            foreach (byte[] key in await KeyOfEachRegionAsync(client))
+            {
+                await Assert.ThrowsAsync<KvReadOnlyException>(async () => await client.DeleteAsync(key, Token));
+            }
+
+            (await Kvctl.RunAsync(seeds, "cluster", "read-only", "off")).Succeeded();
+            await CheckQueueTimesAndWritesAsync(client);
+        });
+
+    [Long]
+    [Fact]
+    public async Task BackupOfRelease060_RestoresWithEveryKeyAndJob_AndIsWritable()
+    {
+        await ExtractAsync("data-0.6.0.tar.gz");
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+
+        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
+
+        await CheckRestoredRowsAsync(cluster.Seeds);
+        await using KvClient client = NewClient(cluster.Seeds);
+        await CheckQueueTimesAndWritesAsync(client);
+    }
+
     /// <summary>Two killed stores: a primary in maintenance, and its read-only standby with waiting steps.</summary>
     [Long]
     [Fact]
@@ -203,6 +191,79 @@ public sealed partial class DataFormatTests : IDisposable
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"])).Succeeded();
 
         await CheckRestoredRowsAsync(cluster.Seeds);
+    }
+
+    private async Task OpenAsync(
+        string fixture, int nextOrder, string[] flags, Func<IReadOnlyList<string>, Task> checkMore)
+    {
+        await ExtractAsync(fixture);
+        string data = _folder["pg"];
+        string expected = await File.ReadAllTextAsync(_folder["expected.jsonl"], Token);
+
+        // Its ports may be in use here: all stores move at once, and find each other by --join.
+        string layoutPath = Path.Combine(data, "cluster.json");
+        LocalClusterLayout layout = LocalClusterFile.Load(layoutPath)!;
+        layout = layout with { Stores = [.. layout.Stores.Select(static _ => KvServerRun.FreeAddresses())] };
+        LocalClusterFile.Save(layoutPath, layout);
+        string peers = string.Join(',', layout.Stores.Select(static store => store.Peer));
+        using LocalCluster cluster = LocalCluster.Open(
+            data, null, Programs.KvServer, ["--join", peers, "--set", "cluster.founding=auto"]).OwnedByTest();
+        try
+        {
+            cluster.Start();
+            await cluster.WaitReadyAsync(Timeout.InfiniteTimeSpan, Token);
+
+            string exported = (await Kvctl.RunAsync(cluster.Seeds, ["export", "-", .. flags])).Succeeded().Output;
+            Assert.True(expected == exported, $"{exported.Length} characters were exported, not {expected.Length}");
+            Assert.Equal(
+                $"next\t{nextOrder}\n",
+                (await Kvctl.RunAsync(cluster.Seeds, "sequence", "get", "orders")).Succeeded().Output);
+            if (File.Exists(_folder["policy.json"]))
+            {
+                await CheckPolicyAndCursorAsync(cluster.Seeds);
+            }
+
+            if (Directory.Exists(_folder["backup"]))
+            {
+                await CheckBackupServesAsBaseAsync(cluster.Seeds);
+            }
+
+            await checkMore(cluster.Seeds);
+            Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
+        }
+        finally
+        {
+            await cluster.KillAndKeepLogsAsync();
+        }
+
+        foreach (LocalStoreProcess store in cluster.Stores)
+        {
+            (await Kvctl.RunAsync([], "debug", "verify", Path.Combine(data, store.Name))).Succeeded();
+        }
+    }
+
+    private static KvClient NewClient(IReadOnlyList<string> seeds) =>
+        new(new KvClientOptions { Seeds = seeds, OperationTimeout = TimeSpan.FromMinutes(2) });
+
+    private static async Task<IEnumerable<byte[]>> KeyOfEachRegionAsync(KvClient client) =>
+        (await client.RegionsAsync(cancellationToken: Token)).Select(region => (byte[])[.. region.StartKey.Span, 0]);
+
+    private static async Task CheckQueueTimesAndWritesAsync(KvClient client)
+    {
+        var queue = new KvQueue(client, "mail");
+        KvQueueStatus status = await queue.GetStatusAsync(Token);
+
+        // Five of the jobs are delayed until December 2036.
+        Assert.InRange(status.Delayed, DateTimeOffset.UtcNow.Year < 2036 ? 5 : 0, 5);
+        Assert.Equal(17, status.Ready + status.Delayed);
+        Assert.Equal(3, await queue.ReadDeadLettersAsync(Token).CountAsync(Token));
+
+        byte[] reading = KvTuple.Pack("reading", 7, new DateTimeOffset(1969, 7, 20, 20, 17, 40, TimeSpan.Zero));
+        Assert.Equal("1969-07-20T20:17:40+00:00"u8.ToArray(), await client.GetAsync(reading, null, Token));
+        foreach (byte[] key in await KeyOfEachRegionAsync(client))
+        {
+            await client.DeleteAsync(key, Token);
+        }
     }
 
     private async Task CheckRestoredRowsAsync(IReadOnlyList<string> seeds, string expectedFile = "expected.jsonl")

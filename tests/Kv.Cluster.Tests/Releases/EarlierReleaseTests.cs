@@ -127,6 +127,8 @@ public sealed class EarlierReleaseTests
     [InlineData("0.4.0", false)]
     [InlineData("0.5.0", true)]
     [InlineData("0.5.0", false)]
+    [InlineData("0.6.0", true)]
+    [InlineData("0.6.0", false)]
     public async Task OldKvctl_MeetsAnAbandonedParallelCommit_AndSeesAllOfItOrNothing(string version, bool isWhole)
     {
         string kvctl = Release.Program(version, "kvctl");

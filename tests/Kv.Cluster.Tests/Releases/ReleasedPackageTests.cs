@@ -11,7 +11,7 @@ namespace Kv.Cluster.Tests.Releases;
 
 /// <summary>
 /// The companion packages of 0.5.0 and earlier accept any later client, and use its internals. So they have to run on
-/// today's client. Today's companions accept only their own.
+/// today's client. Later companions accept only their own.
 /// </summary>
 [Long]
 [Collection(nameof(Packing))]
@@ -39,7 +39,8 @@ public sealed class ReleasedPackageTests
     }
 
     [Theory]
-    [MemberData(nameof(Release.Judges), MemberType = typeof(Release))]
+    [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
     public void Companions_OnTodaysClient_FindAllThatTheyCall(string version)
     {
         string folder = Mix(version, "Kv.Client.Extensions.Tests", "Loaded");

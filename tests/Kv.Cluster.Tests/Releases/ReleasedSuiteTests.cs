@@ -27,7 +27,6 @@ public sealed partial class ReleasedSuiteTests
     public static IEnumerable<TheoryDataRow<string, string>> Suites =>
         from version in Release.LastTwo
         from project in Classes.Keys
-        where (version, project) != ("0.4.0", "Kv.Orleans.Tests")
         select new TheoryDataRow<string, string>(version, project);
 
     [Theory]

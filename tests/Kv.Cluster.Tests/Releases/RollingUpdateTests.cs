@@ -29,6 +29,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.3.0", 500)]
     [InlineData("0.4.0", 500)]
     [InlineData("0.5.0", 500)]
+    [InlineData("0.6.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
         Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
@@ -41,6 +42,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
     [Long]
     public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch(string version) =>
         RunAsync(version, (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
