@@ -44,6 +44,7 @@ placement   | KV_TEST_PLACEMENT_MB | 1024    | *_EachStepWithinItsTime *.SkewedL
 points      | KV_TEST_POINTS       | 50      | *.RestorePoints_Under*                  | restore points under faults
 power       | KV_TEST_POWER        | 500     | *.PowerCutTests.*                       | power cuts on ext4; needs root
 queues      | KV_TEST_JOBS         | 1000000 | Kv.Bench                                | jobs that pass or wait, and the other speeds of a queue
+races       | KV_TEST_RACES        | 1800    | *.RaceTests.*                           | seconds of reads while single threads pause
 recovery    |                      |         | *.AllClients_RecoverWithin*             | long-lived objects of all clients under nine faults
 regions     | KV_TEST_REGION_KEYS  | 1000000 | *.RegionLifeTests.*                     | keys over changing regions
 removal     | KV_TEST_REMOVED_KEYS | 5000000 | *.MassRemovalTests.*                    | keys, most of them deleted
