@@ -47,6 +47,12 @@ public sealed class KvLock : IAsyncDisposable
         Token = token;
         Lost = _lost.Token;
         Extend(sentAt);
+        if (IsLost)
+        {
+            // The timer would fire only after the caller has begun its work.
+            _lost.Cancel();
+        }
+
         _renewing = RenewAsync(until: isTicket ? CancellationToken.None : Lost);
     }
 
@@ -66,15 +72,19 @@ public sealed class KvLock : IAsyncDisposable
     public CancellationToken Lost { get; }
 
     /// <summary>Gets why the lock was lost; null = it was not.</summary>
-    public string? LostReason => _isGone || Lost.IsCancellationRequested ? WhyLost : null;
+    public string? LostReason => IsLost ? WhyLost : null;
 
     /// <summary>
     /// Gets whether the lock is certainly held now, provided that clock rates differ by less than 5 %.
     /// </summary>
-    public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !Lost.IsCancellationRequested && Left > TimeSpan.Zero;
+    public bool IsHeld => !IsLost && Volatile.Read(ref _isReleased) == 0;
 
     /// <summary>Gets how long the lock is sure to be held without another renewal; zero once it is not held.</summary>
     public TimeSpan TimeLeft => IsHeld && Left is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+
+    /// <summary>Also asks the clock, since the timer of <see cref="Lost"/> may be late. A release is no loss.</summary>
+    internal bool IsLost =>
+        _isGone || Lost.IsCancellationRequested || (Left <= TimeSpan.Zero && Volatile.Read(ref _isReleased) == 0);
 
     internal string WhyLost => _isGone
         ? "its key has expired, or was deleted or overwritten"
@@ -145,8 +155,7 @@ public sealed class KvLock : IAsyncDisposable
     private void Extend(long sentAt)
     {
         Volatile.Write(ref _renewedAt, sentAt);
-        TimeSpan left = Left;
-        _lost.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        LeaseTimer.Set(_lost.CancelAfter, () => Left, _timeToLive);
     }
 
     private Task StopRenewingAsync()

@@ -128,9 +128,15 @@ public static class KvLocks
                 using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leadership.Lost);
                 try
                 {
-                    Task leading = await caller.CallAsync(() => lead(leadership, ending.Token)).ConfigureAwait(false);
+                    // The lock may expire while the call waits for the caller's context.
+                    bool hasLed = false;
+                    Task leading = await caller.CallAsync(() =>
+                    {
+                        hasLed = leadership.IsHeld;
+                        return hasLed ? lead(leadership, ending.Token) : Task.CompletedTask;
+                    }).ConfigureAwait(false);
                     await TransactionFunction.WaitAsync(leading).ConfigureAwait(false);
-                    if (!leadership.Lost.IsCancellationRequested)
+                    if (hasLed && !leadership.IsLost)
                     {
                         return;
                     }

@@ -124,7 +124,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
         if (receipt.Applied)
         {
             _renewedAt = sentAt;
-            LoseAfter(AtLeastZero(TimeLeft));
+            LeaseTimer.Set(LoseAfter, () => TimeLeft, timeToLive);
         }
 
         return receipt.Applied;

@@ -49,6 +49,8 @@ internal sealed class GuardedCommand : IDisposable
         long graceMs = (long)Math.Min(1_000, timeToLive.TotalMilliseconds / 10);
         (int own, int other) = Posix.SocketPair();
         using var link = new GuardLink(own);
+
+        // The clock is read before the time left, here and below, so a pause between them makes the deadline earlier.
         long deadline = Environment.TickCount64 + (long)held.TimeLeft.TotalMilliseconds;
         link.Send(GuardMessage.Deadline, deadline);
         StartGuard(other, graceMs, words, held.Token);
@@ -71,7 +73,7 @@ internal sealed class GuardedCommand : IDisposable
             throw CtlException.Failure($"the guard process of lock {held.Name} was killed, so the command was ended");
         }
 
-        if (end.Value.Message == GuardMessage.Expired || held.Lost.IsCancellationRequested)
+        if (end.Value.Message == GuardMessage.Expired || held.IsLost)
         {
             throw CtlException.Failure($"lock {held.Name} was lost, and the command was ended: {held.WhyLost}");
         }
