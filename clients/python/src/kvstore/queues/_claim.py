@@ -22,8 +22,14 @@ _RENEWALS_PER_TTL = 3
 _RETRIES_PER_TTL = 30
 
 
+def _timeout_at(deadline: float) -> asyncio.Timeout:
+    """The loop may have its own clock. That is read first, so a pause cannot make the timeout late."""
+    return asyncio.timeout_at(asyncio.get_running_loop().time() + deadline - time.monotonic())
+
+
 class Claim:
     def __init__(self, client: aio.Client, key: bytes, value: bytes, ttl: float) -> None:
+        self.was_late = False  # It expired before the handler could start.
         self.is_completed = False
         self.completion: asyncio.Task[Any] | None = None  # The handler's last call to complete the job.
         self._client = client
@@ -34,7 +40,11 @@ class Claim:
 
     @property
     def seconds_left(self) -> float:
-        return self._renewed + self._ttl * _USED_SHARE - time.monotonic()
+        return self._deadline - time.monotonic()
+
+    @property
+    def _deadline(self) -> float:
+        return self._renewed + self._ttl * _USED_SHARE
 
     async def try_write(self, expected: Entry | bytes) -> bool:
         sent = time.monotonic()
@@ -46,14 +56,16 @@ class Claim:
     async def renew_during(self, handling: asyncio.Task[None]) -> bool:
         """Returns when the handler has ended or has completed the job. False = the claim is lost."""
         while True:
-            due = self._renewed + self._ttl / _RENEWALS_PER_TTL - time.monotonic()
-            await asyncio.wait([handling], timeout=max(due, self._ttl / _RETRIES_PER_TTL))
+            due = max(self._renewed + self._ttl / _RENEWALS_PER_TTL, time.monotonic() + self._ttl / _RETRIES_PER_TTL)
+            with suppress(TimeoutError):
+                async with _timeout_at(min(due, self._deadline)):
+                    await asyncio.wait([handling])
             if handling.done() or self.is_completed:
                 return True
             if self.seconds_left <= 0:
                 return False
             with suppress(KvError, TimeoutError):
-                async with asyncio.timeout(self.seconds_left):
+                async with _timeout_at(self._deadline):
                     is_held = await self.try_write(self._value)
                 # A completion in progress may have deleted the key.
                 if not is_held and (self.completion is None or self.completion.done()):

@@ -55,9 +55,11 @@ class Runner:
             return await release()
         if record.attempts >= self._options.attempts_max:
             return await self._fail(claim, job_id, record)
-        if claim.seconds_left <= 0 or self._is_aborted:
+        if self._is_aborted:
             return await release()
         error = await self._handle(Job(job_id, claimed, claim), claim)
+        if claim.was_late:
+            return await release()
         if claim.is_completed:
             if error:
                 log.warning("the handler of %s failed after completing job %s: %s", self._keys.name, job_id, error)
@@ -82,6 +84,10 @@ class Runner:
         return "the handler was cancelled" if handling.cancelled() or self._is_aborted else None
 
     async def _call(self, job: Job, claim: Claim) -> None:
+        # Only this task can check the claim, since another may block the loop just before it starts.
+        if claim.seconds_left <= 0:
+            claim.was_late = True
+            return
         await self._handler(job)
         # A handler that did not await its completion, or swallowed its failure, must not lose those writes.
         if claim.completion is not None:
