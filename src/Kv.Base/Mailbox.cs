@@ -37,6 +37,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
     /// <summary>Posts unless full. False = refused, nothing was taken.</summary>
     public bool TryPost(T item)
     {
+        Preemption.At("mailbox.post");
         bool wake;
         lock (_lock)
         {
@@ -55,12 +56,14 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
             WakeOwner();
         }
 
+        Preemption.At("mailbox.posted");
         return true;
     }
 
     /// <summary>Posts always. For items whose number something else bounds: completions, control.</summary>
     public void Post(T item)
     {
+        Preemption.At("mailbox.post");
         bool wake;
         lock (_lock)
         {
@@ -73,6 +76,8 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
         {
             WakeOwner();
         }
+
+        Preemption.At("mailbox.posted");
     }
 
     /// <summary>
@@ -82,6 +87,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
     /// </summary>
     public void PostQuietly(T item)
     {
+        Preemption.At("mailbox.post");
         lock (_lock)
         {
             _incoming.Add(item);
@@ -103,7 +109,7 @@ public sealed class Mailbox<T>(Pump owner, int capacityMax, bool urgent = false)
             _woken = false;
         }
 
-        return _draining;
+        return Preemption.After("mailbox.drained", _draining);
     }
 
     private void WakeOwner()

@@ -6,7 +6,8 @@ namespace Kv.Base;
 
 /// <summary>
 /// Marks the places where a thread touches state that it shares, and where a scheduler may therefore do harm by pausing
-/// it. A place must not be under a lock, since the simulator runs one thread at a time.
+/// it. The simulator runs one thread at a time, so it skips a place under a lock of a store's parts. Under any other
+/// lock there must be none.
 /// </summary>
 public static class Preemption
 {
@@ -24,6 +25,14 @@ public static class Preemption
         {
             Pause(place);
         }
+    }
+
+    /// <summary>Returns a value that was just read from shared state. Other threads may change that first.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static T After<T>(string place, T value)
+    {
+        At(place);
+        return value;
     }
 
     /// <summary>Calls <paramref name="pause"/> at each place that this thread passes. Null ends that.</summary>

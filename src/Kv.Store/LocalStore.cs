@@ -310,6 +310,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         return response;
     }
 
+    /// <summary>For the simulator's checks.</summary>
+    internal RegionTable Table => _table;
+
     /// <summary>The regions with a peer here, by rising start.</summary>
     public IReadOnlyList<RegionDescriptor> Regions() => [.. _table.All.Select(static region => region.Descriptor)];
 

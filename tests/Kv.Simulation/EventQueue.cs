@@ -25,7 +25,9 @@ public sealed class EventQueue(SimClock clock, DeterministicRandom random)
     public int Waiting => _events.Count;
 
     /// <summary>The thread of the simulation: code that runs on another has escaped.</summary>
-    public int ThreadId { get; } = Environment.CurrentManagedThreadId;
+    public int ThreadId { get; private set; } = Environment.CurrentManagedThreadId;
+
+    public void MoveToThisThread() => ThreadId = Environment.CurrentManagedThreadId;
 
     public void At(Instant time, string name, Action run)
     {

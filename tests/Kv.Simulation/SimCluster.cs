@@ -1,4 +1,4 @@
-// Owns a run: founds a cluster of the shipped stores, placement and clients in one thread, lets faults happen, heals a
+// Owns a run: founds a cluster of the shipped stores, placement and clients, lets faults happen, heals a
 // majority, and checks that everything open ends, every region is led, and everything told was true.
 using Kv.Base;
 using Kv.Placement;
@@ -8,6 +8,7 @@ using Kv.Simulation.Checks;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Lines;
 using Kv.Simulation.Standby;
+using Kv.Simulation.Threads;
 using Kv.Simulation.Workload;
 
 namespace Kv.Simulation;
@@ -49,6 +50,7 @@ public sealed partial class SimCluster
     private readonly Ledger _ledger;
     private readonly RangeBook _ranges;
     private readonly Buggifier _buggifier;
+    private readonly Preempter _preempter;
     private readonly List<SimStore> _stores = [];
     private readonly List<SimClient> _clients = [];
     private readonly List<string> _problems = [];
@@ -66,6 +68,7 @@ public sealed partial class SimCluster
         _faults = new FaultLog(_random.Fork(), options.Faults);
         _network = new SimNetwork(_events, _random.Fork(), _faults, options);
         _buggifier = new Buggifier(options, _random.Fork());
+        _preempter = new Preempter(options, _events, _buggifier.Arm);
         _raft = new RaftChecker(AddProblem);
         _keys = new KeySet(options.Load.Keys);
         _book = new HistoryBook(_raft, _keys, _clock, AddProblem);
@@ -89,6 +92,7 @@ public sealed partial class SimCluster
         }
         finally
         {
+            _preempter.End();
             Buggifier.Disarm();
         }
 
@@ -263,6 +267,7 @@ public sealed partial class SimCluster
             },
             Effects = _options.Watchers > 0 ? _effects : null,
             Access = Access,
+            Preempter = _preempter,
             DiskFailed = OnDiskFailed,
             Problem = AddProblem,
         };
@@ -337,6 +342,7 @@ public sealed partial class SimCluster
 
     private void Heal()
     {
+        _preempter.Stop();
         _churn!.Stop();
         _watchers.ForEach(static watcher => watcher.IsSettling = true);
         _clients.LastOrDefault()?.Token = "app";
@@ -349,11 +355,11 @@ public sealed partial class SimCluster
     private void RunFor(long ms)
     {
         Instant end = _clock.Now.PlusMs(ms);
-        while (_events.TakeOne(end))
+        _preempter.RunEvents(() =>
         {
             _raft.CheckCover();
-        }
-
+            return _events.TakeOne(end);
+        });
         _clock.MoveTo(end);
     }
 
@@ -521,6 +527,11 @@ public sealed partial class SimCluster
         if (_options.HasStandby)
         {
             counts["standby steps"] = _standbySteps;
+        }
+
+        foreach ((string place, long count) in _preempter.Pauses)
+        {
+            counts[$"pause at {place}"] = count;
         }
 
         counts["parallel commits"] = _stores.Sum(static store => store.StagedCount);

@@ -356,7 +356,13 @@ public sealed class SimNetwork
 
     private sealed class Transport(SimNetwork network, SimStore store) : ITransport
     {
-        public bool TrySend(StoreId to, Lane lane, StoreEnvelope envelope) => network.Send(store, to, lane, envelope);
+        public bool TrySend(StoreId to, Lane lane, StoreEnvelope envelope)
+        {
+            Preemption.At("send.before");
+            bool isSent = network.Send(store, to, lane, envelope);
+            Preemption.At("send.after");
+            return isSent;
+        }
 
         public long UnsentAppendBytes(StoreId to) =>
             to.IsNone ? 0 : network.FindConnection(store.Id, to, Lane.Append)?.UnsentBytes ?? 0;

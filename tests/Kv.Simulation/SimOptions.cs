@@ -52,6 +52,9 @@ public sealed record SimOptions
     /// <summary>How often each fault of the network strikes a message, where its kind is on.</summary>
     public NetworkRates Rates { get; init; } = NetworkRates.Usual;
 
+    /// <summary>While faults strike, threads of stores pause in the middle of their work.</summary>
+    public bool Preempts { get; init; }
+
     /// <summary>Share of the places in the code that may take their rarer way in this run.</summary>
     public double BuggifyArmed { get; init; }
 
@@ -185,7 +188,7 @@ public sealed record SimOptions
             },
         };
 
-        world = DrawSickness(DrawScans(DrawWatchers(DrawLast(world, random))));
+        world = DrawRaces(DrawSickness(DrawScans(DrawWatchers(DrawLast(world, random)))));
         world = world.Load.TransactionShare > 0 && world.Seed % 2 == 0 ? world.WithParallelCommits() : world;
         world = world with { ChangesPolicy = world.Seed % 3 == 0 };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
@@ -296,6 +299,18 @@ public sealed record SimOptions
         {
             Load = world.Load with { TransactionShare = 0.05 + (random.NextDouble() * 0.5), RangeShare = 0 },
         };
+    }
+
+    private static SimOptions DrawRaces(SimOptions world)
+    {
+        var random = new DeterministicRandom(world.Seed ^ 0x5241_4345_5241_4345);
+        bool isNarrow = random.Chance(0.35) && world.UpdatedWithinMs == 0;
+        LoadOptions wide = world.Load with
+        {
+            ReadBackShare = random.NextDouble() * 0.6,
+            KeepShare = world.Load.TransactionShare > 0 ? 0.01 : 0,
+        };
+        return world with { Preempts = true, Load = isNarrow ? NarrowMixes.Draw(wide, random) : wide };
     }
 
     private static SimOptions DrawSickness(SimOptions world) =>

@@ -13,7 +13,7 @@ namespace Kv.Simulation;
 /// <summary>
 /// The promises of a store by region, noted and checked when they leave it, and compared at each start.
 /// </summary>
-public sealed class SimPromises(long leaseMs, RaftChecker checker)
+public sealed class SimPromises(long leaseMs, StoreClock ownClock, RaftChecker checker)
 {
     private readonly SortedDictionary<ulong, SortedDictionary<ulong, (StoreClock Clock, Instant SentAt)>> _leases = [];
     private readonly SortedDictionary<(ulong Region, ulong Peer), (ulong Term, ulong Index)> _acknowledged = [];
@@ -105,6 +105,7 @@ public sealed class SimPromises(long leaseMs, RaftChecker checker)
                 SortedDictionary<ulong, (StoreClock Clock, Instant SentAt)> leaders = LeasesOf(message.RegionId);
                 Instant before = leaders.GetValueOrDefault(message.ToPeer).SentAt;
                 leaders[message.ToPeer] = (leader, Instant.Later(before, new Instant(message.SentAt)));
+                CheckOutlastsLease(store, leader, message, problem);
                 break;
             case MessageKind.PreVote:
                 CheckVote(store, message.RegionId, message.Term, message.FromPeer, problem);
@@ -123,6 +124,24 @@ public sealed class SimPromises(long leaseMs, RaftChecker checker)
                 break;
             default:
                 break;
+        }
+    }
+
+    /// <summary>Finds a promise that is too short without waiting for an election that abuses it.</summary>
+    private void CheckOutlastsLease(StoreId store, StoreClock leader, RaftMessage response, Action<string> problem)
+    {
+        Instant leaseEnd = new Instant(response.SentAt).PlusMs(leaseMs);
+        if (leaseEnd <= leader.Now || checker.CoreOf(response.RegionId, response.FromPeer) is not { } core)
+        {
+            return;
+        }
+
+        long shortMs = leader.ToWorld(leaseEnd).MsSince(ownClock.ToWorld(core.PromiseEnd));
+        if (shortMs > 0)
+        {
+            problem(
+                $"the promise of store {store} in region {response.RegionId} ends {shortMs} ms before the lease that "
+                + "rests on it (Lease law)");
         }
     }
 

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Simulation.Threads;
 
 namespace Kv.Simulation;
 
@@ -40,6 +41,10 @@ public sealed class SimPump
     private readonly StoreClock? _clock;
     private readonly Action<Exception> _onFailure;
     private readonly Action _turnWoken;
+    private readonly Action _runOnce;
+    private readonly string _kind;
+    private bool _isTurning;
+    private bool _hasMissedTurn;
     private bool _scheduled;
     private bool _held;
     private bool _dead;
@@ -68,9 +73,14 @@ public sealed class SimPump
         _clock = clock;
         _onFailure = onFailure;
         _turnWoken = TurnWoken;
+        _runOnce = RunOnce;
+        _kind = string.Intern(pump.Name.TrimEnd([.. "0123456789"]));
         pump.SetWake(Wake);
         Wake();
     }
+
+    /// <summary>Null = its turns are never preempted.</summary>
+    public SimProcess? Process { get; init; }
 
     public void Kill() => _dead = true;
 
@@ -132,11 +142,21 @@ public sealed class SimPump
             return;
         }
 
+        if (_isTurning)
+        {
+            _hasMissedTurn = true;
+            return;
+        }
+
         try
         {
-            if (_pump.RunOnce() && !_pump.Holds)
+            if (Process is null)
             {
-                Wake();
+                RunOnce();
+            }
+            else
+            {
+                Process.Run(_kind, _runOnce);
             }
         }
         catch (Exception e) when (e is not InvariantViolationException)
@@ -146,7 +166,22 @@ public sealed class SimPump
             return;
         }
 
-        ScheduleDue();
+        if (!_dead)
+        {
+            ScheduleDue();
+        }
+    }
+
+    private void RunOnce()
+    {
+        _isTurning = true;
+        _hasMissedTurn = false;
+        bool worked = _pump.RunOnce();
+        _isTurning = false;
+        if (_hasMissedTurn || (worked && !_pump.Holds))
+        {
+            Wake();
+        }
     }
 
     private void ScheduleDue()

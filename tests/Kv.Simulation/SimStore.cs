@@ -15,6 +15,7 @@ using Kv.Protocol.V1;
 using Kv.Raft;
 using Kv.Simulation.Checks;
 using Kv.Simulation.Faults;
+using Kv.Simulation.Threads;
 using Kv.Store;
 using Kv.Store.Access;
 using Kv.Store.Lives;
@@ -73,6 +74,7 @@ public sealed class SimStore
     private bool _losesMail;
     private readonly SimOptions _options;
     private LocalStore? _store;
+    private SimProcess? _process;
     private PlacementDriver? _driver;
     private MemoryEngine? _engine;
     private SharedLog? _log;
@@ -99,7 +101,7 @@ public sealed class SimStore
             : options.RolledBackWithinMs > 0 ? ProtocolVersion.Newest - 1
             : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
-        Promises = new SimPromises(options.Store.LeaseMs, checker);
+        Promises = new SimPromises(options.Store.LeaseMs, Clock, checker);
         _engineDisk = new MemoryEngineDisk(_files) { UncachedEvery = UncachedEvery };
     }
 
@@ -139,6 +141,8 @@ public sealed class SimStore
 
     /// <summary>Hears of every write that takes effect, over all lives.</summary>
     public required Action<SimStore, AppliedCommand> Applied { get; init; }
+
+    public required Preempter Preempter { get; init; }
 
     /// <summary>Null in a world without watchers.</summary>
     public EffectBook? Effects { get; init; }
@@ -296,6 +300,8 @@ public sealed class SimStore
             DescribeWait = ender.Pump.Abandoned.DescribeWait,
         };
         _callers.Clear();
+        var published = new PublicationCheck(Id, store.Table, engine, Problem);
+        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = published.Run };
         AddPumps(store, ender);
     }
 
@@ -627,11 +633,12 @@ public sealed class SimStore
 
         StagedCount += request.Step is { Staged.Count: > 0 } ? 1 : 0;
         ProbeCount += request.Step is { Kind: StepKind.Probe } ? 1 : 0;
-        Action<Response>? check = Access?.OnRequest(this, token, request);
+        Action<Response>? check =
+            Access?.OnRequest(this, token, request) + HeldKeyCheck.OnRequest(Id, _engine!, request, Problem);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
-        var sink = new Sink(_callers[token].Filter + check + answer) { Memory = memory };
-        _callers[token].Submit(_store.Door, request, sink);
+        var sink = new Sink(_callers[token].Filter + check + answer, Preempter) { Memory = memory };
+        _process!.Run("request", () => _callers[token].Submit(_store.Door, request, sink));
     }
 
     private void KeepMail(Action mail)
@@ -659,7 +666,10 @@ public sealed class SimStore
 
     private void AddPump(Pump pump, string name, int delayNs, bool usesDisk) =>
         _pumps.Add(new SimPump(
-            pump, _events, _random, $"{Id}.{name}", delayNs, usesDisk, Machine, Clock, failure => Fail(name, failure)));
+            pump, _events, _random, $"{Id}.{name}", delayNs, usesDisk, Machine, Clock, failure => Fail(name, failure))
+        {
+            Process = _process,
+        });
 
     private void Fail(string loop, Exception failure)
     {
@@ -719,6 +729,7 @@ public sealed class SimStore
 
     private void StopPumps()
     {
+        _process!.HasEnded = true;
         foreach (SimPump pump in _pumps)
         {
             pump.Kill();
@@ -727,12 +738,17 @@ public sealed class SimStore
         _pumps.Clear();
     }
 
-    private sealed class Sink(Action<Response> answer) : IResponseSink
+    private sealed class Sink(Action<Response> answer, Preempter preempter) : IResponseSink
     {
         public RequestMemory? Memory { get; init; }
 
-        public void OnResponse(Response response) =>
-            answer(Response.Parser.ParseFrom((Memory?.End(response) ?? response).ToByteArray()));
+        public void OnResponse(Response response)
+        {
+            Preemption.At("response.before");
+            byte[] bytes = (Memory?.End(response) ?? response).ToByteArray();
+            preempter.RunWhole(() => answer(Response.Parser.ParseFrom(bytes)));
+            Preemption.At("response.after");
+        }
     }
 
     /// <summary>Binds placement to the system region of the store beside it, as the server does.</summary>

@@ -31,7 +31,13 @@ public sealed class StoreClock(SimClock world) : TimeProvider
 
     public override long TimestampFrequency => 1_000_000_000;
 
-    public override long GetTimestamp() => Now.Nanoseconds;
+    public override long GetTimestamp()
+    {
+        Preemption.At("clock.before");
+        Instant now = Now;
+        Preemption.At("clock.after");
+        return now.Nanoseconds;
+    }
 
     public override DateTimeOffset GetUtcNow() => Epoch.AddTicks(Now.Nanoseconds / 100) + WallOffset;
 

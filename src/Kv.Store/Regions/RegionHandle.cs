@@ -109,7 +109,11 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     public bool IsGone
     {
         get => _isGone;
-        set => _isGone = value;
+        set
+        {
+            _isGone = value;
+            Preemption.At("region.gone.set");
+        }
     }
 
     /// <summary>
@@ -126,8 +130,12 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>What transactions hold here: see there how it is read. Written by the apply loop.</summary>
     public Transactions.HoldSet? Holds
     {
-        get => _holds;
-        set => _holds = value;
+        get => Preemption.After("region.holds", _holds);
+        set
+        {
+            _holds = value;
+            Preemption.At("region.holds.set");
+        }
     }
 
     /// <summary>Whether requests wait for keys of the region. Written by the pump of the key queues.</summary>
@@ -150,7 +158,11 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     public Instant? FreshAsOf
     {
         get => Volatile.Read(ref _freshAsOf) is not 0 and var nanoseconds ? new Instant(nanoseconds) : null;
-        set => Volatile.Write(ref _freshAsOf, value!.Value.Nanoseconds);
+        set
+        {
+            Volatile.Write(ref _freshAsOf, value!.Value.Nanoseconds);
+            Preemption.At("region.fresh.set");
+        }
     }
 
     /// <summary>From when on leases count for the leader; null = it does not lead. Written by the raft loop.</summary>
@@ -162,8 +174,12 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
 
     public ReadGate? Gate
     {
-        get => _isGone || _damage is not null ? null : _gate;
-        set => _gate = value;
+        get => Preemption.After("region.gate", _isGone || _damage is not null ? null : _gate);
+        set
+        {
+            _gate = value;
+            Preemption.At("region.gate.set");
+        }
     }
 
     public LeaderHint Leader
@@ -176,7 +192,11 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     public ulong RegionTime
     {
         get => (ulong)Volatile.Read(ref _regionTime);
-        set => Volatile.Write(ref _regionTime, (long)value);
+        set
+        {
+            Volatile.Write(ref _regionTime, (long)value);
+            Preemption.At("region.time.set");
+        }
     }
 
     /// <summary>See <see cref="Meta.AppliedState.StampTime"/>.</summary>
@@ -197,7 +217,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     }
 
     /// <summary>Applied and written to the engine (not necessarily synced there).</summary>
-    public LogIndex Applied => new((ulong)Volatile.Read(ref _applied));
+    public LogIndex Applied => new((ulong)Preemption.After("region.applied", Volatile.Read(ref _applied)));
 
     public Term AppliedTerm => new((ulong)Volatile.Read(ref _appliedTerm));
 
@@ -257,6 +277,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     {
         Volatile.Write(ref _appliedTerm, (long)term.Value);
         Volatile.Write(ref _applied, (long)index.Value);
+        Preemption.At("region.applied.set");
         NoteApplied();
     }
 
@@ -269,7 +290,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// Odd while the engine has only a part of an applied batch (Memory law). A reader notes it before it takes its
     /// view, and passes it to <see cref="WasCopiedSince"/> afterwards.
     /// </summary>
-    public int CopyCount => Volatile.Read(ref _copyCount);
+    public int CopyCount => Preemption.After("region.copies", Volatile.Read(ref _copyCount));
 
     public bool WasCopiedSince(int copyCount) => int.IsOddInteger(copyCount) || CopyCount != copyCount;
 

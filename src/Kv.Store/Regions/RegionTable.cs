@@ -84,6 +84,8 @@ internal sealed class RegionTable
             region.Descriptor = next;
             Replace(byId);
         }
+
+        Preemption.At("region.range.set");
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 // Owns the requests that wait for one loop. Tenants share its places, and take turns, so that a request waits for one
 // request of each other tenant, not for all of them (Share law). Many threads post, and the loop takes.
 using System.Diagnostics.CodeAnalysis;
+using Kv.Base;
 
 namespace Kv.Store.Sharing;
 
@@ -53,6 +54,7 @@ public sealed class FairMailbox<T>(int limit, Action wake)
             wake();
         }
 
+        Preemption.At("mailbox.posted");
         return true;
     }
 
@@ -62,6 +64,7 @@ public sealed class FairMailbox<T>(int limit, Action wake)
         int count = Math.Min(Count, countMax);
         for (int i = 0; i < count && TryTake(out T? item); i++)
         {
+            Preemption.At("mailbox.drained");
             serve(item);
         }
 

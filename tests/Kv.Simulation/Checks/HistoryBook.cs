@@ -21,6 +21,8 @@ public sealed class HistoryBook(RaftChecker raft, KeySet keys, SimClock clock, A
 
     public IReadOnlyList<SimOperation> Operations => _operations;
 
+    public Action<string> Problem => problem;
+
     /// <summary>Different writes that were decided; one that was cut by regions counts once for each.</summary>
     public int TookEffect { get; private set; }
 

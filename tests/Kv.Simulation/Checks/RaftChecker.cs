@@ -20,8 +20,8 @@ public sealed class RaftChecker(Action<string> problem)
 
     private readonly HashSet<(ulong Region, ulong Term)> _transferTerms = [];
     private readonly HashSet<(ulong Region, ulong Term, ulong Peer)> _timeoutNows = [];
+    private readonly CoverCheck _cover = new(problem);
     private bool _isQuiet;
-    private bool _rangesChanged;
 
     // Every range that a region ever had, by version.
     private readonly List<RegionDescriptor> _ranges = [];
@@ -74,32 +74,11 @@ public sealed class RaftChecker(Action<string> problem)
     /// <summary>
     /// Between two events: the newest versions of all regions cover the key space exactly once (invariant 10).
     /// </summary>
-    public void CheckCover()
-    {
-        if (!_rangesChanged)
-        {
-            return;
-        }
+    public void CheckCover() => _cover.Check();
 
-        _rangesChanged = false;
-        byte[] at = KeySpace.SystemStart;
-        foreach (RegionDescriptor region in Regions.OrderBy(static region => region.Start, KeyOrder.Instance))
-        {
-            if (!region.Start.AsSpan().SequenceEqual(at))
-            {
-                problem($"{region} begins at {Convert.ToHexString(region.Start)}, and what lies before it ends at "
-                    + $"{Convert.ToHexString(at)} (invariant 10)");
-                return;
-            }
-
-            at = region.End;
-        }
-
-        if (!at.AsSpan().SequenceEqual(KeySpace.UserEnd))
-        {
-            problem($"no region holds what lies from {Convert.ToHexString(at)} on (invariant 10)");
-        }
-    }
+    /// <summary>Null = the peer is closed, or unknown.</summary>
+    public RaftPeer? CoreOf(ulong region, ulong peer) =>
+        _regions.GetValueOrDefault(region)?.Peers.GetValueOrDefault(peer)?.Core;
 
     /// <summary>
     /// From now on nothing goes wrong any more, and what leads goes on leading. A region that sleeps may change hands
@@ -500,7 +479,8 @@ public sealed class RaftChecker(Action<string> problem)
 
         foreach (PeerModel other in region.Peers.Values)
         {
-            if (other.Core is { } theirs && theirs.Applied > core.Applied && _stores[other.Store.Value].IsUp)
+            if (other.Core is { } theirs && theirs.Applied > core.Applied && _stores[other.Store.Value].IsUp
+                && theirs.Applied > AppliedInEngine(region, peer))
             {
                 Fail(core, region,
                     $"may read at {core.Applied} under its lease; {other.Id} has applied {theirs.Applied} (Read law)");
@@ -511,6 +491,15 @@ public sealed class RaftChecker(Action<string> problem)
                 Fail(core, region, $"holds a lease while {other.Id} does (Lease law)");
             }
         }
+    }
+
+    /// <summary>What readers see. The core hears of it later.</summary>
+    private LogIndex AppliedInEngine(RegionTruth region, PeerModel peer)
+    {
+        SimStore store = _stores[peer.Store.Value];
+        LogIndex applied = default;
+        store.Preempter.RunWhole(() => applied = PublicationCheck.StateOf(store.Engine!, region.Id)?.Index ?? default);
+        return applied;
     }
 
     /// <summary>Never two ranges or memberships under the same epoch (invariant 11).</summary>
@@ -537,7 +526,7 @@ public sealed class RaftChecker(Action<string> problem)
             if (known?.Epoch.Version != descriptor.Epoch.Version)
             {
                 EndAbsorbed(known, descriptor);
-                _rangesChanged = true;
+                NoteRanges(descriptor);
                 _ranges.Add(descriptor);
                 _ranges.Sort(static (a, b) => a.Epoch.Version.CompareTo(b.Epoch.Version));
             }
@@ -551,23 +540,21 @@ public sealed class RaftChecker(Action<string> problem)
         }
     }
 
-    /// <summary>
-    /// A region grows only by taking a neighbour over, whose range it holds from then on in a higher version.
-    /// </summary>
+    /// <summary>Apply publishes the parts of a split together, and the raft loop opens their peers later.</summary>
+    private void NoteRanges(RegionDescriptor changed)
+    {
+        _cover.Note(changed);
+        foreach (SimStore store in _stores.Values.Where(static store => store.IsUp))
+        {
+            store.Preempter.RunWhole(() => store.Store!.Regions().ToList().ForEach(_cover.Note));
+        }
+    }
+
     private void EndAbsorbed(RegionDescriptor? before, RegionDescriptor now)
     {
-        if (before is null || (before.Contains(now.Start) && before.End.AsSpan().SequenceCompareTo(now.End) >= 0))
-        {
-            return;
-        }
-
         foreach (RegionTruth other in _regions.Values)
         {
-            if (!other.IsEnded && other.Newest is { } ended && ended.Id != now.Id && now.Contains(ended.Start)
-                && now.End.AsSpan().SequenceCompareTo(ended.End) >= 0 && ended.Epoch.Version < now.Epoch.Version)
-            {
-                other.IsEnded = true;
-            }
+            other.IsEnded |= other.Newest is { } range && CoverCheck.Absorbs(before, now, range);
         }
     }
 

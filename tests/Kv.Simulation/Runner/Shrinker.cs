@@ -33,6 +33,11 @@ public sealed class Shrinker
             TryRun(_smallest with { BuggifyArmed = 0 });
         }
 
+        if (_smallest.Preempts)
+        {
+            TryRun(_smallest with { Preempts = false });
+        }
+
         foreach (FaultKind kind in FaultKinds.All)
         {
             if (_smallest.Faults.Contains(kind))
@@ -80,7 +85,8 @@ public sealed class Shrinker
         var text = new StringBuilder();
         text.AppendLine(CultureInfo.InvariantCulture,
             $"seed {_seed} made smaller in {_runs} runs: {_smallest.Stores} stores, {_smallest.Regions} regions, "
-            + $"faults {string.Join(", ", _smallest.Faults)}, code {(_smallest.BuggifyArmed > 0 ? "on" : "off")}");
+            + $"faults {string.Join(", ", _smallest.Faults)}, code {(_smallest.BuggifyArmed > 0 ? "on" : "off")}, "
+            + $"preemption {(_smallest.Preempts ? "on" : "off")}");
         foreach (string done in _report.FaultsDone)
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"    {done}");

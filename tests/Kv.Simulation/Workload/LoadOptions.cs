@@ -19,6 +19,12 @@ public sealed record LoadOptions
     /// <summary>Share of operations that write.</summary>
     public double WriteShare { get; init; } = 0.5;
 
+    /// <summary>Share of writes that their caller reads back at once, and of those reads that it repeats.</summary>
+    public double ReadBackShare { get; init; }
+
+    /// <summary>Share of operations in which a transaction keeps a key just before it expires.</summary>
+    public double KeepShare { get; init; }
+
     /// <summary>Share of writes that delete.</summary>
     public double DeleteShare { get; init; } = 0.2;
 

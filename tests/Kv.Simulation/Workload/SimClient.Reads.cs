@@ -13,31 +13,52 @@ public sealed partial class SimClient
     private const int MultiGetKeysMax = 6;
     private const int StaleMsMax = 3_000;
 
-    private void Read()
+    private SimOperation Read(int key)
     {
-        KvReadMode mode = _random.Chance(_load.ReadIndexShare) ? KvReadMode.ReadIndex : KvReadMode.Lease;
+        KvReadMode mode = DrawMode();
         if (_random.Chance(_load.ScanShare))
         {
-            Scan(mode);
+            return Scan(key, mode);
         }
-        else if (_random.Chance(_load.MultiGetShare))
-        {
-            MultiGet(mode);
-        }
-        else
-        {
-            Get(_random.Next(_keys.Count), mode, _random.Chance(_load.ExistsShare));
-        }
+
+        return _random.Chance(_load.MultiGetShare)
+            ? MultiGet(key, mode)
+            : Get(key, mode, _random.Chance(_load.ExistsShare));
     }
 
-    private void Get(int key, KvReadMode mode, bool existsOnly)
+    private void ReadBack(int key) => Read(key).ReadBack = () => ReadBack(key);
+
+    /// <summary>A linearizable get, multi-get or scan of one key. A value of null = it is absent.</summary>
+    private void ReadByAnyPath(byte[] key, Action<ClientOperation, string?> completed)
+    {
+        KvReadMode mode = DrawMode();
+        ClientOperation read = _random.Next(3) switch
+        {
+            0 => new GetOperation(key, new GetOptions { Mode = mode }) { Completed = OnDone },
+            1 => new MultiGetOperation([key], mode) { Completed = OnDone },
+            _ => new ScanPageOperation { Start = key, End = (byte[])[.. key, 0], Mode = mode, Completed = OnDone },
+        };
+        _pump.Submit(read);
+
+        void OnDone(ClientOperation done) => completed(done, done switch
+        {
+            GetOperation { Found: true } get => Encoding.ASCII.GetString(get.Value.Span),
+            MultiGetOperation { Values: [{ } found] } => Encoding.ASCII.GetString(found.Value),
+            ScanPageOperation { Rows: [var row] } => row.Value.ToStringUtf8(),
+            _ => null,
+        });
+    }
+
+    private KvReadMode DrawMode() => _random.Chance(_load.ReadIndexShare) ? KvReadMode.ReadIndex : KvReadMode.Lease;
+
+    private SimOperation Get(int key, KvReadMode mode, bool existsOnly)
     {
         OperationKind kind = existsOnly ? OperationKind.Exists : OperationKind.Get;
         SimOperation operation = BeginOperation(existsOnly ? "exists" : "get", isWrite: false);
         GetOptions options = new() { Mode = mode };
         if (_load.StaleShare > 0 && mode == KvReadMode.ReadIndex && _random.Chance(_load.StaleShare))
         {
-            int staleMs = _random.Next(1, StaleMsMax);
+            int staleMs = 1 + _random.Next(StaleMsMax >> _random.Next(10));
             options = new() { From = KvReadFrom.Nearest, MaxStaleness = TimeSpan.FromMilliseconds(staleMs) };
 
             // Counted by the store's clock, which may run slower.
@@ -58,12 +79,13 @@ public sealed partial class SimClient
                 }
             },
         });
+        return operation;
     }
 
-    private void MultiGet(KvReadMode mode)
+    private SimOperation MultiGet(int wanted, KvReadMode mode)
     {
-        var keys = new SortedSet<int>();
-        for (int i = _random.Next(1, MultiGetKeysMax); i >= 0; i--)
+        var keys = new SortedSet<int> { wanted };
+        for (int i = _random.Next(1, MultiGetKeysMax); i > 0; i--)
         {
             keys.Add(_random.Next(_keys.Count));
         }
@@ -84,14 +106,16 @@ public sealed partial class SimClient
                 }
             },
         });
+        return operation;
     }
 
     /// <summary>One page: each key of its range was read, found or not, at some moment while it ran.</summary>
-    private void Scan(KvReadMode mode)
+    private SimOperation Scan(int key, KvReadMode mode)
     {
         SimOperation operation = BeginOperation("scan", isWrite: false);
-        int first = _random.Next(_keys.Count);
-        int last = Math.Min(_keys.Count, first + _random.Next(1, ScanKeysMax));
+        int count = _random.Next(1, ScanKeysMax);
+        int first = Math.Max(0, key - _random.Next(count));
+        int last = Math.Min(_keys.Count, first + count);
         byte[] start = _keys[first];
         byte[] end = last == _keys.Count ? [] : _keys[last];
         _pump.Submit(new ScanPageOperation
@@ -102,6 +126,7 @@ public sealed partial class SimClient
             Mode = mode,
             Completed = done => EndScan(operation, (ScanPageOperation)done, start, end),
         });
+        return operation;
     }
 
     private void EndScan(SimOperation operation, ScanPageOperation page, byte[] start, byte[] end)

@@ -116,7 +116,18 @@ public sealed partial class SimClient
                 string word = NewWord(entry.Operation);
                 entry.Appended[key] = word;
                 draft.Write(blind ? AppendOf(key, word) : PutOf(key, entry.Read[key] + word));
+                entry.Operation.ReadBack = () => ReadListBack(key);
             }
+        });
+    }
+
+    private void ReadListBack(byte[] key)
+    {
+        LedgerEntry entry = _ledger.Begin(BeginOperation("list get", isWrite: false));
+        ReadByAnyPath(key, (done, value) =>
+        {
+            entry.Read[key] = value ?? "";
+            End(entry.Operation, done);
         });
     }
 
@@ -193,7 +204,7 @@ public sealed partial class SimClient
             {
                 if (place != to && entry.Read[place].Length > 0)
                 {
-                    draft.Write(new Mutation { Kind = MutationKind.Delete, Key = ByteString.CopyFrom(place) });
+                    draft.Write(DeleteOf(place));
                 }
             }
 

@@ -239,6 +239,7 @@ public sealed partial class SimClient
             Number = kind is OperationKind.Sequence or OperationKind.SequenceReset ? _random.Next(StepMax) : 0,
         };
         operation.Parts.Add(part);
+        operation.ReadBack ??= () => ReadBack(operation.Parts[_random.Next(operation.Parts.Count)].Key);
         _writing.Add(key, operation);
         if (part.Value is { } value)
         {

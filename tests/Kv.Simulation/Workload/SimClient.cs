@@ -216,6 +216,10 @@ public sealed partial class SimClient : IClientTransport
         {
             Transact();
         }
+        else if (_load.KeepShare > 0 && _network.IsDisturbed && _random.Chance(_load.KeepShare))
+        {
+            Keep();
+        }
         else if (_load.GrowthShare > 0 && _random.Chance(_load.GrowthShare))
         {
             Grow();
@@ -230,7 +234,7 @@ public sealed partial class SimClient : IClientTransport
         }
         else
         {
-            Read();
+            Read(_random.Next(_keys.Count));
         }
     }
 
@@ -255,6 +259,14 @@ public sealed partial class SimClient : IClientTransport
         };
         operation.Error = done?.Error?.Message;
         _events.Mix((ulong)operation.Id);
-        Next();
+        if (operation.ReadBack is { } readBack && _load.ReadBackShare > 0 && _network.IsDisturbed
+            && _random.Chance(_load.ReadBackShare))
+        {
+            _events.After(1_000, _nextName, readBack);
+        }
+        else
+        {
+            Next();
+        }
     }
 }

@@ -93,5 +93,8 @@ public sealed class SimOperation
     /// <summary>Of the whole; a batch may say more of each part.</summary>
     public SimOutcome Outcome { get; set; }
 
+    /// <summary>Begins a read of what it has written; null = there is none.</summary>
+    public Action? ReadBack { get; set; }
+
     public string? Error { get; set; }
 }
