@@ -102,7 +102,7 @@ internal sealed class LoopParts
 
     public Instant StartedAt { get; }
 
-    /// <summary>The time of this turn.</summary>
+    /// <summary>The time of this turn: after its messages have arrived, and before it sends any.</summary>
     public Instant Now { get; private set; }
 
     /// <summary>Null except in tests.</summary>

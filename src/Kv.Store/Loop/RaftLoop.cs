@@ -162,11 +162,13 @@ internal sealed class RaftLoop : Pump
 
     public override bool RunOnce()
     {
+        // Lease law: a promise counts from the turn's time, which must not precede the message that it responds to.
+        List<ReceivedEnvelope> envelopes = _envelopeMail.Drain();
         Parts.BeginTurn();
         Parts.Windows.BeginTurn();
         bool worked = Parts.Log.TakeWritten(_logDoneMail.Drain());
         worked |= Parts.Applied.Take(_applyDoneMail.Drain());
-        worked |= DrainEnvelopes();
+        worked |= TakeEnvelopes(envelopes);
         worked |= Parts.Cuts.TakeDurable(_durableMail.Drain());
         worked |= Run(_controlMail.Drain());
         worked |= Run(_forwardMail.Drain());
@@ -210,9 +212,8 @@ internal sealed class RaftLoop : Pump
         return worked;
     }
 
-    private bool DrainEnvelopes()
+    private bool TakeEnvelopes(List<ReceivedEnvelope> mail)
     {
-        List<ReceivedEnvelope> mail = _envelopeMail.Drain();
         foreach (ReceivedEnvelope received in mail)
         {
             Interlocked.Add(ref _envelopeBytes, -received.Bytes);
