@@ -95,17 +95,17 @@ internal sealed partial class RegionApplier
     private RegionOutcomes Outcomes => new(ref _state, _once!, _batch!);
 
     /// <summary>
-    /// Lets this store's other threads see what is in the engine by now; the applied index last, since reads wait for
-    /// it (Read law).
+    /// Lets this store's other threads see what is in the engine by now: the intents before the time that follows them,
+    /// and the applied index last, since reads wait for it (Read law).
     /// </summary>
     public void Publish()
     {
+        Holds.Publish();
         Handle.RegionTime = _state.RegionTime;
         Handle.StampTime = _state.StampTime;
         Handle.KeptUntil = Kept.Until;
         Handle.OutcomesDue = _state.Keyed.Exist ? _state.Keyed.OldestStamp + _outcomeAge + FloorStep : 0;
         Handle.WriteMode = _state.Site?.Mode;
-        Holds.Publish();
         Handle.SetApplied(_state.Index, _state.Term);
     }
 

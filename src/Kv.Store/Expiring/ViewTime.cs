@@ -2,6 +2,7 @@ using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Store.Meta;
+using Kv.Store.Transactions;
 
 namespace Kv.Store.Expiring;
 
@@ -19,21 +20,38 @@ internal enum Ending : byte
 }
 
 /// <summary>
-/// Judges values that end by the region time of the view they were read from (Expiry law). That is read when the first
-/// of them is met.
+/// Judges values that end by the region time and the intents of the view they were read from (Expiry law). The time is
+/// read when the first of them is met.
 /// </summary>
 internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock clock)
 {
-    private ulong? _regionTime;
+    private AppliedState? _state;
 
-    private ulong RegionTime =>
-        _regionTime ??= view.Get(ColumnFamily.Meta, MetaKeys.Applied(read.Region.Id)) is { } state
-            ? AppliedState.Read(state).RegionTime
-            : 0;
+    private AppliedState State =>
+        _state ??= view.Get(ColumnFamily.Meta, MetaKeys.Applied(read.Region.Id)) is { } row
+            ? AppliedState.Read(row)
+            : default;
 
+    /// <summary>
+    /// Time stands still for a held key. Its intent has to come from the same view as the time: the published intents
+    /// may be older than that.
+    /// </summary>
+    public static bool HasExpired(IEngineReader view, in AppliedState state, ReadOnlySpan<byte> key, ulong expiry)
+    {
+        if (expiry == 0 || expiry > state.RegionTime)
+        {
+            return false;
+        }
+
+        ReadOnlySpan<byte> marks = state.MarkedKeys > 0 ? AuxRecord.ReadMarks(view.Get(ColumnFamily.Aux, key)) : [];
+        Hold? intent = marks.IsEmpty ? null : KeyMarks.Decode(marks).Blocking;
+        return intent is null || expiry <= intent.RegionTime;
+    }
+
+    /// <param name="key">Internal.</param>
     /// <param name="expiry">Region time at which it ends, or a lease; above 0.</param>
     /// <param name="leftMs">How long it has left, at least 1, while it is alive; of a lease all of it.</param>
-    public Ending Judge(ulong expiry, out ulong leftMs)
+    public Ending Judge(ReadOnlySpan<byte> key, ulong expiry, out ulong leftMs)
     {
         leftMs = expiry & ~StoredValue.Lease;
         if (leftMs != expiry)
@@ -42,12 +60,13 @@ internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock
         }
 
         leftMs = 0;
-        if (expiry <= RegionTime)
+        AppliedState state = State;
+        if (HasExpired(view, state, key, expiry))
         {
             return Ending.Dead;
         }
 
-        ulong now = Math.Max(RegionTime, clock.Now(read.Region));
+        ulong now = Math.Max(state.RegionTime, clock.Now(read.Region));
         if (expiry <= now && !read.HasMovedTime)
         {
             return Ending.Due;
@@ -60,14 +79,14 @@ internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock
     /// <summary>
     /// Turns what a reader was filled with, whose time to live is still the end itself, into an answer.
     /// </summary>
-    public Ending Judge(GetResult result)
+    public Ending Judge(ReadOnlySpan<byte> key, GetResult result)
     {
         if (result.TtlMs == 0)
         {
             return Ending.Alive;
         }
 
-        Ending ending = Judge(result.TtlMs, out ulong leftMs);
+        Ending ending = Judge(key, result.TtlMs, out ulong leftMs);
         result.TtlMs = leftMs;
         if (ending == Ending.Dead)
         {

@@ -357,7 +357,7 @@ internal sealed class ReadLoop : Pump
             _lookAt!(read.Region, read.Key!);
         }
 
-        return new ViewTime(view, read, _regionClock).Judge(result) == Ending.Due;
+        return new ViewTime(view, read, _regionClock).Judge(read.Key, result) == Ending.Due;
     }
 
     /// <summary>All keys from one view, under one look at the gate; a prefix of them when they are too many.</summary>
@@ -413,7 +413,7 @@ internal sealed class ReadLoop : Pump
                 return;
             }
 
-            if (time.Judge(result) == Ending.Due)
+            if (time.Judge(keys[i], result) == Ending.Due)
             {
                 _endDue!(read, keys[i], result.Revision);
                 return;
@@ -456,7 +456,7 @@ internal sealed class ReadLoop : Pump
                     return false;
                 }
 
-                Ending ending = time.Judge(expiry, out ulong leftMs);
+                Ending ending = time.Judge(rows.Key, expiry, out ulong leftMs);
                 if (ending == Ending.Due)
                 {
                     _endDue!(read, rows.Key.ToArray(), revision);

@@ -5,6 +5,7 @@ using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Store.Expiring;
 using Kv.Store.Meta;
 
 namespace Kv.Store.Watching;
@@ -43,7 +44,7 @@ internal static class ChangePages
             }
 
             passed += next.Key.Length + next.Value.Length + RowCostBytes;
-            bool isAdded = Add(poll, next, isRow: order <= 0, resets ? 0 : had, state.RegionTime);
+            bool isAdded = Add(poll, next, isRow: order <= 0, resets ? 0 : had, view, state);
             if (!isAdded && order >= 0 && poll.Asked.Touches)
             {
                 AddTouch(poll, notes!, state.Revision);
@@ -74,12 +75,13 @@ internal static class ChangePages
     }
 
     /// <summary>False = the key has no newer row or delete.</summary>
-    private static bool Add(ChangePoll poll, IEngineIterator at, bool isRow, ulong had, ulong regionTime)
+    private static bool Add(
+        ChangePoll poll, IEngineIterator at, bool isRow, ulong had, IEngineReader view, in AppliedState state)
     {
         ulong revision = isRow ? 0 : AuxRecord.ReadNote(at.Value).Revision;
         ulong expiry = 0;
         ReadOnlySpan<byte> value = isRow ? StoredValue.Read(at.Value, out revision, out expiry) : default;
-        bool isAlive = isRow && (expiry == 0 || expiry > regionTime);
+        bool isAlive = isRow && !ViewTime.HasExpired(view, state, at.Key, expiry);
         value = isAlive && !poll.Asked.KeysOnly ? value : default;
         if (revision > had && (isAlive || had > 0) && poll.TryFit(at.Key.Length + value.Length))
         {
