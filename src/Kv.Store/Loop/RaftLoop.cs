@@ -96,9 +96,9 @@ internal sealed class RaftLoop : Pump
     /// callback runs inside the loop. Bounded as the reads are: false = too many wait.
     /// </summary>
     public bool TryPostIsFresh(RegionHandle region, long staleMsMax, Action<bool> then) => _forwardMail.TryPost(
-        now => then(
+        _ => then(
             Parts.Peers.Find(region.Id) is { Core.IsLeader: true, MayRead: true }
-            && region.FreshAsOf is { } asOf && now.MsSince(asOf) < staleMsMax
+            && ReadCheck.IsFresh(region, Parts.Context.Clock, staleMsMax)
             && region.Descriptor.Peers.All(peer => Parts.Contacts.Hears(peer.Store))));
 
     public void PostEndView(ulong viewId) => PostControl(_ => Parts.Views.End(viewId));

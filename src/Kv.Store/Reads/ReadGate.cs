@@ -16,15 +16,4 @@ internal sealed class ReadGate(Term term, ulong version, Instant leaseEnd)
 
     /// <summary>End of the lease on the boot-time clock; past it the gate says nothing.</summary>
     public Instant LeaseEnd { get; } = leaseEnd;
-
-    /// <summary>
-    /// Whether a view taken between reading <paramref name="before"/> and <paramref name="after"/> is linearizable: the
-    /// same term and version throughout, and a lease still running at <paramref name="now"/>, which was read after the
-    /// view was taken.
-    /// </summary>
-    public static bool Holds(ReadGate? before, ReadGate? after, Instant now)
-    {
-        return before is not null && after is not null
-            && before.Term == after.Term && before.Version == after.Version && now < after.LeaseEnd;
-    }
 }

@@ -1,6 +1,6 @@
 // Owns scans, multi-gets, confirmed reads and gets that need the disk: work that may take long, kept off the raft and
-// apply loops and off the threads that receive. Each page of a scan is a read of its own. A read under lease is checked
-// by the gate around the moment its view is taken (Read law).
+// apply loops and off the threads that receive. Each page of a scan is a read of its own. A ReadCheck surrounds the
+// moment at which its view is taken (Read law).
 using Google.Protobuf;
 using Kv.Base;
 using Kv.Engine;
@@ -130,45 +130,36 @@ internal sealed class ReadLoop : Pump
             return;
         }
 
-        RegionHandle region = read.Region;
-        read.CopyCount = region.CopyCount;
-        ReadGate? before = read.GateSeen ?? region.Gate;
-        RegionDescriptor descriptor = region.Descriptor;
-        if (read.Version != 0 && descriptor.Epoch.Version != read.Version)
-        {
-            read.Fail(Errors.EpochNotMatch(region));
-            return;
-        }
+        Read(read);
+    }
 
-        if (!read.Confirmed && (before is null || before.Version != descriptor.Epoch.Version))
-        {
-            AskRaft(read);
-            return;
-        }
-
-        if (IsPutOff(read, before))
+    private void Read(ReadRequest read)
+    {
+        var check = ReadCheck.Begin(read.Region, read.Version, read.Confirmed);
+        if (!Passes(read, check.AtBegin))
         {
             return;
         }
 
         if (read.Key is not null)
         {
-            RunGet(read, before, descriptor);
+            RunGet(read, read.Key, check);
         }
         else if (read.Keys is not null)
         {
-            RunMultiGet(read, read.Keys, before, descriptor);
+            RunMultiGet(read, read.Keys, check);
         }
         else
         {
-            RunRows(read, before, descriptor);
+            RunRows(read, check);
         }
     }
 
     /// <summary>A page of a scan, or the whole system region.</summary>
-    private void RunRows(ReadRequest read, ReadGate? before, RegionDescriptor descriptor)
+    private void RunRows(ReadRequest read, in ReadCheck check)
     {
         RegionHandle region = read.Region;
+        RegionDescriptor descriptor = check.Range;
         (byte[] start, byte[] end) = read.Scan is null
             ? (descriptor.Start, descriptor.End)
             : descriptor.Intersect(read.Scan.StartKey.Span, read.Scan.EndKey.Span);
@@ -178,29 +169,17 @@ internal sealed class ReadLoop : Pump
             return;
         }
 
-        HoldSet? holds = region.Holds;
-        var held = HeldEdge.Cut(read, descriptor, holds, ref start, ref end);
+        var held = HeldEdge.Cut(read, descriptor, check.Intents, ref start, ref end);
 
-        // The view is frozen when the iterator is made; gate and version are looked at once more after that.
+        // The view is frozen when the iterator is made.
         using IEngineSnapshot? view = region.HoldsExpiring ? _engine.Snapshot() : null;
         using IEngineIterator rows = ((IEngineReader?)view ?? _engine).Iterate(ColumnFamily.Data, start, end);
-        if (!read.Confirmed && !ReadGate.Holds(before, region.Gate, Instant.Now(_clock)))
-        {
-            AskRaft(read);
-            return;
-        }
-
-        if (!IsStill(read, descriptor))
+        if (!Passes(read, check.End(_clock, readsSeveralKeys: true)))
         {
             return;
         }
 
-        if (region.Holds != holds)
-        {
-            // Verdict law: of a transaction that took effect meanwhile, the view may have one key and not the other.
-            RunRows(read, before, descriptor);
-        }
-        else if (read.Scan is null)
+        if (read.Scan is null)
         {
             LoadAll(read, rows);
         }
@@ -222,56 +201,55 @@ internal sealed class ReadLoop : Pump
             {
                 // The scan has met a TTL. It starts again, to read the rows and the region time from one snapshot.
                 region.HoldsExpiring = true;
-                RunRows(read, before, descriptor);
+                Read(read);
             }
         }
     }
 
-    /// <summary>
-    /// In a simulation this thread may be put off between its first look at the gate and its view: the second look must
-    /// see whatever has changed.
-    /// </summary>
-    private bool IsPutOff(ReadRequest read, ReadGate? before)
+    /// <summary>False = the read was rejected, handed to the raft loop, or made again.</summary>
+    private bool Passes(ReadRequest read, ReadValidity validity)
     {
-        read.GateSeen = before;
-        return Buggify.At("store.read.lateView") && TryPost(read);
+        switch (validity)
+        {
+            case ReadValidity.Valid:
+                return true;
+            case ReadValidity.NoLease:
+                AskRaft(read);
+                break;
+            case ReadValidity.OtherIntents:
+                Read(read);
+                break;
+            case ReadValidity.Gone:
+                read.Fail(Errors.RegionNotFound(read.Region.Id.Value));
+                break;
+            case ReadValidity.Corrupt:
+                read.Fail(Errors.DataDamaged(read.Region));
+                break;
+            case ReadValidity.OtherRange:
+                read.Fail(Errors.EpochNotMatch(read.Region));
+                break;
+            case ReadValidity.PartialBatch:
+                read.Fail(Errors.Copying(read.Region));
+                break;
+            default:
+                throw Invariant.Unreachable(validity);
+        }
+
+        return false;
     }
 
-    /// <summary>
-    /// Read law: whether the region was the same when the view was taken as when the read began. Called after that; if
-    /// not, the read was answered.
-    /// </summary>
-    private static bool IsStill(ReadRequest read, RegionDescriptor descriptor)
+    /// <summary>False = the read was rejected. One that was routed by no version may have outlived a split.</summary>
+    private bool MayShow(ReadRequest read, byte[] key, in ReadCheck check)
     {
-        RegionHandle region = read.Region;
-        if (region.IsGone)
+        if (!check.Range.Contains(key))
         {
-            read.Fail(Errors.RegionNotFound(region.Id.Value));
+            read.Fail(Errors.KeyNotInRegion(read.Region, key));
             return false;
         }
 
-        if (region.Damage is not null)
+        if (check.Intents?.Blocking(key) is { } hold)
         {
-            read.Fail(Errors.DataDamaged(region));
-            return false;
-        }
-
-        if (region.Descriptor.Epoch.Version != descriptor.Epoch.Version)
-        {
-            read.Fail(Errors.EpochNotMatch(region));
-            return false;
-        }
-
-        if (region.WasCopiedSince(read.CopyCount))
-        {
-            read.Fail(Errors.Copying(region));
-            return false;
-        }
-
-        if (read.Key is not null && !descriptor.Contains(read.Key))
-        {
-            // It was routed by no version, and the region has become smaller since.
-            read.Fail(Errors.KeyNotInRegion(region, read.Key));
+            FailHeld(read, key, hold);
             return false;
         }
 
@@ -298,45 +276,26 @@ internal sealed class ReadLoop : Pump
 
     private void AskRaft(ReadRequest read)
     {
-        read.GateSeen = null;
         if (!_askRaft!(read))
         {
             read.Fail(Errors.Busy("too many requests wait", 50));
         }
     }
 
-    private void RunGet(ReadRequest read, ReadGate? before, RegionDescriptor descriptor)
+    private void RunGet(ReadRequest read, byte[] key, in ReadCheck check)
     {
-        // Verdict law: before the view.
-        Hold? hold = read.Region.Holds?.Blocking(read.Key);
         var result = new GetResult();
-        _engine.TryRead(ColumnFamily.Data, read.Key, TargetOf(read, result), ValueTarget.Fill);
+        _engine.TryRead(ColumnFamily.Data, key, TargetOf(read, result), ValueTarget.Fill);
         bool isDue = result.TtlMs > 0 && IsDue(read, ref result);
-        if (FailsForMemory(read))
+        if (FailsForMemory(read) || !Passes(read, check.End(_clock, readsSeveralKeys: false))
+            || !MayShow(read, key, check))
         {
-            return;
-        }
-
-        if (!read.Confirmed && !ReadGate.Holds(before, read.Region.Gate, Instant.Now(_clock)))
-        {
-            AskRaft(read);
-            return;
-        }
-
-        if (!IsStill(read, descriptor))
-        {
-            return;
-        }
-
-        if (hold is not null)
-        {
-            FailHeld(read, read.Key!, hold);
             return;
         }
 
         if (isDue)
         {
-            _endDue!(read, read.Key!, result.Revision);
+            _endDue!(read, key, result.Revision);
             return;
         }
 
@@ -361,25 +320,11 @@ internal sealed class ReadLoop : Pump
     }
 
     /// <summary>All keys from one view, under one look at the gate; a prefix of them when they are too many.</summary>
-    private void RunMultiGet(ReadRequest read, byte[][] keys, ReadGate? before, RegionDescriptor descriptor)
+    private void RunMultiGet(ReadRequest read, byte[][] keys, in ReadCheck check)
     {
-        HoldSet? holds = read.Region.Holds;
         using IEngineSnapshot view = _engine.Snapshot();
-        if (!read.Confirmed && !ReadGate.Holds(before, read.Region.Gate, Instant.Now(_clock)))
+        if (!Passes(read, check.End(_clock, readsSeveralKeys: true)))
         {
-            AskRaft(read);
-            return;
-        }
-
-        if (!IsStill(read, descriptor))
-        {
-            return;
-        }
-
-        if (read.Region.Holds != holds)
-        {
-            // As with scans.
-            RunMultiGet(read, keys, before, descriptor);
             return;
         }
 
@@ -389,15 +334,8 @@ internal sealed class ReadLoop : Pump
         int most = Math.Min(keys.Length, MultiGetAnswersMax);
         for (int i = 0; i < most && (bytes < _limits.ScanPageBytesMax || i == 0); i++)
         {
-            if (!descriptor.Contains(keys[i]))
+            if (!MayShow(read, keys[i], check))
             {
-                read.Fail(Errors.KeyNotInRegion(read.Region, keys[i]));
-                return;
-            }
-
-            if (holds?.Blocking(keys[i]) is { } hold)
-            {
-                FailHeld(read, keys[i], hold);
                 return;
             }
 

@@ -44,9 +44,6 @@ internal sealed class ReadRequest
     /// </summary>
     public Func<RegionError?>? Measure { get; init; }
 
-    /// <summary>The region's <see cref="RegionHandle.CopyCount"/> before the view was taken.</summary>
-    public int CopyCount { get; set; }
-
     /// <summary>A ReadIndex round has shown that a view taken from now on is linearizable.</summary>
     public bool Confirmed { get; set; }
 
@@ -58,9 +55,6 @@ internal sealed class ReadRequest
 
     /// <summary>ReadIndex rounds of this read that were given up without a response.</summary>
     public int UnansweredCount { get; set; }
-
-    /// <summary>The gate that a read loop saw first, while its view is still to be taken.</summary>
-    public ReadGate? GateSeen { get; set; }
 
     /// <inheritdoc cref="RequestMemory.TryFitPage"/>
     /// <returns>False = the read has failed.</returns>

@@ -88,8 +88,7 @@ internal sealed class ReadDoor(
                 {
                     case LeaseGet.Answered:
                         return null;
-                    case LeaseGet.NeedsDisk:
-                        Interlocked.Increment(ref _diskReads);
+                    case LeaseGet.NeedsLoop:
                         return reads.TryPostGet(
                             NewRead(request, region, sink, ReadMode.Lease, key.ToArray(), null, existsOnly))
                             ? null
@@ -115,27 +114,24 @@ internal sealed class ReadDoor(
     }
 
     /// <summary>
-    /// Gate, view, gate: answers only if nothing that ends the lease came between (Read law). Runs on the thread that
-    /// received the request, which many requests share, so it does not wait for the disk. The key was looked up in the
-    /// region of <paramref name="version"/>: the gate of another says nothing about it.
+    /// Runs on the thread that received the request, which many requests share, so it does not wait for the disk. The
+    /// key was looked up in the region of <paramref name="version"/>. A read loop handles whatever is unusual.
     /// </summary>
     private LeaseGet TryLeaseGet(
         ulong requestId, RegionHandle region, ulong version, ReadOnlySpan<byte> key, bool existsOnly,
         IResponseSink sink)
     {
-        ReadGate? before = region.Gate;
-        if (before is null || before.Version != version)
+        var check = ReadCheck.Begin(region, version);
+        if (check.AtBegin != ReadValidity.Valid)
         {
             return LeaseGet.NoLease;
         }
 
-        if (region.Holds?.Blocking(key) is not null)
+        if (check.Intents?.Blocking(key) is not null)
         {
-            // Verdict law: before the view. A read loop looks at it again and says so.
-            return LeaseGet.NeedsDisk;
+            return LeaseGet.NeedsLoop;
         }
 
-        int copyCount = region.CopyCount;
         var result = new GetResult();
         var target = new ValueTarget(result, existsOnly, sink.Memory);
         try
@@ -143,13 +139,14 @@ internal sealed class ReadDoor(
             if (context.Engine.TryReadCached(ColumnFamily.Data, key, target, ValueTarget.Fill)
                 == CachedRead.NotInMemory)
             {
-                return LeaseGet.NeedsDisk;
+                Interlocked.Increment(ref _diskReads);
+                return LeaseGet.NeedsLoop;
             }
         }
         catch (EngineDamagedException)
         {
             // The loop that meets it again knows what to answer.
-            return LeaseGet.NeedsDisk;
+            return LeaseGet.NeedsLoop;
         }
 
         if (target.Memory?.Rejection is { } rejection)
@@ -158,15 +155,15 @@ internal sealed class ReadDoor(
             return LeaseGet.Answered;
         }
 
-        if (!ReadGate.Holds(before, region.Gate, Instant.Now(context.Clock)))
+        ReadValidity validity = check.End(context.Clock, readsSeveralKeys: false);
+        if (validity == ReadValidity.NoLease)
         {
             return LeaseGet.NoLease;
         }
 
-        if (result.TtlMs != 0 || region.WasCopiedSince(copyCount))
+        if (validity != ReadValidity.Valid || result.TtlMs != 0)
         {
-            // A read loop judges a key with a TTL by the region time of its view, and rejects half a batch.
-            return LeaseGet.NeedsDisk;
+            return LeaseGet.NeedsLoop;
         }
 
         Interlocked.Increment(ref _leaseReads);
@@ -253,13 +250,9 @@ internal sealed class ReadDoor(
     /// Whether this peer, whoever leads, is known to hold all that was acknowledged until so long ago; 0 = it has to
     /// ask. A leader under lease holds everything.
     /// </summary>
-    private bool IsFresh(RegionHandle region, uint maxStalenessMs)
-    {
-        Instant now = Instant.Now(context.Clock);
-        return maxStalenessMs > 0
-            && ((region.FreshAsOf is { } asOf && now.MsSince(asOf) < maxStalenessMs)
-                || (region.Gate is { } gate && now < gate.LeaseEnd));
-    }
+    private bool IsFresh(RegionHandle region, uint maxStalenessMs) =>
+        maxStalenessMs > 0
+        && (ReadCheck.IsFresh(region, context.Clock, maxStalenessMs) || ReadCheck.HasLease(region, context.Clock));
 
     private RegionError? AnswerFresh(ReadRequest read)
     {
@@ -358,6 +351,6 @@ internal sealed class ReadDoor(
     {
         Answered = 0,
         NoLease = 1,
-        NeedsDisk = 2,
+        NeedsLoop = 2,
     }
 }

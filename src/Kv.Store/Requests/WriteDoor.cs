@@ -199,7 +199,6 @@ internal sealed class WriteDoor(
 
             read.HasMovedTime = true;
             read.Confirmed = false;
-            read.GateSeen = null;
             if (!raft.TryPostRead(read))
             {
                 read.Fail(Errors.Busy("too many requests wait", 50));

@@ -90,8 +90,7 @@ internal sealed class ViewOpenings(LoopParts loop)
         {
             Answer(peer, read, step, isConfirmed: false);
         }
-        else if (peer.Handle.Gate is { } gate && gate.Term == peer.Core.Term
-            && Instant.Now(loop.Context.Clock) < gate.LeaseEnd)
+        else if (peer.Handle.Gate?.Term == peer.Core.Term && ReadCheck.HasLease(peer.Handle, loop.Context.Clock))
         {
             Answer(peer, read, step, isConfirmed: true);
         }

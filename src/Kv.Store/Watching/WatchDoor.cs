@@ -52,8 +52,7 @@ internal sealed class WatchDoor(
     /// <summary>Passes the poll to the watch loop once the lease or a quorum shows that this peer leads.</summary>
     public void Confirm(ChangePoll poll, bool mayBeStale)
     {
-        ReadGate? gate = poll.Region.Gate;
-        if (gate?.Version == poll.Version && ReadGate.Holds(gate, poll.Region.Gate, Instant.Now(context.Clock)))
+        if (ReadCheck.HasLease(poll.Region, context.Clock, poll.Version))
         {
             Confirmed();
         }

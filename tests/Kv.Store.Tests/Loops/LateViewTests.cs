@@ -1,4 +1,3 @@
-using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Tests.Loops;
@@ -15,29 +14,16 @@ public sealed class LateViewTests
         group.Pass(100);
         StoreGroup.Answer read = group.Ask(
             old, new Request { MultiGet = new MultiGetRequest { Keys = { StoreGroup.KeyOf("a") } } });
-        Buggify.Arm(place =>
+
+        ThreadPause.At("region.holds", group[old], "read", () =>
         {
-            bool stalls = place == "store.read.lateView";
-            group[old].Held.UnionWith(stalls ? ["read1", "read2", "read3"] : []);
-            return stalls;
+            Assert.True(read.IsOpen);
+            group.Isolate(old);
+            group.Pass(2_000);
+            StoreGroup.Answer newer = group.Put(group.AwaitLeader(), "a", "newer");
+            group.Pass(100);
+            Assert.NotEqual(0UL, newer.Revision);
         });
-        try
-        {
-            group.Settle();
-        }
-        finally
-        {
-            Buggify.Arm(null);
-        }
-
-        Assert.True(read.IsOpen);
-        group.Isolate(old);
-        group.Pass(2_000);
-        StoreGroup.Answer newer = group.Put(group.AwaitLeader(), "a", "newer");
-        group.Pass(100);
-        Assert.NotEqual(0UL, newer.Revision);
-
-        group[old].Held.Clear();
         group.Pass(100);
 
         Assert.NotNull(read.Error?.NotLeader);
