@@ -228,8 +228,11 @@ internal sealed partial class RegionApplier
     }
 
     /// <summary>The applied state, in the batch whose effects it covers (Cut law).</summary>
-    public void WriteState(ApplyBatch batch) =>
+    public void WriteState(ApplyBatch batch)
+    {
+        Handle.ApplyingTime = _state.RegionTime;
         WriteState(Handle.Id, _state with { MarkedKeys = (uint)Holds.Count }, batch);
+    }
 
     private static void WriteState(RegionId region, in AppliedState state, ApplyBatch batch)
     {

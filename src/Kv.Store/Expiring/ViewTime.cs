@@ -48,6 +48,28 @@ internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock
         return intent is null || expiry <= intent.RegionTime;
     }
 
+    /// <summary>
+    /// Finishes the result of a get without a view, if its value is alive by every time that a reader can have seen.
+    /// False = it needs a view, as does a key with a lease, whose end is in another row.
+    /// </summary>
+    public static bool TryJudgeAlive(GetResult result, RegionHandle region, RegionClock clock)
+    {
+        ulong expiry = result.TtlMs;
+        if (expiry == 0)
+        {
+            return true;
+        }
+
+        ulong now = Math.Max(region.ApplyingTime, clock.Now(region));
+        if (expiry <= now || (expiry & StoredValue.Lease) != 0)
+        {
+            return false;
+        }
+
+        result.TtlMs = LeftMs(expiry, now);
+        return true;
+    }
+
     /// <param name="key">Internal.</param>
     /// <param name="expiry">Region time at which it ends, or a lease; above 0.</param>
     /// <param name="leftMs">How long it has left, at least 1, while it is alive; of a lease all of it.</param>
@@ -72,7 +94,7 @@ internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock
             return Ending.Due;
         }
 
-        leftMs = Math.Max(1, (expiry - Math.Min(expiry, now)) / 1_000);
+        leftMs = LeftMs(expiry, now);
         return Ending.Alive;
     }
 
@@ -97,4 +119,6 @@ internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock
 
         return ending;
     }
+
+    private static ulong LeftMs(ulong expiry, ulong now) => Math.Max(1, (expiry - Math.Min(expiry, now)) / 1_000);
 }

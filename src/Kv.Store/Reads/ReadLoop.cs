@@ -286,7 +286,7 @@ internal sealed class ReadLoop : Pump
     {
         var result = new GetResult();
         _engine.TryRead(ColumnFamily.Data, key, TargetOf(read, result), ValueTarget.Fill);
-        bool isDue = result.TtlMs > 0 && IsDue(read, ref result);
+        bool isDue = !ViewTime.TryJudgeAlive(result, read.Region, _regionClock) && IsDue(read, ref result);
         if (FailsForMemory(read) || !Passes(read, check.End(_clock, readsSeveralKeys: false))
             || !MayShow(read, key, check))
         {

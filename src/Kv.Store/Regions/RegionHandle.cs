@@ -216,6 +216,16 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         set => Volatile.Write(ref _applying, (long)value.Value);
     }
 
+    /// <summary>
+    /// The region time of the newest batch, set by the apply loop before it writes that. No view has a later time than
+    /// both this and <see cref="RegionTime"/> (Expiry law).
+    /// </summary>
+    public ulong ApplyingTime
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Applied and written to the engine (not necessarily synced there).</summary>
     public LogIndex Applied => new((ulong)Preemption.After("region.applied", Volatile.Read(ref _applied)));
 

@@ -22,7 +22,7 @@ internal sealed class Door : IRequestDoor
         _raft = raft;
         _views = views;
         _routes = new RouteDoor(context, table, stores, regionClock);
-        Reads = new ReadDoor(context, table, raft, reads, stores);
+        Reads = new ReadDoor(context, table, raft, reads, stores, regionClock);
         Writes = writes;
         Watches = new WatchDoor(context, table, raft, watch, stores, credits);
         Queues = new Transactions.KeyQueues(context.Clock, regionClock, table, Admit);

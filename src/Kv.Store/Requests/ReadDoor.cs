@@ -5,11 +5,13 @@ using Kv.Base;
 using Kv.Engine;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Store.Expiring;
 
 namespace Kv.Store.Requests;
 
 internal sealed class ReadDoor(
-    StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores)
+    StoreContext context, RegionTable table, RaftLoop raft, ReadLoops reads, KnownStores stores,
+    RegionClock regionClock)
 {
     private readonly RegionLocator _locator = new(table);
     private long _leaseReads;
@@ -161,7 +163,7 @@ internal sealed class ReadDoor(
             return LeaseGet.NoLease;
         }
 
-        if (validity != ReadValidity.Valid || result.TtlMs != 0)
+        if (validity != ReadValidity.Valid || !ViewTime.TryJudgeAlive(result, region, regionClock))
         {
             return LeaseGet.NeedsLoop;
         }

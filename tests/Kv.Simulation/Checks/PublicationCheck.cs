@@ -50,7 +50,7 @@ internal sealed class PublicationCheck(StoreId store, RegionTable table, IEngine
             return isWhole ? null : "its applied index is published before its region time or intents";
         }
 
-        if (region.Applying < state.Index)
+        if (region.Applying < state.Index || region.ApplyingTime < state.RegionTime)
         {
             return $"the engine has entry {state.Index}, which apply has not announced";
         }
