@@ -534,6 +534,8 @@ public sealed partial class SimCluster
             counts[$"pause at {place}"] = count;
         }
 
+        counts["row cache hits"] = _stores.Sum(static store => store.Engine?.ShortcutCounts.CacheHits ?? 0);
+        counts["gaps used"] = _stores.Sum(static store => store.Engine?.ShortcutCounts.GapsUsed ?? 0);
         counts["parallel commits"] = _stores.Sum(static store => store.StagedCount);
         counts["outages"] = _hadOutage ? 1 : 0;
         counts["probes"] = _stores.Sum(static store => store.ProbeCount);

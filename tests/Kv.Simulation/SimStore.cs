@@ -237,7 +237,10 @@ public sealed class SimStore
     private void Open()
     {
         RelieveEngine();
-        MemoryEngine engine = MemoryEngine.Open(_engineDisk);
+
+        // The cache has from one row to all of them.
+        var shortcuts = new ShortcutOptions(RowCacheBytes: 72 << _random.Next(8), GapEvery: 2 << _random.Next(4));
+        MemoryEngine engine = MemoryEngine.Open(_engineDisk, shortcuts);
         _engine = engine;
         SharedLog log = RaftLogFolder.Open(
             _files, "log", _options.Log with { LogId = Info.Id + ((ulong)Life << 32) }, engine, Id, _logger);

@@ -36,7 +36,8 @@ internal sealed class PublicationCheck(StoreId store, RegionTable table, IEngine
     {
         if (StateOf(engine, region.Id) is not { } state)
         {
-            return "its rows are deleted, and it is not marked as gone";
+            // A bootstrapped region has no such row before its first entry.
+            return region.Applied > StoreMeta.BirthIndex ? "it has no applied state, and is not marked as gone" : null;
         }
 
         if (region.Applied > state.Index || region.RegionTime > state.RegionTime)
