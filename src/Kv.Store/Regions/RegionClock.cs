@@ -52,17 +52,18 @@ internal sealed class RegionClock
             return now;
         }
 
-        Instant at = Instant.Now(_clock);
-        TimeMark? mark = region.Ahead;
-        ulong time = mark is null ? 0 : mark.RegionTime + (ulong)((at.Nanoseconds - mark.At.Nanoseconds) / 2_000);
-        if (time < known)
+        // Every caller replaces the mark. So one that has paused after reading the clock starts again, and cannot move
+        // a time forward that others have used meanwhile.
+        while (true)
         {
-            // Whoever sees it first notes it; two who do so at once note the same.
-            region.Ahead = new TimeMark(known, at);
-            time = known;
+            TimeMark? seen = region.Ahead;
+            Instant at = Instant.Now(_clock);
+            TimeMark mark = seen?.TimeAt(at) >= known ? seen with { } : new TimeMark(known, at);
+            if (region.TryReplaceAhead(seen, mark))
+            {
+                return mark.TimeAt(at);
+            }
         }
-
-        return Math.Max(time, now);
     }
 
     /// <summary>
@@ -107,4 +108,8 @@ internal sealed class RegionClock
 }
 
 /// <summary>A region's time was this when it was seen to be ahead of the store's clock.</summary>
-internal sealed record TimeMark(ulong RegionTime, Instant At);
+internal sealed record TimeMark(ulong RegionTime, Instant At)
+{
+    /// <summary>At half speed.</summary>
+    public ulong TimeAt(Instant later) => RegionTime + (ulong)((later.Nanoseconds - At.Nanoseconds) / 2_000);
+}

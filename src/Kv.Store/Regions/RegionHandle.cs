@@ -270,11 +270,7 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     }
 
     /// <summary>When region time was last seen to be ahead of the store's clock; null = never.</summary>
-    public TimeMark? Ahead
-    {
-        get => Volatile.Read(ref _ahead);
-        set => Volatile.Write(ref _ahead, value);
-    }
+    public TimeMark? Ahead => Volatile.Read(ref _ahead);
 
     /// <summary>Whether a scan has met a value that ends: the next one takes a view that has region time too.</summary>
     public bool HoldsExpiring
@@ -282,6 +278,9 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         get => _holdsExpiring;
         set => _holdsExpiring = value;
     }
+
+    public bool TryReplaceAhead(TimeMark? seen, TimeMark mark) =>
+        ReferenceEquals(Interlocked.CompareExchange(ref _ahead, mark, seen), seen);
 
     public void SetApplied(LogIndex index, Term term)
     {

@@ -81,6 +81,33 @@ public sealed class RegionClockTests
         Assert.Equal(Own + (5 * Hour), clock.Now(region));
     }
 
+    /// <summary>A jump would end the leases early that were renewed during the pause.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void RegionTimeAheadOfTheClock_AReaderPausesAfterTheClock_DoesNotJump(int reading)
+    {
+        var time = new StandingClock();
+        var clock = new RegionClock(time);
+        var region = new RegionHandle(
+            new RegionDescriptor(new RegionId(2), [2], [3], new Epoch(1, 1), []),
+            new PeerDescriptor(new PeerId(20), new StoreId(1), PeerRole.Voter));
+        region.RegionTime = Own + (9 * Hour);
+        ulong seenMeanwhile = 0;
+        time.AfterReading = () =>
+        {
+            if (--reading == 0)
+            {
+                time.Advance(Hour);
+                seenMeanwhile = clock.Now(region);
+            }
+        };
+
+        clock.Now(region);
+
+        Assert.Equal(seenMeanwhile, clock.Now(region));
+    }
+
     private sealed class StandingClock : TimeProvider
     {
         private long _nanoseconds;
@@ -89,7 +116,14 @@ public sealed class RegionClockTests
 
         public void Advance(ulong microseconds) => _nanoseconds += (long)microseconds * 1_000;
 
-        public override long GetTimestamp() => _nanoseconds;
+        public Action? AfterReading { get; set; }
+
+        public override long GetTimestamp()
+        {
+            long now = _nanoseconds;
+            AfterReading?.Invoke();
+            return now;
+        }
 
         public override DateTimeOffset GetUtcNow() =>
             DateTimeOffset.UnixEpoch.AddTicks((long)Own * TimeSpan.TicksPerMicrosecond);
