@@ -13,7 +13,7 @@ internal sealed class ReadRequest
     public required RegionHandle Region { get; init; }
 
     /// <summary>RegionEpoch.Version the caller was routed by; 0 = whatever it is.</summary>
-    public required ulong Version { get; init; }
+    public required ulong Version { get; set; }
 
     public required Instant Deadline { get; init; }
 

@@ -277,9 +277,11 @@ internal sealed class ReadDoor(
         }
 
         ulong regionId = request.RegionId;
+        ulong version = request.Version;
         RegionHandle? region = regionId != 0
             ? table.Find(new RegionId(regionId))
-            : scan.Reverse ? FindReverse(scan) : table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
+            : scan.Reverse ? FindReverse(scan, ref version)
+            : table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
         if (region is null || region.Descriptor.IsSystem)
         {
             return _locator.NotHere(regionId, request.Version, KeySpace.ToInternal(scan.StartKey.Span));
@@ -296,6 +298,7 @@ internal sealed class ReadDoor(
         }
 
         ReadRequest read = NewRead(request, region, sink, scan.Mode, null, scan, existsOnly: false);
+        read.Version = version;
         if (scan.Mode == ReadMode.Lease && region.Gate is not null)
         {
             return reads.TryPost(read) ? null : Errors.Busy("too many scans wait", 50);
@@ -306,15 +309,17 @@ internal sealed class ReadDoor(
 
     /// <summary>
     /// The region where a reverse scan without a region id begins: the one that holds the last key below its end.
+    /// The scan is bound to the version that was found, since a split would take its first rows away.
     /// </summary>
-    private RegionHandle? FindReverse(ScanRequest scan)
+    private RegionHandle? FindReverse(ScanRequest scan, ref ulong version)
     {
         byte[] end = KeySpace.EndToInternal(scan.EndKey.Span);
         foreach (RegionHandle region in table.All)
         {
-            if (region.Descriptor.Start.AsSpan().SequenceCompareTo(end) < 0
-                && region.Descriptor.End.AsSpan().SequenceCompareTo(end) >= 0)
+            RegionDescriptor range = region.Descriptor;
+            if (range.Start.AsSpan().SequenceCompareTo(end) < 0 && range.End.AsSpan().SequenceCompareTo(end) >= 0)
             {
+                version = range.Epoch.Version;
                 return region;
             }
         }

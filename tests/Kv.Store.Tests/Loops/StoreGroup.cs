@@ -580,7 +580,7 @@ internal sealed class StoreGroup : IDisposable
     {
         public override long TimestampFrequency => clock.TimestampFrequency;
 
-        public override long GetTimestamp() => clock.GetTimestamp();
+        public override long GetTimestamp() => Preemption.After("clock", clock.GetTimestamp());
 
         public override DateTimeOffset GetUtcNow() => clock.GetUtcNow() + offset();
     }

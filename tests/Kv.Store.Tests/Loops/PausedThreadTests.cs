@@ -1,0 +1,155 @@
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Protocol.V1;
+using Kv.Store.Loop;
+using Kv.Store.Tests.Regions;
+
+namespace Kv.Store.Tests.Loops;
+
+/// <summary>Reads beside a thread that pauses at the worst place.</summary>
+public sealed class PausedThreadTests : IDisposable
+{
+    private const int TtlMs = 300;
+
+    private static readonly ByteString Key = StoreGroup.KeyOf("a");
+
+    private readonly StoreGroup _group = new(3);
+    private readonly ulong _leader;
+
+    public PausedThreadTests() => _leader = _group.AwaitLeader();
+
+    public void Dispose() => _group.Dispose();
+
+    [Fact]
+    public void Follower_PausesAfterReadingTheClock_ItsPromiseOutlastsTheLease()
+    {
+        StoreGroup.TestStore follower = _group[(_leader % 3) + 1];
+        _group.Isolate((follower.Id % 3) + 1);
+
+        ThreadPause.At("clock", follower, "raft", () => _group.Pass(420));
+        _group.Settle();
+
+        Instant leaseEnd = CoreOf(_group[_leader]).LeaseEnd(_group.Now);
+        Assert.InRange(leaseEnd, _group.Now.PlusMs(500), CoreOf(follower).PromiseEnd, Comparer<Instant>.Default);
+    }
+
+    [Theory]
+    [InlineData("get")]
+    [InlineData("multi-get")]
+    [InlineData("scan")]
+    public void KeyIsHeldJustBeforeItExpires_ApplyPausesAfterItsWrite_NoReadCallsItAbsent(string kind)
+    {
+        PutExpiring();
+        _group[_leader].Held.Add("apply");
+        _group.Pass(TtlMs - 50);
+        Hold();
+        MoveTimeOn(60);
+        StoreGroup.Answer read = null!;
+
+        ThreadPause.At("engine.write.after", _group[_leader], "apply", () =>
+        {
+            read = _group.Ask(_leader, kind switch
+            {
+                "get" => new Request { Get = new() { Key = Key } },
+                "multi-get" => new Request { MultiGet = new() { Keys = { Key } } },
+                _ => new Request { Scan = new() { StartKey = Key, EndKey = StoreGroup.KeyOf("b") } },
+            });
+            _group.Settle();
+        });
+        _group.Pass(100);
+
+        Assert.True(read.Error?.KeyHeld is not null, $"{read.Response}");
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(TtlMs, false)]
+    public void WatcherCatchesUp_AHeldKeyIsPastItsTtl_CountsAsAtTheTimeOfItsIntent(int heldAfterMs, bool isAlive)
+    {
+        _group[_leader].Held.Add("expiry");
+        PutExpiring();
+        _group.Pass(heldAfterMs);
+        Hold();
+        MoveTimeOn(TtlMs);
+
+        var poll = new ChangesRequest { EndKey = StoreGroup.KeyOf("b"), Steps = { new RevisionStep() } };
+        StoreGroup.Answer answer = _group.Ask(_leader, new Request { Changes = poll, Version = 1 });
+        _group.Pass(100);
+
+        Assert.Equal(isAlive, answer.Response!.Changes.Changes.Any(static one => one.Kind == ChangeKind.Put));
+    }
+
+    [Fact]
+    public void GetOfAKeyWithATtl_NeedsNoLoop_UntilTheKeyIsDue()
+    {
+        _group[_leader].Held.Add("expiry");
+        PutExpiring();
+        _group.Pass(100);
+
+        StoreGroup.Answer early = _group.Get(_leader, "a");
+        Assert.Equal("cart", early.Value);
+        Assert.Equal(TtlMs - 100UL, early.Response!.Get.TtlMs);
+
+        _group.Pass(TtlMs - 100);
+        StoreGroup.Answer late = _group.Get(_leader, "a");
+        _group.Pass(100);
+        Assert.False(late.Response!.Get.Found);
+    }
+
+    [Fact]
+    public void ReverseScanWithoutARoute_OutlivesASplit_SkipsNoKey()
+    {
+        _group.Put(_leader, "a", "1");
+        _group.Put(_leader, "z", "2");
+        _group.Settle();
+        StoreGroup.Answer scan = _group.Ask(_leader, new Request { Scan = new() { Reverse = true } }, region: 0);
+
+        ThreadPause.At("mailbox.drained", _group[_leader], "read", () =>
+        {
+            _group.Split(region: 2, "m"u8.ToArray(), child: 500);
+            _group.Pass(500);
+        });
+        _group.Pass(100);
+
+        Assert.True(scan.Error?.EpochNotMatch is not null, $"{scan.Response}");
+    }
+
+    private static Raft.RaftPeer CoreOf(StoreGroup.TestStore store) =>
+        store.Store!.Pumps.OfType<RaftLoop>().Single().Parts.Peers.Find(new RegionId(2))!.Core;
+
+    private void PutExpiring()
+    {
+        var put = new Mutation
+        {
+            Kind = MutationKind.PutExpiring,
+            Key = Key,
+            Value = StoreGroup.KeyOf("cart"),
+            TtlMs = TtlMs,
+        };
+        _group.Ask(_leader, new Request { Write = new() { Mutations = { put } } });
+        _group.Settle();
+    }
+
+    private void Hold()
+    {
+        ByteString session = ByteString.CopyFrom(new byte[16]);
+        ulong stamp = (ulong)_group.Now.Nanoseconds / 1_000;
+        var hold = new TransactionStep
+        {
+            Identity = new() { Session = session, Sequence = 2, Stamp = stamp },
+            Transaction = new() { Session = session, Sequence = 1, Stamp = stamp },
+            Key = StoreGroup.KeyOf("x"),
+            PatienceMs = 1_000,
+            Mutations = { new Mutation { Key = Key, Value = StoreGroup.KeyOf("kept") } },
+        };
+        _group.Ask(_leader, new Request { Step = hold });
+        _group.Settle();
+    }
+
+    private void MoveTimeOn(int ms)
+    {
+        _group.Pass(ms);
+        _group.Put(_leader, "c", "1");
+        _group.Settle();
+    }
+}
