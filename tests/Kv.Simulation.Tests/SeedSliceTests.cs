@@ -12,6 +12,14 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     private const int LongSliceSeeds = 190;
     private const int TwiceSeeds = 20;
 
+    /// <summary>Without these, the seeds could not find a race.</summary>
+    private static readonly string[] RaceCounts =
+    [
+        "pause at clock.after", "pause at engine.write.after", "pause at engine.snapshot.before",
+        "pause at response.after", "pause at send.after", "pause at mailbox.drained", "pause at engine.rows.add",
+        "pause at engine.gaps.current", "row cache hits", "gaps used", "keep Ok",
+    ];
+
     [Long]
     [Fact(Timeout = 1_500_000)]
     public void Seeds_SecondSlice_AllGreenAndAllFaultsStrike() =>
@@ -31,6 +39,7 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
         Assert.True(exitCode == 0, text.ToString());
         Assert.Equal(count, runner.Sum.Runs);
         Assert.Empty(runner.Sum.FaultsThatNeverStruck());
+        Assert.All(RaceCounts, name => Assert.InRange(runner.Sum.ByKind.GetValueOrDefault(name), count, long.MaxValue));
         Assert.True(runner.Sum.MedianCompleted >= 1_000, $"median of {runner.Sum.MedianCompleted} operations");
     }
 

@@ -10,6 +10,8 @@ namespace Kv.Simulation;
 /// </summary>
 public sealed class StoreClock(SimClock world) : TimeProvider
 {
+    public const string AfterReading = "clock.after";
+
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private Instant _worldBase = world.Now;
@@ -35,7 +37,7 @@ public sealed class StoreClock(SimClock world) : TimeProvider
     {
         Preemption.At("clock.before");
         Instant now = Now;
-        Preemption.At("clock.after");
+        Preemption.At(AfterReading);
         return now.Nanoseconds;
     }
 

@@ -23,6 +23,9 @@ public sealed class RunSum
 
     public long Runs { get; private set; }
 
+    /// <summary>Operations, pauses and other counts of all runs, by name.</summary>
+    public IReadOnlyDictionary<string, long> ByKind => _byKind;
+
     public int Failures => _failed.Count;
 
     /// <summary>Does not depend on the order in which runs are added.</summary>

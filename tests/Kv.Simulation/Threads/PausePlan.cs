@@ -23,6 +23,9 @@ internal sealed class PausePlan(DeterministicRandom random, long tickMs)
     private const double LongShare = 0.03;
     private const int LongTicksMax = 5;
 
+    /// <summary>An old clock reading does harm only beyond the allowed drift.</summary>
+    private const double LongShareAfterClock = 0.25;
+
     /// <summary>A few pauses outlast a lease and an election.</summary>
     private const double LongestShare = 0.002;
     private const int LongestTicksMax = 25;
@@ -41,15 +44,16 @@ internal sealed class PausePlan(DeterministicRandom random, long tickMs)
 
         step.Count++;
         double takenPerSecond = step.Count / (now.Nanoseconds / 1e9);
-        return random.Chance(Math.Min(ChanceMax, step.Rate / takenPerSecond)) ? DrawLength() : 0;
+        return random.Chance(Math.Min(ChanceMax, step.Rate / takenPerSecond)) ? DrawLength(to) : 0;
     }
 
-    private long DrawLength()
+    private long DrawLength(string place)
     {
         long nsMax = random.NextDouble() switch
         {
             < LongestShare => LongestTicksMax * tickMs * 1_000_000,
             < LongShare => LongTicksMax * tickMs * 1_000_000,
+            < LongShareAfterClock when place == StoreClock.AfterReading => LongTicksMax * tickMs * 1_000_000,
             _ => ShortNsMin << random.Next(ShortDoublingsMax + 1),
         };
         return 1 + (long)(random.NextDouble() * nsMax);
