@@ -6,6 +6,14 @@ namespace Kv.Bench;
 /// <summary>This system, through its client library.</summary>
 internal sealed partial class KvTarget(KvClient client) : ITarget
 {
+    /// <summary>A variable, so that one side of a comparison can have it.</summary>
+    private static readonly PutOptions Loaded = new()
+    {
+        TimeToLive = int.TryParse(Environment.GetEnvironmentVariable("BENCH_TTL_SECONDS"), out int seconds)
+            ? TimeSpan.FromSeconds(seconds)
+            : null,
+    };
+
     public string Name => "kvstore";
 
     public ICoordination Coordination { get; } = new KvCoordination(client);
@@ -17,7 +25,8 @@ internal sealed partial class KvTarget(KvClient client) : ITarget
         client.PutAsync(key, value, cancellationToken).AsTask();
 
     public Task LoadAsync(IEnumerable<(byte[] Key, byte[] Value)> rows, CancellationToken cancellationToken) => client
-        .BatchAsync(rows.Aggregate(new WriteBatch(), (batch, row) => batch.Put(row.Key, row.Value)), cancellationToken)
+        .BatchAsync(
+            rows.Aggregate(new WriteBatch(), (batch, row) => batch.Put(row.Key, row.Value, Loaded)), cancellationToken)
         .AsTask();
 
     public Task PutBothAsync(
