@@ -13,7 +13,7 @@ namespace Kv.Simulation;
 /// <summary>
 /// The promises of a store by region, noted and checked when they leave it, and compared at each start.
 /// </summary>
-public sealed class SimPromises(long leaseMs, StoreClock ownClock, RaftChecker checker)
+public sealed class SimPromises(long leaseMs, SimStore own, RaftChecker checker)
 {
     private readonly SortedDictionary<ulong, SortedDictionary<ulong, (StoreClock Clock, Instant SentAt)>> _leases = [];
     private readonly SortedDictionary<(ulong Region, ulong Peer), (ulong Term, ulong Index)> _acknowledged = [];
@@ -131,12 +131,13 @@ public sealed class SimPromises(long leaseMs, StoreClock ownClock, RaftChecker c
     private void CheckOutlastsLease(StoreId store, StoreClock leader, RaftMessage response, Action<string> problem)
     {
         Instant leaseEnd = new Instant(response.SentAt).PlusMs(leaseMs);
-        if (leaseEnd <= leader.Now || checker.CoreOf(response.RegionId, response.FromPeer) is not { } core)
+        RaftPeer? core = own.FindCore(new RegionId(response.RegionId));
+        if (leaseEnd <= leader.Now || core is null)
         {
             return;
         }
 
-        long shortMs = leader.ToWorld(leaseEnd).MsSince(ownClock.ToWorld(core.PromiseEnd));
+        long shortMs = leader.ToWorld(leaseEnd).MsSince(own.Clock.ToWorld(core.PromiseEnd));
         if (shortMs > 0)
         {
             problem(

@@ -19,6 +19,7 @@ using Kv.Simulation.Threads;
 using Kv.Store;
 using Kv.Store.Access;
 using Kv.Store.Lives;
+using Kv.Store.Loop;
 using Kv.Store.Meta;
 using Kv.Store.Requests;
 using Kv.Store.Sharing;
@@ -101,7 +102,7 @@ public sealed class SimStore
             : options.RolledBackWithinMs > 0 ? ProtocolVersion.Newest - 1
             : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
-        Promises = new SimPromises(options.Store.LeaseMs, Clock, checker);
+        Promises = new SimPromises(options.Store.LeaseMs, this, checker);
         _engineDisk = new MemoryEngineDisk(_files) { UncachedEvery = UncachedEvery };
     }
 
@@ -610,6 +611,9 @@ public sealed class SimStore
 
     /// <summary>Peers that stopped or were quarantined, with the reason.</summary>
     public IReadOnlyList<(ulong Region, string Reason)> Stopped() => Status()?.Stopped ?? [];
+
+    /// <summary>The consensus of its present peer of the region; null = it has none.</summary>
+    public RaftPeer? FindCore(RegionId region) => ((RaftLoop)_store!.Pumps[0]).Parts.Peers.Find(region)?.Core;
 
     /// <summary>Whether the store leads the region.</summary>
     public bool Leads(ulong region)

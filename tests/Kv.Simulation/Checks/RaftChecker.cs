@@ -76,10 +76,6 @@ public sealed class RaftChecker(Action<string> problem)
     /// </summary>
     public void CheckCover() => _cover.Check();
 
-    /// <summary>Null = the peer is closed, or unknown.</summary>
-    public RaftPeer? CoreOf(ulong region, ulong peer) =>
-        _regions.GetValueOrDefault(region)?.Peers.GetValueOrDefault(peer)?.Core;
-
     /// <summary>
     /// From now on nothing goes wrong any more, and what leads goes on leading. A region that sleeps may change hands
     /// when it wakes.
