@@ -227,9 +227,12 @@ internal sealed partial class RegionApplier
         batch.Inner.Put(ColumnFamily.Meta, MetaKeys.Region(region.Id), Record.Encode());
     }
 
-    /// <summary>The applied state, in the batch whose effects it covers (Cut law).</summary>
+    /// <summary>
+    /// The applied state, in the batch whose effects it covers (Cut law). Readers learn of its intents and time first.
+    /// </summary>
     public void WriteState(ApplyBatch batch)
     {
+        Holds.Announce();
         Handle.ApplyingTime = _state.RegionTime;
         WriteState(Handle.Id, _state with { MarkedKeys = (uint)Holds.Count }, batch);
     }

@@ -13,7 +13,7 @@ internal sealed record LeaderHint(PeerId Peer, StoreId Store, Term Term)
 
 internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor self)
 {
-    // Written by the apply loop, before the change it stands for becomes visible in the engine.
+    // Written by the apply loop, after the change is in the engine and before the applied index says so.
     private volatile RegionDescriptor _descriptor = descriptor;
 
     private volatile bool _isGone;

@@ -1,6 +1,7 @@
 // Owns what readers know of a region's holds. Immutable: apply replaces it after a batch is in the engine, and before
 // anything of the batch is answered (Verdict law). Whoever reads takes it first and his view of the engine then: a
 // value that the view does not have yet is then still held. Who reads several keys sees the same one again after that.
+// Before a batch is written, apply adds its intents as Next, so that no view has an intent that readers do not know.
 using Kv.Protocol.Commands;
 
 namespace Kv.Store.Transactions;
@@ -8,6 +9,9 @@ namespace Kv.Store.Transactions;
 /// <summary>The marked keys of a region at one moment.</summary>
 internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks, params RangeIntent[] ranges)
 {
+    /// <summary>The set after the batch that is being written; null = none is. Its intents block readers too.</summary>
+    public HoldSet? Next { get; private init; }
+
     public int Count => keys.Length;
 
     public bool HasStaged => Array.Exists(marks, static one => one.HasStaged);
@@ -17,7 +21,9 @@ internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks, params RangeInten
     public IReadOnlyList<RangeIntent> Ranges => ranges;
 
     /// <summary>The hold that keeps others from reading the key; null = they may.</summary>
-    public Hold? Blocking(ReadOnlySpan<byte> key) => Find(key)?.Blocking;
+    public Hold? Blocking(ReadOnlySpan<byte> key) => Find(key)?.Blocking ?? Next?.Blocking(key);
+
+    public HoldSet WithNext(HoldSet next) => new(keys, marks, ranges) { Next = next };
 
     public KeyMarks? Find(ReadOnlySpan<byte> key)
     {
@@ -37,6 +43,21 @@ internal sealed class HoldSet(byte[][] keys, KeyMarks[] marks, params RangeInten
     /// those of <paramref name="reader"/>.
     /// </summary>
     public (byte[] Key, Hold Hold)? FirstBlocked(byte[] start, byte[] end, bool reverse, TransactionIdentity? reader)
+    {
+        (byte[] Key, Hold Hold)? present = FirstOwnBlocked(start, end, reverse, reader);
+        (byte[] Key, Hold Hold)? coming = Next?.FirstOwnBlocked(start, end, reverse, reader);
+        if (present is null || coming is null)
+        {
+            return present ?? coming;
+        }
+
+        int order = coming.Value.Key.AsSpan().SequenceCompareTo(present.Value.Key);
+        bool isComingFirst = reverse ? order > 0 : order < 0;
+        return isComingFirst ? coming : present;
+    }
+
+    private (byte[] Key, Hold Hold)? FirstOwnBlocked(
+        byte[] start, byte[] end, bool reverse, TransactionIdentity? reader)
     {
         int first = PlaceOf(start);
         int behind = PlaceOf(end);

@@ -35,13 +35,23 @@ internal sealed partial class RegionHolds(RegionApplier owner)
         Publish();
     }
 
+    /// <summary>Lets readers see the intents of a batch before it is written, beside those that it resolves.</summary>
+    public void Announce()
+    {
+        if (_marksChanged)
+        {
+            HoldSet present = owner.Handle.Holds ?? new HoldSet([], []);
+            owner.Handle.Holds = present.WithNext(_marks!.ToSet());
+        }
+    }
+
     /// <summary>Lets readers see the holds that are in the engine by now.</summary>
     public void Publish()
     {
         if (_marksChanged)
         {
             _marksChanged = false;
-            owner.Handle.Holds = _marks!.ToSet();
+            owner.Handle.Holds = owner.Handle.Holds?.Next ?? _marks!.ToSet();
         }
     }
 

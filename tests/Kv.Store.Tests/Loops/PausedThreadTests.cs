@@ -80,6 +80,63 @@ public sealed class PausedThreadTests : IDisposable
     }
 
     [Fact]
+    public void GetPausesAfterTakingTheIntents_ItsKeyIsHeldBeyondItsTtl_IsNotAbsent()
+    {
+        PutExpiring();
+        StoreGroup.TestStore leader = _group[_leader];
+        leader.Held.Add("read1");
+        StoreGroup.Answer read = _group.Get(_leader, "a", ReadMode.ReadIndex);
+        _group.Settle();
+
+        ThreadPause.At("region.holds", leader, "read", () =>
+        {
+            Hold();
+            MoveTimeOn(TtlMs);
+        });
+        _group.Pass(100);
+
+        Assert.True(read.Error?.KeyHeld is not null, $"{read.Response}");
+    }
+
+    /// <summary>The transaction may have committed elsewhere before the later write was sent.</summary>
+    [Fact]
+    public void FollowerWritesAnIntentAndALaterWriteTogether_AMultiGetDoesNotShowOnlyTheLater()
+    {
+        StoreGroup.TestStore follower = _group[(_leader % 3) + 1];
+        var keys = new MultiGetRequest { Keys = { Key, StoreGroup.KeyOf("c") }, Mode = ReadMode.ReadIndex };
+        follower.Held.Add("read1");
+        StoreGroup.Answer read = _group.Ask(follower.Id, new Request { MultiGet = keys });
+        _group.Pass(100);
+        follower.Held.Add("apply");
+        Hold();
+        MoveTimeOn(0);
+        _group.Pass(900);
+
+        ThreadPause.At("engine.write.after", follower, "apply", () =>
+        {
+            follower.Held.Remove("read1");
+            _group.Settle();
+        });
+
+        Assert.True(read.Error?.KeyHeld is not null, $"{read.Response}");
+    }
+
+    [Fact]
+    public void ApplyPausesAfterResolvingAnIntent_AWatcherThatSyncsGetsTheChange()
+    {
+        MoveTimeOn(0);
+        ulong revision = Sync(revision: 0).CurrentRevision;
+        var settle = new TransactionStep { Kind = StepKind.Settle, Transaction = Hold(), Key = Key, Committed = true };
+        _group[_leader].Held.Add("apply");
+        _group.Ask(_leader, new Request { Step = settle });
+        _group.Settle();
+
+        ThreadPause.At(
+            "region.applied.set", _group[_leader], "apply",
+            () => Assert.Equal("kept", Assert.Single(Sync(revision).Changes).Value.ToStringUtf8()));
+    }
+
+    [Fact]
     public void GetOfAKeyWithATtl_NeedsNoLoop_UntilTheKeyIsDue()
     {
         _group[_leader].Held.Add("expiry");
@@ -130,7 +187,16 @@ public sealed class PausedThreadTests : IDisposable
         _group.Settle();
     }
 
-    private void Hold()
+    private ChangesResponse Sync(ulong revision)
+    {
+        var poll = new ChangesRequest { EndKey = StoreGroup.KeyOf("b"), Sync = true };
+        poll.Steps.Add(new RevisionStep { Revision = revision });
+        StoreGroup.Answer answer = _group.Ask(_leader, new Request { Changes = poll, Version = 1 });
+        _group.Pass(20);
+        return answer.Response!.Changes;
+    }
+
+    private TransactionId Hold()
     {
         ByteString session = ByteString.CopyFrom(new byte[16]);
         ulong stamp = (ulong)_group.Now.Nanoseconds / 1_000;
@@ -144,6 +210,7 @@ public sealed class PausedThreadTests : IDisposable
         };
         _group.Ask(_leader, new Request { Step = hold });
         _group.Settle();
+        return hold.Transaction;
     }
 
     private void MoveTimeOn(int ms)

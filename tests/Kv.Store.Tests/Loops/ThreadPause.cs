@@ -10,16 +10,18 @@ internal static class ThreadPause
     {
         List<Pump> loops = [.. store.Store!.Pumps.Where(loop => loop.Name.StartsWith(kind, StringComparison.Ordinal))];
         store.Held.UnionWith(loops.Select(static loop => loop.Name));
-        At(place, () => loops.ForEach(static loop => loop.RunOnce()), meanwhile);
+        bool hasPaused = When(reached => reached == place, () => loops.ForEach(loop => loop.RunOnce()), meanwhile);
+        Assert.True(hasPaused, $"no loop has passed {place}");
         store.Held.ExceptWith(loops.Select(static loop => loop.Name));
     }
 
-    public static void At(string place, Action work, Action meanwhile)
+    /// <summary>Pauses at the first place that fits. False = none did.</summary>
+    public static bool When(Func<string, bool> fits, Action work, Action meanwhile)
     {
         bool hasPaused = false;
         Preemption.Arm(reached =>
         {
-            if (reached == place && !hasPaused)
+            if (!hasPaused && fits(reached))
             {
                 hasPaused = true;
                 meanwhile();
@@ -34,6 +36,6 @@ internal static class ThreadPause
             Preemption.Arm(null);
         }
 
-        Assert.True(hasPaused, $"the work did not pass {place}");
+        return hasPaused;
     }
 }
