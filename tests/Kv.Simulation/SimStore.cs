@@ -21,6 +21,7 @@ using Kv.Store.Access;
 using Kv.Store.Lives;
 using Kv.Store.Loop;
 using Kv.Store.Meta;
+using Kv.Store.Regions;
 using Kv.Store.Requests;
 using Kv.Store.Sharing;
 using Kv.Testing.Files;
@@ -76,6 +77,7 @@ public sealed class SimStore
     private readonly SimOptions _options;
     private LocalStore? _store;
     private SimProcess? _process;
+    private ReadStateCheck? _reads;
     private PlacementDriver? _driver;
     private MemoryEngine? _engine;
     private SharedLog? _log;
@@ -238,10 +240,7 @@ public sealed class SimStore
     private void Open()
     {
         RelieveEngine();
-
-        // The cache has from one row to all of them.
-        var shortcuts = new ShortcutOptions(RowCacheBytes: 72 << _random.Next(8), GapEvery: 2 << _random.Next(4));
-        MemoryEngine engine = MemoryEngine.Open(_engineDisk, shortcuts);
+        MemoryEngine engine = MemoryEngine.Open(_engineDisk, DrawShortcuts());
         _engine = engine;
         SharedLog log = RaftLogFolder.Open(
             _files, "log", _options.Log with { LogId = Info.Id + ((ulong)Life << 32) }, engine, Id, _logger);
@@ -304,8 +303,7 @@ public sealed class SimStore
             DescribeWait = ender.Pump.Abandoned.DescribeWait,
         };
         _callers.Clear();
-        var published = new PublicationCheck(Id, store.Table, engine, Problem);
-        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = published.Run };
+        BeginProcess(store, engine);
         AddPumps(store, ender);
     }
 
@@ -328,6 +326,16 @@ public sealed class SimStore
         ThrottledBytesPerSecondMax = 256 * 1024,
     };
 
+    /// <summary>The cache has from one row to all of them.</summary>
+    private ShortcutOptions DrawShortcuts() => new(72 << _random.Next(8), GapEvery: 2 << _random.Next(4));
+
+    private void BeginProcess(LocalStore store, MemoryEngine engine)
+    {
+        _reads = new ReadStateCheck(Id, engine, Problem);
+        var published = new PublicationCheck(Id, store.Table, engine, Problem);
+        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = published.Run };
+    }
+
     private void AddPumps(LocalStore store, StoreEnder ender)
     {
         foreach (Pump pump in store.Pumps.Where(one => one.Name != "access" || Access is not null))
@@ -342,8 +350,12 @@ public sealed class SimStore
         AddPump(ender.Pump, "ender", LoopDelayNs, usesDisk: false);
     }
 
-    private void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored) =>
-        Effects!.OnEffect(_events.Now, revision, key, end, stored);
+    private void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored)
+    {
+        RegionHandle region = _store!.Table.FindByKey(key)!;
+        LogIndex index = region.Applying;
+        Effects!.OnEffect(_events.Now, revision, key, end, stored, isPublished: () => region.Applied >= index);
+    }
 
     private HashSet<(ulong Region, ulong Peer)> LivePeers(MemoryEngine engine) =>
     [
@@ -640,8 +652,7 @@ public sealed class SimStore
 
         StagedCount += request.Step is { Staged.Count: > 0 } ? 1 : 0;
         ProbeCount += request.Step is { Kind: StepKind.Probe } ? 1 : 0;
-        Action<Response>? check =
-            Access?.OnRequest(this, token, request) + HeldKeyCheck.OnRequest(Id, _engine!, request, Problem);
+        Action<Response>? check = Access?.OnRequest(this, token, request) + _reads!.OnRequest(request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
         var sink = new Sink(_callers[token].Filter + check + answer, Preempter) { Memory = memory };
@@ -685,11 +696,6 @@ public sealed class SimStore
             if (loop == "raft")
             {
                 _checker.OnBroken(this, _store!.Regions());
-            }
-
-            if (loop.StartsWith("apply", StringComparison.Ordinal))
-            {
-                Effects?.OnApplyFailed(_events.Now);
             }
 
             DiskFailed(this, failure);

@@ -15,6 +15,8 @@ namespace Kv.Engine.Memory;
 /// </summary>
 public sealed class MemoryEngine : IEngine
 {
+    private static readonly MemoryDamage Intact = new();
+
     private readonly MemoryEngineDisk _disk;
     private readonly MemoryShortcuts? _shortcuts;
     private readonly Lock _writeLock = new();
@@ -33,6 +35,9 @@ public sealed class MemoryEngine : IEngine
 
     /// <summary>Can be read after the engine has ended, too.</summary>
     public ShortcutCounts ShortcutCounts => _shortcuts?.Counts ?? default;
+
+    /// <summary>For checkers: called under the lock, whenever a new state has become visible.</summary>
+    public Action? Changed { get; set; }
 
     private MemoryState State
     {
@@ -105,6 +110,9 @@ public sealed class MemoryEngine : IEngine
         return view;
     }
 
+    /// <summary>For checkers: the present state, without gaps and injected corruption.</summary>
+    public IEngineReader Inspect() => new MemorySnapshot(Volatile.Read(ref _state), Intact, shortcuts: null);
+
     public IEngineBatch NewBatch() => new MemoryBatch(this);
 
     public void Write(IEngineBatch batch, bool sync) => Write(batch, sync, isAhead: false);
@@ -136,7 +144,7 @@ public sealed class MemoryEngine : IEngine
             {
                 MemoryState state = _state.Apply(own.Writes);
                 Latch(() => _disk.Write(this, state, sync));
-                Volatile.Write(ref _state, state);
+                Publish(state);
             }
             else if (sync)
             {
@@ -241,7 +249,7 @@ public sealed class MemoryEngine : IEngine
 
             MemoryState state = _state.Apply(writes);
             _disk.Ingest(this, state, earlier => earlier.Apply(writes));
-            Volatile.Write(ref _state, state);
+            Publish(state);
         });
     }
 
@@ -276,7 +284,7 @@ public sealed class MemoryEngine : IEngine
             MemoryState state = _state.Apply(
                 [new MemoryWrite(MemoryWriteKind.DeleteRange, damaged.Family, damaged.FirstKey, end)]);
             _disk.Drop(this, state, damaged);
-            Volatile.Write(ref _state, state);
+            Publish(state);
         });
     }
 
@@ -299,6 +307,12 @@ public sealed class MemoryEngine : IEngine
         MemoryState state = State;
         Preemption.At("engine.iterate.after");
         return new MemoryIterator(state, _disk.Damaged, family, start, end) { Shortcuts = _shortcuts };
+    }
+
+    private void Publish(MemoryState state)
+    {
+        Volatile.Write(ref _state, state);
+        Changed?.Invoke();
     }
 
     private MemorySnapshot SnapshotRaw()

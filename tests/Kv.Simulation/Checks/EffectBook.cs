@@ -12,7 +12,7 @@ public sealed record KeyEffect(ulong Revision, ByteString? Value, Instant At, bo
 public sealed class EffectBook
 {
     private readonly Dictionary<ByteString, List<KeyEffect>> _byKey = [];
-    private readonly HashSet<Instant> _failedTurns = [];
+    private readonly Dictionary<(ByteString Key, ulong Revision), List<Func<bool>>> _isPublishedAt = [];
 
     public IEnumerable<ByteString> Keys => _byKey.Keys;
 
@@ -20,12 +20,10 @@ public sealed class EffectBook
 
     public KeyEffect? At(ByteString key, ulong revision) => _byKey[key].FindLast(one => one.Revision <= revision);
 
-    /// <summary>The effects of a batch that the engine rejected are committed, but nobody can read them yet.</summary>
-    public ulong LastReadable(ByteString key) => _byKey[key].FindLast(IsReadable)?.Revision ?? 0;
+    /// <summary>A batch that is being built, or that the engine has rejected, is committed but not readable.</summary>
+    public ulong LastReadable(ByteString key) => _byKey[key].FindLast(one => IsReadable(key, one))?.Revision ?? 0;
 
-    public void OnApplyFailed(Instant now) => _failedTurns.Add(now);
-
-    public void OnEffect(Instant now, ulong revision, byte[] key, byte[]? end, byte[]? stored)
+    public void OnEffect(Instant now, ulong revision, byte[] key, byte[]? end, byte[]? stored, Func<bool> isPublished)
     {
         if (key[0] != KeySpace.UserPrefix)
         {
@@ -37,7 +35,7 @@ public sealed class EffectBook
         {
             foreach (ByteString deleted in end is null ? [keys.Start] : Keys.Where(keys.Contains).ToArray())
             {
-                Add(deleted, new KeyEffect(revision, null, now));
+                Add(deleted, new KeyEffect(revision, null, now), isPublished);
             }
 
             return;
@@ -45,14 +43,17 @@ public sealed class EffectBook
 
         // A touch keeps the row's revision.
         var value = ByteString.CopyFrom(StoredValue.Read(stored, out ulong written, out ulong expiry));
-        Add(keys.Start, new KeyEffect(written, value, now, expiry is > 0 and < StoredValue.Lease));
+        Add(keys.Start, new KeyEffect(written, value, now, expiry is > 0 and < StoredValue.Lease), isPublished);
     }
 
-    private bool IsReadable(KeyEffect effect) => !_failedTurns.Contains(effect.At);
+    private bool IsReadable(ByteString key, KeyEffect effect) =>
+        _isPublishedAt[(key, effect.Revision)].Exists(static isPublished => isPublished());
 
     /// <summary>Other peers, and restarts, repeat what is known.</summary>
-    private void Add(ByteString key, KeyEffect effect)
+    private void Add(ByteString key, KeyEffect effect, Func<bool> isPublished)
     {
+        _isPublishedAt.TryAdd((key, effect.Revision), []);
+        _isPublishedAt[(key, effect.Revision)].Add(isPublished);
         _byKey.TryAdd(key, []);
         List<KeyEffect> all = _byKey[key];
         if (all.Count == 0 || all[^1].Revision < effect.Revision)
@@ -61,8 +62,7 @@ public sealed class EffectBook
         }
         else if (all[^1].Revision == effect.Revision)
         {
-            Instant at = IsReadable(all[^1]) ? all[^1].At : effect.At;
-            all[^1] = effect with { At = at, Expires = effect.Expires || all[^1].Expires };
+            all[^1] = effect with { At = all[^1].At, Expires = effect.Expires || all[^1].Expires };
         }
     }
 }

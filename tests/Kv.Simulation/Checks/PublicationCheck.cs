@@ -2,39 +2,54 @@
 // without waiting for a reader that comes at that moment. The rules are in docs/internals/threads.md.
 using Kv.Base;
 using Kv.Engine;
+using Kv.Engine.Memory;
 using Kv.Protocol;
+using Kv.Store;
 using Kv.Store.Meta;
 using Kv.Store.Regions;
 using Kv.Store.Transactions;
 
 namespace Kv.Simulation.Checks;
 
-internal sealed class PublicationCheck(StoreId store, RegionTable table, IEngine engine, Action<string> problem)
+internal sealed class PublicationCheck(StoreId store, RegionTable table, MemoryEngine engine, Action<string> problem)
 {
     public static AppliedState? StateOf(IEngineReader engine, RegionId region) =>
         engine.Get(ColumnFamily.Meta, MetaKeys.Applied(region)) is { } row ? AppliedState.Read(row) : null;
 
-    public void Run()
+    /// <summary>Whether the marker of a large batch names the region: a format byte, and then ids.</summary>
+    public static bool IsCopying(IEngineReader view, RegionId region)
     {
-        foreach (RegionHandle region in table.All.Where(static one => one is { IsGone: false, Damage: null }))
+        for (int loop = 0; loop < StoreOptions.ApplyLoopsMax; loop++)
         {
-            try
+            byte[]? marker = view.Get(ColumnFamily.Meta, MetaKeys.Spill(loop));
+            var ids = new SpanReader(marker is null ? [] : marker.AsSpan(1));
+            while (!ids.AtEnd)
             {
-                if (FindFault(region) is { } fault)
+                if (ids.ReadVarUInt64() == region.Value)
                 {
-                    problem($"store {store}, region {region.Id}: {fault} (Read law)");
+                    return true;
                 }
             }
-            catch (EngineException)
+        }
+
+        return false;
+    }
+
+    public void Run()
+    {
+        IEngineReader view = engine.Inspect();
+        foreach (RegionHandle region in table.All.Where(static one => one is { IsGone: false, Damage: null }))
+        {
+            if (FindFault(view, region) is { } fault)
             {
-                // Readers get the same error.
+                problem($"store {store}, region {region.Id}: {fault} (Read law)");
             }
         }
     }
 
-    private string? FindFault(RegionHandle region)
+    private static string? FindFault(IEngineReader view, RegionHandle region)
     {
-        if (StateOf(engine, region.Id) is not { } state)
+        if (StateOf(view, region.Id) is not { } state)
         {
             // A bootstrapped region has no such row before its first entry.
             return region.Applied > StoreMeta.BirthIndex ? "it has no applied state, and is not marked as gone" : null;
@@ -47,8 +62,10 @@ internal sealed class PublicationCheck(StoreId store, RegionTable table, IEngine
 
         if (region.Applied == state.Index)
         {
-            bool isWhole = region.RegionTime == state.RegionTime && (region.Holds?.Count ?? 0) == state.MarkedKeys;
-            return isWhole ? null : "its applied index is published before its region time or intents";
+            Epoch stored = PeerRecord.Decode(view.Get(ColumnFamily.Meta, MetaKeys.Region(region.Id))).Descriptor.Epoch;
+            bool isWhole = region.Descriptor.Epoch == stored && region.RegionTime == state.RegionTime
+                && (region.Holds?.Count ?? 0) == state.MarkedKeys;
+            return isWhole ? null : "its applied index is published before its range, region time or intents";
         }
 
         if (region.Applying < state.Index || region.ApplyingTime < state.RegionTime)
@@ -56,13 +73,13 @@ internal sealed class PublicationCheck(StoreId store, RegionTable table, IEngine
             return $"the engine has entry {state.Index}, which apply has not announced";
         }
 
-        return state.MarkedKeys > 0 && LacksIntent(region) ? "its region time is published before an intent" : null;
-    }
+        if (IsCopying(view, region.Id))
+        {
+            return int.IsOddInteger(region.CopyCount) ? null : "readers do not know that a batch is incomplete";
+        }
 
-    private bool LacksIntent(RegionHandle region)
-    {
-        HoldSet stored = HoldTable.Load(engine, region.Descriptor).ToSet();
-        return stored.All.Any(one =>
-            one.Marks.Blocking?.RegionTime < region.RegionTime && region.Holds?.Blocking(one.Key) is null);
+        bool lacksIntent = HoldTable.Load(view, region.Descriptor).ToSet().All
+            .Any(one => one.Marks.Blocking is not null && region.Holds?.Blocking(one.Key) is null);
+        return lacksIntent ? "the engine has an intent that readers do not know" : null;
     }
 }

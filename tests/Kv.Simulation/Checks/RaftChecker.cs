@@ -494,7 +494,8 @@ public sealed class RaftChecker(Action<string> problem)
     {
         SimStore store = _stores[peer.Store.Value];
         LogIndex applied = default;
-        store.Preempter.RunWhole(() => applied = PublicationCheck.StateOf(store.Engine!, region.Id)?.Index ?? default);
+        store.Preempter.RunWhole(
+            () => applied = PublicationCheck.StateOf(store.Engine!.Inspect(), region.Id)?.Index ?? default);
         return applied;
     }
 
