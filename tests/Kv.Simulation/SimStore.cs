@@ -352,9 +352,10 @@ public sealed class SimStore
 
     private void OnEffect(ulong revision, byte[] key, byte[]? end, byte[]? stored)
     {
-        RegionHandle region = _store!.Table.FindByKey(key)!;
-        LogIndex index = region.Applying;
-        Effects!.OnEffect(_events.Now, revision, key, end, stored, isPublished: () => region.Applied >= index);
+        // Null = a snapshot is replacing the peer, so no reader finds it.
+        RegionHandle? region = _store!.Table.FindByKey(key);
+        LogIndex? index = region?.Applying;
+        Effects!.OnEffect(_events.Now, revision, key, end, stored, isPublished: () => region?.Applied >= index);
     }
 
     private HashSet<(ulong Region, ulong Peer)> LivePeers(MemoryEngine engine) =>

@@ -109,7 +109,8 @@ internal sealed class ReadStateCheck
     }
 
     /// <summary>All keys that the response speaks for, with a revision of 0 if it calls them absent.</summary>
-    private static SortedDictionary<byte[], ulong> RevisionsShown(IEngineReader view, Request request, Response response)
+    private static SortedDictionary<byte[], ulong> RevisionsShown(
+        IEngineReader view, Request request, Response response)
     {
         var shown = new SortedDictionary<byte[], ulong>(KeyOrder.Instance);
         if (response.Get is { } get)
