@@ -20,7 +20,7 @@ internal sealed class ReadDoor(
     private long _existsReads;
     private long _multiGets;
 
-    /// <summary>Reads answered under lease on the receiving thread.</summary>
+    /// <summary>Gets under lease that did not need the disk.</summary>
     public long LeaseReads => Volatile.Read(ref _leaseReads);
 
     /// <summary>Reads sent to a ReadIndex round.</summary>
@@ -86,11 +86,13 @@ internal sealed class ReadDoor(
 
             if (request.Get.Mode == ReadMode.Lease)
             {
-                switch (TryLeaseGet(request.Id, region, version, key, existsOnly, sink))
+                LeaseGet outcome = TryLeaseGet(request.Id, region, version, key, existsOnly, sink);
+                switch (outcome)
                 {
                     case LeaseGet.Answered:
                         return null;
-                    case LeaseGet.NeedsLoop:
+                    case LeaseGet.NeedsLoop or LeaseGet.NeedsDisk:
+                        Interlocked.Increment(ref outcome == LeaseGet.NeedsDisk ? ref _diskReads : ref _leaseReads);
                         return reads.TryPostGet(
                             NewRead(request, region, sink, ReadMode.Lease, key.ToArray(), null, existsOnly))
                             ? null
@@ -141,8 +143,7 @@ internal sealed class ReadDoor(
             if (context.Engine.TryReadCached(ColumnFamily.Data, key, target, ValueTarget.Fill)
                 == CachedRead.NotInMemory)
             {
-                Interlocked.Increment(ref _diskReads);
-                return LeaseGet.NeedsLoop;
+                return LeaseGet.NeedsDisk;
             }
         }
         catch (EngineDamagedException)
@@ -358,6 +359,7 @@ internal sealed class ReadDoor(
     {
         Answered = 0,
         NoLease = 1,
-        NeedsLoop = 2,
+        NeedsDisk = 2,
+        NeedsLoop = 3,
     }
 }

@@ -40,6 +40,17 @@ public sealed class LeaseTests
         Assert.Equal("2", rig.Get("job"));
     }
 
+    [Fact]
+    public void GetOfALock_CountsAsALeaseRead_NotAsADiskRead()
+    {
+        using var rig = new StoreRig();
+        rig.Write(new Mutation { Kind = MutationKind.PutLease, Key = StoreRig.Text("k"), TtlMs = LeaseMs });
+
+        Assert.Equal("", rig.Get("k"));
+
+        Assert.Equal((1, 0), (rig.Status().LeaseReadCount, rig.Status().DiskReadCount));
+    }
+
     /// <summary>Whoever waits for a lock reads it, and need not wait for the next look at all leases.</summary>
     [Fact]
     public void LeaseThatIsOver_EndsWhenItIsRead()
