@@ -20,7 +20,7 @@ internal enum Ending : byte
 }
 
 /// <summary>
-/// Judges values that end by the region time and the intents of the view they were read from (Expiry law). The time is
+/// Judges keys with a TTL by the region time and the intents of the view they were read from (Expiry law). The time is
 /// read when the first of them is met.
 /// </summary>
 internal sealed class ViewTime(IEngineReader view, ReadRequest read, RegionClock clock)

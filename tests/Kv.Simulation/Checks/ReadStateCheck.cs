@@ -41,7 +41,8 @@ internal sealed class ReadStateCheck
         EngineState first = _newest;
         return response =>
         {
-            if (response.Error is null)
+            // The release of a reservation is sent as a multi-get, and reads nothing.
+            if (response is { Error: null, MultiGet: null or { Results.Count: > 0 } })
             {
                 Check(first, request, response);
             }
