@@ -60,6 +60,10 @@ public sealed class RegionDescriptor
     public bool Contains(ReadOnlySpan<byte> internalKey) =>
         internalKey.SequenceCompareTo(Start) >= 0 && internalKey.SequenceCompareTo(End) < 0;
 
+    /// <summary>Whether a reverse scan with this exclusive end begins here.</summary>
+    public bool ContainsKeysJustBelow(ReadOnlySpan<byte> internalEnd) =>
+        internalEnd.SequenceCompareTo(Start) > 0 && internalEnd.SequenceCompareTo(End) <= 0;
+
     /// <summary>Whether any key lies in both ranges.</summary>
     public bool Overlaps(RegionDescriptor other) =>
         Start.AsSpan().SequenceCompareTo(other.End) < 0 && other.Start.AsSpan().SequenceCompareTo(End) < 0;

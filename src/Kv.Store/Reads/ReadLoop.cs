@@ -169,6 +169,12 @@ internal sealed class ReadLoop : Pump
             return;
         }
 
+        if (read.IsLocatedByEnd && !descriptor.ContainsKeysJustBelow(KeySpace.EndToInternal(read.Scan!.EndKey.Span)))
+        {
+            read.Fail(Errors.EpochNotMatch(region));
+            return;
+        }
+
         var held = HeldEdge.Cut(read, descriptor, check.Intents, ref start, ref end);
 
         // The view is frozen when the iterator is made.

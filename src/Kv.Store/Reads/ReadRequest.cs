@@ -13,7 +13,7 @@ internal sealed class ReadRequest
     public required RegionHandle Region { get; init; }
 
     /// <summary>RegionEpoch.Version the caller was routed by; 0 = whatever it is.</summary>
-    public required ulong Version { get; set; }
+    public required ulong Version { get; init; }
 
     public required Instant Deadline { get; init; }
 
@@ -30,6 +30,11 @@ internal sealed class ReadRequest
     public bool ExistsOnly { get; init; }
 
     public ScanRequest? Scan { get; init; }
+
+    /// <summary>
+    /// A reverse scan without a region id. Its page has to begin at the scan's end, which a split may take away.
+    /// </summary>
+    public bool IsLocatedByEnd { get; init; }
 
     /// <summary>A read of the whole system region for placement, answered in internal keys.</summary>
     public Action<IReadOnlyList<KeyValuePair<byte[], byte[]>>?>? SystemLoad { get; init; }

@@ -278,11 +278,9 @@ internal sealed class ReadDoor(
         }
 
         ulong regionId = request.RegionId;
-        ulong version = request.Version;
         RegionHandle? region = regionId != 0
             ? table.Find(new RegionId(regionId))
-            : scan.Reverse ? FindReverse(scan, ref version)
-            : table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
+            : scan.Reverse ? FindReverse(scan) : table.FindByKey(KeySpace.ToInternal(scan.StartKey.Span));
         if (region is null || region.Descriptor.IsSystem)
         {
             return _locator.NotHere(regionId, request.Version, KeySpace.ToInternal(scan.StartKey.Span));
@@ -299,7 +297,6 @@ internal sealed class ReadDoor(
         }
 
         ReadRequest read = NewRead(request, region, sink, scan.Mode, null, scan, existsOnly: false);
-        read.Version = version;
         if (scan.Mode == ReadMode.Lease && region.Gate is not null)
         {
             return reads.TryPost(read) ? null : Errors.Busy("too many scans wait", 50);
@@ -310,22 +307,11 @@ internal sealed class ReadDoor(
 
     /// <summary>
     /// The region where a reverse scan without a region id begins: the one that holds the last key below its end.
-    /// The scan is bound to the version that was found, since a split would take its first rows away.
     /// </summary>
-    private RegionHandle? FindReverse(ScanRequest scan, ref ulong version)
+    private RegionHandle? FindReverse(ScanRequest scan)
     {
         byte[] end = KeySpace.EndToInternal(scan.EndKey.Span);
-        foreach (RegionHandle region in table.All)
-        {
-            RegionDescriptor range = region.Descriptor;
-            if (range.Start.AsSpan().SequenceCompareTo(end) < 0 && range.End.AsSpan().SequenceCompareTo(end) >= 0)
-            {
-                version = range.Epoch.Version;
-                return region;
-            }
-        }
-
-        return null;
+        return table.All.FirstOrDefault(region => region.Descriptor.ContainsKeysJustBelow(end));
     }
 
     private ReadRequest NewRead(
@@ -341,6 +327,7 @@ internal sealed class ReadDoor(
                 AnyPeer = mode == ReadMode.ReadIndex,
                 Key = key,
                 Scan = scan,
+                IsLocatedByEnd = request.RegionId == 0 && scan is { Reverse: true },
                 ExistsOnly = existsOnly,
             };
 

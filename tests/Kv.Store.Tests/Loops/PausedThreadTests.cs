@@ -171,6 +171,25 @@ public sealed class PausedThreadTests : IDisposable
         Assert.True(scan.Error?.EpochNotMatch is not null, $"{scan.Response}");
     }
 
+    [Fact]
+    public void ReverseScanWithoutARoute_OutlivesASplitAboveItsEnd_IsServed()
+    {
+        _group.Put(_leader, "a", "1");
+        _group.Settle();
+        var request = new Request { Scan = new() { Reverse = true, EndKey = StoreGroup.KeyOf("m") } };
+        StoreGroup.Answer scan = _group.Ask(_leader, request, region: 0);
+
+        ThreadPause.At("mailbox.drained", _group[_leader], "read", () =>
+        {
+            _group.Split(region: 2, "m"u8.ToArray(), child: 500);
+            _group.Pass(500);
+        });
+        _group.Pass(100);
+
+        Assert.Null(scan.Error);
+        Assert.Equal(Key, Assert.Single(scan.Response!.Scan.Rows).Key);
+    }
+
     private static Raft.RaftPeer CoreOf(StoreGroup.TestStore store) =>
         store.Store!.Pumps.OfType<RaftLoop>().Single().Parts.Peers.Find(new RegionId(2))!.Core;
 
