@@ -653,10 +653,11 @@ public sealed class SimStore
 
         StagedCount += request.Step is { Staged.Count: > 0 } ? 1 : 0;
         ProbeCount += request.Step is { Kind: StepKind.Probe } ? 1 : 0;
-        Action<Response>? check = Access?.OnRequest(this, token, request) + _reads!.OnRequest(request);
+        Action<Response>? checkRights = Access?.OnRequest(this, token, request);
+        Action<Response>? check = Access?.CheckSecrets(_store.Policy, token) + _reads!.OnRequest(request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
-        var sink = new Sink(_callers[token].Filter + check + answer, Preempter) { Memory = memory };
+        var sink = new Sink(checkRights, _callers[token].Filter + check + answer, Preempter) { Memory = memory };
         _process!.Run("request", () => _callers[token].Submit(_store.Door, request, sink));
     }
 
@@ -752,12 +753,14 @@ public sealed class SimStore
         _pumps.Clear();
     }
 
-    private sealed class Sink(Action<Response> answer, Preempter preempter) : IResponseSink
+    private sealed class Sink(Action<Response>? checkRights, Action<Response> answer, Preempter preempter)
+        : IResponseSink
     {
         public RequestMemory? Memory { get; init; }
 
         public void OnResponse(Response response)
         {
+            checkRights?.Invoke(response);
             Preemption.At("response.before");
             byte[] bytes = (Memory?.End(response) ?? response).ToByteArray();
             preempter.RunWhole(() => answer(Response.Parser.ParseFrom(bytes)));

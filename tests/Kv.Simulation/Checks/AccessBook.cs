@@ -40,7 +40,7 @@ public sealed class AccessBook(ulong seed, Action<string> problem)
             });
     }
 
-    /// <summary>Returns the check of the response.</summary>
+    /// <summary>Returns the check of the response, as of the moment when the store hands it over.</summary>
     public Action<Response> OnRequest(SimStore store, string token, Request request)
     {
         LocalPolicy local = store.Store!.Policy;
@@ -57,16 +57,21 @@ public sealed class AccessBook(ulong seed, Action<string> problem)
             bool isDenied = response.Error is { InvalidRequest.Denied: not Denial.None };
             Denials += isDenied ? 1 : 0;
             Require(mayNot ? response.Error is not null : !isDenied, mayNot ? "a revoked user was served" : "a denial");
-            if (ModeOf(local.Current.Version) == AccessMode.On && token is "app" or "guest")
-            {
-                Require(
-                    response.Error?.KeyHeld?.Transaction is null
-                    && response.View?.Holds.Select(hold => hold.Transaction).Concat(response.View.Verdicts)
-                        .Any(id => _sessions.Contains(id.Session)) != true,
-                    "a response reveals a write session");
-            }
         };
     }
+
+    /// <summary>Returns the check of a response that has just passed <see cref="Caller.Filter"/>.</summary>
+    public Action<Response> CheckSecrets(LocalPolicy local, string token) => response =>
+    {
+        if (ModeOf(local.Current.Version) == AccessMode.On && token is "app" or "guest")
+        {
+            Require(
+                response.Error?.KeyHeld?.Transaction is null
+                && response.View?.Holds.Select(hold => hold.Transaction).Concat(response.View.Verdicts)
+                    .Any(id => _sessions.Contains(id.Session)) != true,
+                "a response reveals a write session");
+        }
+    };
 
     private static AccessUser User(string name, params string[] roles) =>
         new() { Name = name, Roles = { roles }, Tokens = { Tokens.Of(Tokens.Hash(name)) } };
