@@ -78,6 +78,19 @@ public sealed class WriteIdentityTests
     }
 
     [Fact]
+    public void StampTooOld_OnARead_IsRetried()
+    {
+        var rig = new Rig();
+        GetOperation get = rig.Get("a");
+
+        rig.ReplyError(1, rig.Expect(storeId: 1), new RegionError { StampTooOld = new() });
+
+        rig.ReplyGet(1, rig.ExpectSoon(storeId: 1), value: null);
+        Assert.True(get.IsCompleted);
+        Assert.Null(get.Error);
+    }
+
+    [Fact]
     public void StampTooOld_OnAWriteNeverExecuted_IsStampedAnewUnderTheSameSequence()
     {
         var rig = new Rig();

@@ -180,7 +180,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     /// </summary>
     public void StampAnew(ulong regionTime)
     {
-        Invariant.Require(!MaybeExecuted && _ticket is not null);
+        Invariant.Require(!MaybeExecuted);
         _stamp = regionTime;
     }
 
