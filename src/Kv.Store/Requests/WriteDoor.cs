@@ -190,7 +190,8 @@ internal sealed class WriteDoor(
 
         Sweep(read.Region, since: null, [new DueValue(key, revision)], error =>
         {
-            if (error is not null)
+            // An entry moves region time also if the floor has passed its stamp.
+            if (error is { StampTooOld: null })
             {
                 error.MaybeApplied = false;
                 read.Fail(error);
