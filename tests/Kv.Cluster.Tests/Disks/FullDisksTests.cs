@@ -105,6 +105,9 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         disks.RequireAllRun();
         await ReactsAsync("store list calls the store full", () => HasTroubleAsync(cluster, "full"));
 
+        // A compaction that finds no space stops its store.
+        await Wait.UntilAsync(() => WhatStillWritesAsync(disks));
+
         // Somebody takes what is left, and then it has to start.
         FileStream foreign = disks.Volumes[0].Fill("foreign");
         await Task.Delay(2_000, TestContext.Current.CancellationToken);
