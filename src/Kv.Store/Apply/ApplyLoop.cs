@@ -493,6 +493,9 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             case CommandStatus.Merging:
                 write.Fail(Errors.Merging(region));
                 break;
+            case CommandStatus.BelowFloor when write.LacksIdentity:
+                write.Fail(Errors.Busy("the region's outcome table overflowed while the write waited", 10));
+                break;
             case CommandStatus.BelowFloor:
                 write.Fail(Errors.StampTooOld(result.Floor, result.RegionTime));
                 break;

@@ -34,6 +34,9 @@ internal sealed class PendingWrite(
     /// <summary>For its response.</summary>
     public bool AllowsStaging { get; init; }
 
+    /// <summary>Its client has sent no identity, and so cannot correct the stamp that the store chose.</summary>
+    public bool LacksIdentity { get; init; }
+
     public Tenant Tenant => _tenant;
 
     public RegionHandle Region => region;

@@ -12,6 +12,9 @@ internal readonly record struct Proposal(
     /// <summary>It is the store's own write, not a client's.</summary>
     public bool IsOwn { get; init; }
 
+    /// <inheritdoc cref="PendingWrite.LacksIdentity"/>
+    public bool LacksIdentity { get; init; }
+
     /// <summary>What applying it costs beyond its bytes.</summary>
     public long WorkBytes { get; init; }
 

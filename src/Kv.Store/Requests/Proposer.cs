@@ -125,6 +125,7 @@ internal sealed class Proposer(
             RequiredTerm = proposal.RequiredTerm,
             Ranges = proposal.Ranges,
             AllowsStaging = proposal.AllowsStaging,
+            LacksIdentity = proposal.LacksIdentity,
             Cost = cost,
             IsUrgent = proposal.IsOwn || FairShare.PriorityOf(cost, memory?.IsUrgent == true) == Priority.Urgent,
             ReservedValueBytes = proposal.ReturnedBytes,

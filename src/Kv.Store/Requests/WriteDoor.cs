@@ -88,7 +88,7 @@ internal sealed class WriteDoor(
         MaybeMarkFromStandbyService(request, command);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return proposer.Submit(proposal, write.Mutations, keys);
+        return proposer.Submit(proposal with { LacksIdentity = write.Identity is null }, write.Mutations, keys);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)

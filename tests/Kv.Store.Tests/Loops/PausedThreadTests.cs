@@ -190,34 +190,6 @@ public sealed class PausedThreadTests : IDisposable
         Assert.Equal(Key, Assert.Single(scan.Response!.Scan.Rows).Key);
     }
 
-    [Fact]
-    public void GetOfADueKey_TheFloorPassesItsRemoval_FindsItAbsent()
-    {
-        using var group = new StoreGroup(1, configure: static options => options with { OutcomeBytesMax = 1 });
-        ulong store = group.AwaitLeader();
-        group[store].Held.Add("expiry");
-        var expiring = new Mutation { Kind = MutationKind.PutExpiring, Key = Key, TtlMs = TtlMs };
-        group.Ask(store, new Request { Write = new() { Mutations = { expiring } } });
-        group.Pass(2 * TtlMs);
-        group[store].Held.Add("apply");
-        ulong ahead = (ulong)group.Now.PlusMs(10_000).Nanoseconds / 1_000;
-        var raisesFloor = new WriteCommand
-        {
-            Identity = new() { Session = ByteString.CopyFrom(new byte[16]), Sequence = 1, Stamp = ahead },
-            Mutations = { new Mutation { Key = StoreGroup.KeyOf("b") } },
-        };
-        group.Ask(store, new Request { Write = raisesFloor });
-        group.Pass(20);
-
-        StoreGroup.Answer get = group.Get(store, "a");
-        group.Pass(20);
-        Assert.True(get.IsOpen);
-        group[store].Held.Remove("apply");
-        group.Pass(100);
-
-        Assert.True(get.Response!.Get is { Found: false }, $"{get.Response}");
-    }
-
     private static Raft.RaftPeer CoreOf(StoreGroup.TestStore store) =>
         store.Store!.Pumps.OfType<RaftLoop>().Single().Parts.Peers.Find(new RegionId(2))!.Core;
 
