@@ -280,7 +280,8 @@ internal sealed class PortCall : IResponseBudget, IDisposable
             }
 
             _reservation.IsUrgent = isUrgent;
-            if (!_reservation.TryGrowTo(bytes + _headerBytes, isUrgent ? Priority.Urgent : Priority.Small))
+            Priority bySize = FairShare.PriorityOf(bytes + _headerBytes, isUrgent: false);
+            if (!_reservation.TryGrowTo(bytes + _headerBytes, isUrgent ? Priority.Urgent : bySize))
             {
                 return _reservation.Reject();
             }
