@@ -590,6 +590,9 @@ public sealed class RaftChecker(Action<string> problem)
         public void OnReady(RegionDescriptor region, RaftPeer core, Ready ready)
         {
             (RegionTruth truth, PeerModel peer) = _known[region.Id];
+
+            // Apply may respond to an entry that a new membership has committed, before this turn ends.
+            checker.CheckDescriptor(truth, region, core);
             checker.OnReady(truth, peer, core, ready);
         }
 
