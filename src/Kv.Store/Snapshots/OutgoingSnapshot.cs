@@ -62,11 +62,11 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
     /// <summary>Is shared by the snapshots that go to one store.</summary>
     public ByteWindow Window => window;
 
-    /// <summary>The receiver has refused, and has taken nothing since.</summary>
-    public bool WasRefused { get; private set; }
+    /// <summary>Until the receiver has taken the first chunk, it may still reject the manifest.</summary>
+    public bool IsAccepted => Received > 0;
 
     /// <summary>Each snapshot may have one chunk in flight, so that none waits for another.</summary>
-    public bool HasRoom => _inFlight.Count == 0 || (window.HasRoom && !WasRefused);
+    public bool HasRoom => _inFlight.Count == 0 || (window.HasRoom && IsAccepted);
 
     public bool HasAllSent => Next == Content!.Bytes;
 
@@ -167,7 +167,6 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
     public void OnRefused(Instant retryAt)
     {
         GoBack(0, retryAt);
-        WasRefused = true;
         NotBefore = retryAt;
     }
 
@@ -187,7 +186,6 @@ internal sealed class OutgoingSnapshot(SnapshotSend wish, ulong id, ByteWindow w
         Next = Math.Max(Next, received);
         NewsAt = at;
         MovedAt = at;
-        WasRefused = false;
         while (_inFlight.TryPeek(out (long End, int Bytes, Instant SentAt) chunk) && chunk.End <= received)
         {
             _inFlight.Dequeue();

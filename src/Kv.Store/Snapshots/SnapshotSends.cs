@@ -105,10 +105,11 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
         return _windows[store];
     }
 
-    private int ChunkBytes(OutgoingSnapshot outgoing) => outgoing.WasRefused || Buggify.At("store.snapshot.smallChunk")
-        ? SmallChunkBytes
-        : (int)Math.Min(
-            turn.Options.SnapshotChunkBytes, Math.Max(ChunkBytesMin, outgoing.Window.Limit / ChunksPerWindowMin));
+    private int ChunkBytes(OutgoingSnapshot outgoing) =>
+        !outgoing.IsAccepted || Buggify.At("store.snapshot.smallChunk")
+            ? SmallChunkBytes
+            : (int)Math.Min(
+                turn.Options.SnapshotChunkBytes, Math.Max(ChunkBytesMin, outgoing.Window.Limit / ChunksPerWindowMin));
 
     private void BeginWaiting()
     {

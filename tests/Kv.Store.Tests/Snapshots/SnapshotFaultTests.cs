@@ -58,6 +58,7 @@ public sealed class SnapshotFaultTests
         Assert.False(rig[1].Sent[0].Ok);
         Assert.Equal(0, rig[2].CountFiles());
         Assert.Equal(0, rig[2].Loop.Numbers.ReceivedBytes);
+        Assert.InRange(rig.Chunks.Max(chunk => (int)chunk.Offset + chunk.Data.Length), 1, 64);
     }
 
     [Fact]
