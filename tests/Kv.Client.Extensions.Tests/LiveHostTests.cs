@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Kv.Client.Extensions.Tests;
 
@@ -28,6 +29,7 @@ public sealed class LiveHostTests
         using HttpClient http = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
         int port = new Uri(app.Urls.Single()).Port;
         KvRegistration first = await kv.RegisterAsync("svc/cart", $"127.0.0.1:{port}", TimeSpan.FromHours(1), Ct);
+        await WaitForOnlyInstanceAsync(app, "127.0.0.1");
         Assert.Equal("1", await http.GetStringAsync("http://cart", Ct));
 
         await kv.PutAsync("config/Shop/Limit", "no number", Ct);
@@ -38,9 +40,7 @@ public sealed class LiveHostTests
         await using KvRegistration second =
             await kv.RegisterAsync("svc/cart", $"localhost:{port}", TimeSpan.FromHours(1), Ct);
         await first.DisposeAsync();
-        var resolver = app.Services.GetRequiredService<Microsoft.Extensions.ServiceDiscovery.ServiceEndpointResolver>();
-        await Wait.UntilAsync(async () => (await resolver.GetEndpointsAsync("http://cart", Ct)).Endpoints
-            is [{ EndPoint: System.Net.DnsEndPoint { Host: "localhost" } }] ? null : "the second instance alone");
+        await WaitForOnlyInstanceAsync(app, "localhost");
     }
 
     [Fact]
@@ -57,6 +57,14 @@ public sealed class LiveHostTests
         await own.DisposeAsync();
         await Wait.UntilAsync(() => carts.Rows.Count == 0 && !me.IsRegistered);
     }
+
+    /// <summary>A registration reaches the application through a watch, some time after its write.</summary>
+    private static Task WaitForOnlyInstanceAsync(WebApplication app, string host) => Wait.UntilAsync(async () =>
+    {
+        ServiceEndpointSource cart =
+            await app.Services.GetRequiredService<ServiceEndpointResolver>().GetEndpointsAsync("http://cart", Ct);
+        return cart.Endpoints is [{ EndPoint: System.Net.DnsEndPoint only }] && only.Host == host ? null : host;
+    });
 
     public sealed class Shop
     {
