@@ -25,9 +25,11 @@ internal sealed class ServiceChangeToken : IChangeToken
         {
             _callbacks.OnReload();
         }
-        finally
+        catch (AggregateException)
         {
-            _hasChanged = true;
+            // All callbacks have run. The error of one must not stop the mirror, which serves every service.
         }
+
+        _hasChanged = true;
     }
 }
