@@ -53,7 +53,7 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_PreferInlineCompletions")]
     private static extern void PreferInlineCompletions(Socket socket, bool value);
 
-    private static void Configure(Socket socket)
+    internal static void Configure(Socket socket)
     {
         // In the place of HTTP/2's pings.
         ThisSystem.Sockets.KeepAlive(socket, IdleSeconds, probes: null);
@@ -98,14 +98,7 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
         {
             using var patience = new CancellationTokenSource(LeaveTime);
             await connection.Transport.Output.WriteAsync(call.StatusMessage(), patience.Token);
-            try
-            {
-                await ConnectionGuard.ReadToEndAsync(connection.Transport.Input, patience.Token);
-            }
-            catch (InvalidOperationException)
-            {
-                // A connection that has closed within a message leaves the handler's last read open. Nothing follows.
-            }
+            await ConnectionGuard.ReadToEndAsync(connection.Transport.Input, patience.Token);
         }
     }
 }

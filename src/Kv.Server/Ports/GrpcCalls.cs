@@ -93,8 +93,19 @@ internal sealed class GrpcCalls
         place.GrpcMessage = text;
     }
 
-    private static bool HasNoMessage(HttpContext http) =>
-        http.Request.BodyReader.TryRead(out ReadResult rest) && rest.Buffer.IsEmpty;
+    private static bool HasNoMessage(HttpContext http)
+    {
+        PipeReader body = http.Request.BodyReader;
+        if (!body.TryRead(out ReadResult rest))
+        {
+            return false;
+        }
+
+        // Every read has to be ended: a framed stream reads from the same pipe after its call.
+        bool isEmpty = rest.Buffer.IsEmpty;
+        body.AdvanceTo(rest.Buffer.Start);
+        return isEmpty;
+    }
 
     private async Task RunAsync(HttpContext http, RequestDelegate call)
     {
