@@ -45,6 +45,21 @@ public class TransportTests
         }
     }
 
+    /// <summary>The send window cannot see the appends that wait in the kernel (Link law).</summary>
+    [Theory]
+    [InlineData(Lane.Append, 128 * 1024)]
+    [InlineData(Lane.Control, 0)]
+    [NeedsLinux("TCP_NOTSENT_LOWAT")]
+    public async Task OnlyTheAppendLane_LimitsWhatWaitsInTheKernel(Lane kind, int limit)
+    {
+        await using var peer = await Receiver.StartAsync(port: 0);
+        await using var lane = new PeerLane(Identity(1, incarnation: 1), peer.Info, kind, NullLogger.Instance);
+
+        await Wait.UntilAsync(() => lane.TrySend(Envelope(1)) && !peer.Taken.IsEmpty);
+
+        Assert.Equal([limit], KernelSockets.UnsentLimitsTo(peer.Port).Distinct());
+    }
+
     [Fact]
     public async Task PeerThatComesBack_IsReachedAgain_WithoutBeingAsked()
     {
