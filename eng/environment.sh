@@ -69,6 +69,12 @@ use_native_server() {
   export KV_TEST_KVSERVER=$PWD/artifacts/native/kvserver
 }
 
+# Waits for the lock on a file, and holds it on descriptor 9. What may outlive the script is started with 9>&-.
+lock() {
+  exec 9>"$1"
+  flock 9
+}
+
 # The table of releases in CHANGELOG.md, as lines of "version commit", without the version in development.
 releases() {
   awk -F ' *[|`]+ *' '/^\| [0-9.]+ \| `/ { print $2, $4 }' CHANGELOG.md

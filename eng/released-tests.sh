@@ -3,7 +3,7 @@
 #
 #   eng/released-tests.sh VERSION
 #
-# It writes into artifacts/releases:
+# It writes into artifacts/releases, the first two once per machine:
 #   VERSION/packages   the release's libraries, as packages
 #   sources/VERSION    the release's tests of its companion packages, compiled with those packages
 #   suites/VERSION     the release's tests, compiled again with today's projects; only for the last two releases
@@ -12,7 +12,8 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 
 version=${1:?a version}
-sources=$PWD/artifacts/releases/sources/$version
+eng/release.sh "$version"
+sources=$(readlink "artifacts/releases/sources/$version")
 packages=$PWD/artifacts/releases/$version/packages
 suite=$PWD/artifacts/releases/suites/$version
 exceptions=tests/Kv.Cluster.Tests/Releases/exceptions.txt
@@ -41,7 +42,7 @@ build_own() {
   mv "$packages.half" "$packages"
 }
 
-build_suite() {
+unpack_suite() {
   rm -rf "$suite"
   mkdir -p "$suite"
   git archive "$(commit_of "$version")" -- . :!src :!clients/python/src | tar -x -C "$suite"
@@ -51,11 +52,23 @@ build_suite() {
   find "$suite" -name '*.csproj' -exec sed -i "s|\"\.\./\.\./src/|\"$PWD/src/|" {} +
   cp Directory.Build.props Directory.Packages.props "$suite"
   awk -v version="$version" '$1 ~ version && $2 ~ /\.cs$/ { print $2 }' "$exceptions" | (cd "$suite/tests" && xargs -r rm)
+  # The long tier names native programs, so the suite need not compile any ahead of time.
+  : >"$suite/eng/ahead.sh"
+}
+
+build_suite() {
+  local inputs
+  inputs=$(sha256sum "$PWD"/{eng/released-tests.sh,Directory.{Build,Packages}.props,"$exceptions"})
+  if [ "$inputs" != "$(cat "$suite/inputs" 2>/dev/null)" ]; then
+    unpack_suite
+    say "$inputs" >"$suite/inputs"
+  fi
   build_projects "$suite/tests.slnx" tests/Kv.{Client,Client.Extensions,Cluster,Ctl,Orleans,Server}.Tests
 }
 
-eng/release.sh "$version"
-[ -d "$packages" ] || build_own
+lock "$sources/../lock"
+[ -d "$packages" ] || build_own 9>&-
+exec 9>&-
 if grep -qxF "$version" <<<"$(judging_versions)"; then
   build_suite
 fi
