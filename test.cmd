@@ -1,7 +1,7 @@
 @echo off
-rem test.sh for Windows: builds, and runs the default tier of the tests. Tests that need Linux are skipped.
+rem test.sh for Windows: builds, and runs the quick tier or the sweeps. Tests that need Linux are skipped.
 rem
-rem   .\test.cmd [PROJECT...]
+rem   .\test.cmd [--sweeps] [--resume, --failed or NAME...]
 setlocal
 cd /d "%~dp0"
 set DOTNET_NOLOGO=1

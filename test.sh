@@ -1,28 +1,31 @@
 #!/usr/bin/env bash
 # Sets up, builds and runs one tier of the tests. The last line is `N passed, N failed[, N skipped]`.
 #
-#   ./test.sh [PROJECT...]          the default tier: deterministic tests, and a smoke set on real processes
-#   ./test.sh --long [PROJECT...]   the slow tests on real processes and the random tests, with a new seed; on Linux
+#   ./test.sh            the quick tier: unit tests, a few seeds, and one test on real processes for each feature
+#   ./test.sh --sweeps   many seeds and parameters, which .ci/run adds
+#   ./test.sh --long     the slow tests on real processes, and the random tests with a new seed; on Linux
 #
-# KV_TEST_SEED repeats the seed of an earlier run. Each project's output and results are in artifacts/test-results.
-# This script, run.sh, and what they call for the default tier also have to work with the bash 3.2 of macOS.
+# Each tier takes one of these:
+#   NAME...    only these projects (Kv.Raft.Tests), directories of tests (Standby) or classes (KillTests)
+#   --resume   the tests of the tier's last run that have failed or have not run
+#   --failed   the tests of the tier's last run that have failed
+#
+# KV_TEST_SEED repeats the seed of an earlier run. The logs are in artifacts/test-results.
+
+# This script, run.sh, and what they call for the quick tier also have to work with the bash 3.2 of macOS.
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/eng/environment.sh"
 
-tier=default
-targets=(tests/Kv.Runner)
+runner=tests/Kv.Runner/bin/Release/net10.0/Kv.Runner
+is_long=false
 for argument in "$@"; do
-  if [ "$argument" = --long ] && [ "$1" = --long ]; then
-    tier=long
-  elif [ -f "tests/$argument/$argument.csproj" ]; then
-    targets+=("tests/$argument")
-  else
-    stop "'$argument' is no test project; usage: ./test.sh [--long] [PROJECT...]"
-  fi
+  case "$argument" in
+    --long) is_long=true ;;
+    -h | --help) exec sed -n '2,/^$/s/^# \{0,1\}//p' test.sh ;;
+  esac
 done
-[ "${#targets[@]}" -gt 1 ] || targets=(KvStore.sln)
-[ "$tier" = default ] || [ "$(uname -s)" = Linux ] || stop "the long tier needs Linux"
+[ "$is_long" = false ] || [ "$(uname -s)" = Linux ] || stop "the long tier needs Linux"
 
 # Stores run in sessions of their own, so no signal to this script reaches them. They inherit this mark.
 export KV_TEST_RUN=$$-$RANDOM$RANDOM
@@ -36,13 +39,21 @@ trap kill_own_processes EXIT
 
 eng/setup.sh
 say "building"
+target=KvStore.sln
+if [ "$#" -gt 0 ]; then
+  # The runner checks the arguments before the long build.
+  build_release tests/Kv.Runner
+  projects=$("$runner" --projects "$@")
+  if [ "$is_long" = false ] && [ -d "tests/$projects" ]; then
+    target=tests/$projects
+  fi
+fi
 # Release: what is tested is what ships, and invariants stay on in it.
-for target in "${targets[@]}"; do
-  build_release "$target"
-done
-if [ "$tier" = long ]; then
+build_release "$target"
+if [ "$is_long" = true ]; then
   eng/setup.sh --long
   eng/publish.sh kvctl
+  export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
   use_native_server
   for version in $(released_versions); do
     eng/release.sh "$version"
@@ -51,11 +62,9 @@ if [ "$tier" = long ]; then
   for version in $(printf '%s\n' 0.4.0 0.5.0 "$(judging_versions)" | sort -u); do
     eng/released-tests.sh "$version"
   done
-  export KV_TEST_SEED=${KV_TEST_SEED:-$SRANDOM}
-  say "KV_TEST_SEED=$KV_TEST_SEED"
 fi
 say "built after $SECONDS s"
 
 # In the background, so that a signal ends this script at once.
-tests/Kv.Runner/bin/Release/net10.0/Kv.Runner "$@" &
+"$runner" "$@" &
 wait $!

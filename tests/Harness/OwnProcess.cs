@@ -36,9 +36,13 @@ internal static class OwnProcess
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         using Process process = TestScope.Start(start);
-        string[] texts = await Task.WhenAll(
-            process.StandardOutput.ReadToEndAsync(limit), process.StandardError.ReadToEndAsync(limit));
+        var output = new ProcessOutput(process.StandardOutput);
+        var errors = new ProcessOutput(process.StandardError);
+        string title = $"{Path.GetFileName(start.FileName)} (process {process.Id}) is still running";
+        TestScope.Current.OnFailure(title, () => output.Text + errors.Text);
+        await Task.WhenAll(output.ReadAsync(limit), errors.ReadAsync(limit));
         await process.WaitForExitAsync(limit);
-        return (process.ExitCode, string.Concat(texts));
+        TestScope.Current.OnFailure(title, null);
+        return (process.ExitCode, output.Text + errors.Text);
     }
 }

@@ -1,13 +1,9 @@
-// Owns the processes and the diagnostics of one test. When the test ends or exceeds its time limit, every process that
-// it started is killed, descendants in other sessions included, and a failed test prints its diagnostics.
+// Owns the processes and the diagnostics of one test. When the test ends or hangs, every process that it started is
+// killed, descendants in other sessions included, and a failed test prints its diagnostics.
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Reflection;
 using System.Text;
-using Xunit.v3;
-
-[assembly: EndsTestScope]
 
 namespace Kv.Harness;
 
@@ -45,6 +41,8 @@ internal sealed class TestScope
         }
     }
 
+    public Watchdog Watchdog { get; } = new();
+
     /// <summary>The value of <see cref="OwnerVariable"/> for processes that product code starts for the test.</summary>
     public string Owner => LazyInitializer.EnsureInitialized(ref _owner, static () => Guid.NewGuid().ToString("N"));
 
@@ -57,6 +55,7 @@ internal sealed class TestScope
             NeedsLinuxAttribute.Require(program);
         }
 
+        Watchdog.Current.ReachText($"{program} {string.Join(' ', start.ArgumentList)}");
         start.Environment[OwnerVariable] = Current.Owner;
         Process process = Process.Start(start) ?? throw new InvalidOperationException($"{program} did not start");
         if (!OperatingSystem.IsLinux())
@@ -67,13 +66,16 @@ internal sealed class TestScope
         return process;
     }
 
-    /// <summary>Gives the start of a class fixture, which xUnit does not limit, the time limit of a test.</summary>
+    /// <summary>Runs the start of a class fixture under a watchdog, as a test runs.</summary>
     public static async ValueTask StartFixtureAsync(Func<Task> start)
     {
         TestScope scope = Current;
         try
         {
-            await start().WaitAsync(TimeSpan.FromSeconds(TimeLimitedFramework.DefaultSeconds));
+            if (await scope.Watchdog.FindHangAsync(start()) is { } hang)
+            {
+                throw hang;
+            }
         }
         catch (Exception cause)
         {
@@ -111,7 +113,7 @@ internal sealed class TestScope
         }
     }
 
-    /// <summary>A test that exceeds its limit is ended twice at once: by the limit, and by its own return.</summary>
+    /// <summary>A test that hangs may be ended twice at once: by its watchdog, and by its own return.</summary>
     public void End(bool hasFailed)
     {
         lock (_ending)
@@ -183,20 +185,4 @@ internal sealed class TestScope
 
         return killed;
     }
-}
-
-[AttributeUsage(AttributeTargets.Assembly)]
-internal sealed class EndsTestScopeAttribute : BeforeAfterTestAttribute
-{
-    /// <summary>xUnit cancels the token of a test that exceeds its limit, and does not wait for the test.</summary>
-    public override void Before(MethodInfo methodUnderTest, IXunitTest test)
-    {
-        TestScope scope = TestScope.Current;
-        TestContext.Current.CancellationToken.Register(() => scope.End(hasFailed: true));
-    }
-
-    public override void After(MethodInfo methodUnderTest, IXunitTest test) =>
-        TestScope.Current.End(
-            hasFailed: TestContext.Current.TestState?.Result == TestResult.Failed
-                || TestContext.Current.CancellationToken.IsCancellationRequested);
 }

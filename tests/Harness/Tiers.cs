@@ -7,7 +7,24 @@ internal abstract class TierAttribute(string tier) : Attribute, ITraitAttribute
 {
     public const string Trait = "Tier";
 
+    public static bool IsSlow(IReadOnlyDictionary<string, IReadOnlyCollection<string>> traits) =>
+        traits.TryGetValue(Trait, out IReadOnlyCollection<string>? tiers)
+        && tiers.Any(static tier => tier is SweepAttribute.Name or LongAttribute.Name or SoakAttribute.Name);
+
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Trait, tier)];
+}
+
+/// <summary>
+/// A test over many seeds or parameters, or a further test of a feature on real processes. It runs in
+/// <c>./test.sh --sweeps</c>, and so in continuous integration.
+/// </summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class SweepAttribute : Attribute
+{
+    public const string Name = "Sweep";
+
+    /// <summary>So many of a theory's first rows run in <c>./test.sh</c> instead.</summary>
+    public int QuickRows { get; init; }
 }
 
 /// <summary>A slow test on real processes. It runs in <c>./test.sh --long</c>.</summary>
@@ -26,6 +43,6 @@ internal sealed class SoakAttribute() : TierAttribute(Name)
     public const string Name = "Soak";
 }
 
-/// <summary>A test that runs in <c>./test.sh</c> with fixed seeds, and again in the long tier with a new one.</summary>
+/// <summary>A test that runs in its own tier with fixed seeds, and again in the long tier with a new one.</summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SeededAttribute() : TierAttribute("Seeded");

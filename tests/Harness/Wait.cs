@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Kv.Harness;
 
 /// <summary>
-/// Polls until a condition holds. There is no timeout but the test's own limit, so the machine's speed decides nothing;
-/// a test that exceeds the limit prints what it was waiting for.
+/// Polls until a condition holds. The end of a wait is a step for the <see cref="Watchdog"/>, and there is no other
+/// timeout. A test that hangs prints what it was waiting for.
 /// </summary>
 internal static class Wait
 {
@@ -47,6 +47,7 @@ internal static class Wait
             if (missing is null)
             {
                 scope.OnFailure(title, null);
+                scope.Watchdog.Reach($"the wait at {Path.GetFileName(file)}:{line}");
                 return;
             }
 

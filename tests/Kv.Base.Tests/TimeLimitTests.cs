@@ -16,8 +16,8 @@ public sealed class TimeLimitTests
         TestScope.Current.OnFailure("output", () => output);
         Assert.Equal(1, exitCode);
         Assert.Contains("Total: 5, Errors: 0, Failed: 3, Skipped: 1", output, StringComparison.Ordinal);
-        Assert.Matches(@"Blocks \[FAIL\]\s+Test execution timed out after 1000 milliseconds", output);
-        Assert.Matches(@"WaitsForever \[FAIL\]\s+Test execution timed out", output);
+        Assert.Matches(@"Blocks \[FAIL\]\s+.*no progress for 1 s since: its start", output);
+        Assert.Matches(@"WaitsForever \[FAIL\]\s+.*no progress", output);
         Assert.Matches(@"still waiting at TimeLimitTests.cs:\d+\s+no leader", output);
         Assert.Contains("log of the failed test", output, StringComparison.Ordinal);
         Assert.Matches(@"NeedsAMissingTool \[SKIP\]\s+no such tool", output);
@@ -37,8 +37,32 @@ public sealed class TimeLimitTests
 
     [Fact]
     public void Test_ThatSetsNoLimit_HasTheLimitOfItsTier() => Assert.Equal(
-        1_000 * TestVariables.Number("KV_TEST_LIMIT_SECONDS", 180),
-        Assert.IsAssignableFrom<Xunit.v3.IXunitTest>(TestContext.Current.Test).Timeout);
+        TestVariables.Number("KV_TEST_LIMIT_SECONDS", 180), Watchdog.Current.LimitSeconds);
+
+    [Theory]
+    [InlineData(true, 100)]
+    [InlineData(false, 5)]
+    public async Task Watchdog_WaitsOnlyWhileStepsAreNew(bool areNew, int expectedSeconds)
+    {
+        var work = new TaskCompletionSource();
+        var watchdog = new Watchdog { LimitSeconds = 4 };
+        int seconds = 0;
+
+        TimeoutException? hang = await watchdog.FindHangAsync(work.Task, passSecond: () =>
+        {
+            seconds++;
+            watchdog.ReachText(areNew ? new string('x', seconds) : $"attempt {seconds}");
+            if (seconds == 100)
+            {
+                work.SetResult();
+            }
+
+            return Task.CompletedTask;
+        });
+
+        Assert.Equal(expectedSeconds, seconds);
+        Assert.Equal(areNew ? null : "the test has made no progress for 4 s since: attempt 1", hang?.Message);
+    }
 
     /// <summary>A zombie, which only waits for its parent, has an empty command line.</summary>
     private static bool IsRunning(string id) =>
@@ -46,20 +70,24 @@ public sealed class TimeLimitTests
 
     public sealed class Misbehaving
     {
-        [Fact(Explicit = true, Timeout = 1_000)]
-        public void Blocks() => Thread.Sleep(Timeout.Infinite);
+        [Fact(Explicit = true)]
+        public void Blocks()
+        {
+            Watchdog.Current.LimitSeconds = 1;
+            Thread.Sleep(Timeout.Infinite);
+        }
 
         /// <summary>Its daemon has another parent and another session, as a store of the playground has.</summary>
-        [Fact(Explicit = true, Timeout = 20_000)]
+        [Fact(Explicit = true)]
         public async Task WaitsForever()
         {
             (_, string id) = await OwnProcess.RunAsync(
                 new ProcessStartInfo("sh", ["-c", "setsid sleep 3600 >/dev/null 2>&1 & echo $!"]));
             TestScope.Current.OnFailure("log", () => $"daemon {id}");
 
-            // xUnit counts the cancellation as a further error if it arrives during the test's cleanup.
-            await Record.ExceptionAsync(
-                static () => Wait.UntilAsync(static () => Task.FromResult<string?>("no leader")));
+            Task wait = Wait.UntilAsync(static () => Task.FromResult<string?>("no leader"));
+            Watchdog.Current.LimitSeconds = 1;
+            await wait;
         }
 
         [Fact(Explicit = true)]

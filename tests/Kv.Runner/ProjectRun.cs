@@ -1,118 +1,118 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Globalization;
-using System.Text.RegularExpressions;
+using System.Text.Json;
 
 namespace Kv.Runner;
 
-internal readonly record struct Counts(int Passed, int Failed, int Skipped);
-
-/// <summary>Runs one test project, prints its failures and skips, and keeps its output in the results.</summary>
-internal sealed partial class ProjectRun(string project, bool isLong, string results)
+/// <summary>Runs the selected tests of one project, and notices when its program crashes or hangs.</summary>
+internal sealed class ProjectRun(
+    string project, Selection selection, TestProgram program, Journal journal, ProjectReport report)
 {
-    /// <summary>Every test has a limit of its own. This one stops a project that hangs outside its tests.</summary>
-    private readonly TimeSpan _limit = TimeSpan.FromHours(isLong ? 3 : 1);
+    /// <summary>Every test has its own watchdog. This one stops a program that hangs outside its tests.</summary>
+    private const int SilentMinutesMax = 60;
 
-    private static readonly Dictionary<string, string> ShortProcesses = new()
-    {
-        // Most processes of the tests live for seconds, and would spend half of that on profiles of their own code, and
-        // on compiling again what has run 30 times: only what runs 2,048 times (0x800) is worth it.
-        ["DOTNET_TieredPGO"] = "0",
-        ["DOTNET_TC_CallCountThreshold"] = "800",
+    private const int ErrorLinesMax = 40;
 
-        // Mapping compiled code twice costs them another twentieth.
-        ["DOTNET_EnableWriteXorExecute"] = "0",
-
-        // The tests mostly wait, and idle pool threads would spin.
-        ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
-
-        // A killed one would leave the sockets for debuggers in the temporary directory.
-        ["DOTNET_EnableDiagnostics"] = "0",
-
-        // 16 MiB between collections, as the native kvserver has.
-        ["DOTNET_GCgen0size"] = "1000000",
-    };
-
-    // The simulator computes for minutes in one process: profiles pay there, and so do 64 MiB between collections.
-    // Without a delay it leaves unoptimized code sooner. Its buffers below 2 MiB are short-lived, and need no full
-    // collection.
-    private static readonly Dictionary<string, string> Simulator = new()
-    {
-        ["DOTNET_GCgen0size"] = "4000000",
-        ["DOTNET_TC_CallCountingDelayMs"] = "0",
-        ["DOTNET_GCLOHThreshold"] = "200000",
-        ["DOTNET_gcConcurrent"] = "0",
-        ["DOTNET_EnableWriteXorExecute"] = "0",
-    };
-
-    private string LogPath => Path.Combine(results, project + ".log");
-
-    private string ErrorPath => Path.Combine(results, project + ".err");
+    private int _silentMinutes;
 
     public async Task<Counts> RunAsync()
     {
-        int exitCode = await RunProcessAsync();
-        string[] log = await File.ReadAllLinesAsync(LogPath);
-        Console.Write(string.Concat(log.Where(line => !Progress().IsMatch(line)).Select(line => line + "\n")));
-
-        Match summary = log.Select(line => Summary().Match(line))
-            .LastOrDefault(match => match.Groups["project"].Value == project, Match.Empty);
-        int Number(string name) =>
-            summary.Groups[name].Success ? int.Parse(summary.Groups[name].Value, CultureInfo.InvariantCulture) : 0;
-        int total = Number("total") - Number("notRun");
-        int failures = Number("errors") + Number("failed");
-
-        // A project that has crashed, or has run no test of the default tier, has failed.
-        if (failures == 0 && (exitCode != 0 || (total == 0 && !isLong)))
+        long startMs = Environment.TickCount64;
+        string[] filters = selection.Mode == RunMode.New ? [.. selection.FiltersOf(project)] : await SelectRestAsync();
+        if (filters.Length > 0)
         {
-            Console.WriteLine($"{project} failed: it reported {total} tests and exited with code {exitCode}");
-            Console.WriteLine(string.Join('\n', File.ReadLines(ErrorPath).TakeLast(20)));
-            failures = 1;
+            await RunProgramAsync(filters);
         }
 
-        return new Counts(total - Number("failed") - Number("skipped"), failures, Number("skipped"));
+        bool expectsTests = selection.Mode == RunMode.New && selection.Tier == Tier.Quick && selection.IsWhole(project);
+        if (expectsTests && report.Counts.Total == 0)
+        {
+            report.Abort($"{project} has run no test", errors: "");
+        }
+
+        if (report.Counts.Total > 0)
+        {
+            Console.WriteLine($"{project} ({(Environment.TickCount64 - startMs) / 1000} s): {report.Counts}");
+        }
+
+        return report.Counts;
     }
 
-    private async Task<int> RunProcessAsync()
+    /// <summary>xUnit's filters for the test cases that the last run has left.</summary>
+    private async Task<string[]> SelectRestAsync()
     {
-        string[] tier = isLong ? ["-trait", "Tier=Long", "-trait", "Tier=Seeded"] : ["-trait-", "Tier=Long"];
-        string program = OperatingSystem.IsWindows() ? project + ".exe" : project;
-        var start = new ProcessStartInfo(
-            Path.GetFullPath($"tests/{project}/bin/Release/net10.0/{program}"),
-            ["-noColor", "-noLogo", .. tier, "-trait-", "Tier=Soak", "-xml", Path.Combine(results, project + ".xml")])
+        using Process process = program.Start(["-noColor", "-list", "full/json", .. selection.FiltersOf(project)]);
+        string[] printed =
+            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        if (process.ExitCode != 0)
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach ((string name, string value) in project == "Kv.Simulation.Tests" ? Simulator : ShortProcesses)
-        {
-            start.Environment[name] = value;
+            report.Abort($"{project} cannot list its tests", string.Concat(printed));
+            return [];
         }
 
-        using Process process = Process.Start(start)!;
-        process.StandardInput.Close();
-        await using var log = new FileStream(LogPath, FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 0);
-        await using var errors = new FileStream(ErrorPath, FileMode.Create, FileAccess.Write, FileShare.Read, 0);
-        Task copies = Task.WhenAll(
-            process.StandardOutput.BaseStream.CopyToAsync(log), process.StandardError.BaseStream.CopyToAsync(errors));
-        await process.WaitForExitAsync().WaitAsync(_limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!process.HasExited)
+        string[] all = [.. JsonElement.Parse(printed[0]).EnumerateArray().Select(test => $"{test.GetProperty("ID")}")];
+        string[] notRun = [.. all.Where(id => !journal.HasResult(id))];
+        List<string> rest = [.. all.Where(journal.HasFailed)];
+        if (selection.Mode == RunMode.Resume)
         {
-            Console.WriteLine($"{project} has not finished within {_limit.TotalMinutes} minutes, and is killed");
+            rest.AddRange(notRun);
+        }
+        else if (notRun.Length > 0)
+        {
+            Console.WriteLine($"{project}: {notRun.Length} tests have not run yet; --resume runs them");
         }
 
+        return [.. rest.SelectMany(id => new[] { "-id", id })];
+    }
+
+    private async Task RunProgramAsync(string[] filters)
+    {
+        // A command line of Windows is too short for hundreds of ids.
+        string arguments = Path.GetFullPath(Path.Combine(selection.Tier.Results, project + ".arguments"));
+        await File.WriteAllLinesAsync(arguments, ["-noColor", "-automated", .. filters]);
+        using Process process = program.Start(["@@", arguments]);
+        var errors = new ConcurrentQueue<string>();
+        Task reading = Task.WhenAll(
+            ReadLinesAsync(process.StandardOutput, OnOutput), ReadLinesAsync(process.StandardError, errors.Enqueue));
+        bool hasExited = await WaitWhileItReportsAsync(process);
         process.Kill(entireProcessTree: true);
         await process.WaitForExitAsync();
 
         // A process that the tests have left behind may still hold the pipes.
-        await copies.WaitAsync(TimeSpan.FromSeconds(20)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return process.ExitCode;
+        await await Task.WhenAny(reading, Task.Delay(TimeSpan.FromSeconds(20)));
+        await File.AppendAllLinesAsync(Path.ChangeExtension(arguments, ".err"), errors);
+        if (!report.IsComplete || (process.ExitCode != 0 && report.Counts.Failed == 0))
+        {
+            string how = hasExited
+                ? $"exited with code {process.ExitCode}"
+                : $"reported nothing for {SilentMinutesMax} minutes, and was killed";
+            report.Abort($"{project} {how}", string.Join('\n', errors.TakeLast(ErrorLinesMax)));
+        }
     }
 
-    [GeneratedRegex("^ +(Discovering|Discovered|Starting|Finished): |^=== TEST EXECUTION SUMMARY| Total: 0$")]
-    private static partial Regex Progress();
+    private static async Task ReadLinesAsync(StreamReader stream, Action<string> onLine)
+    {
+        while (await stream.ReadLineAsync() is { } line)
+        {
+            onLine(line);
+        }
+    }
 
-    [GeneratedRegex(@"^ +(?<project>\S+) +Total: (?<total>\d+)(, Errors: (?<errors>\d+), Failed: (?<failed>\d+), "
-        + @"Skipped: (?<skipped>\d+), Not Run: (?<notRun>\d+))?")]
-    private static partial Regex Summary();
+    private void OnOutput(string line)
+    {
+        Volatile.Write(ref _silentMinutes, 0);
+        report.Read(line);
+    }
+
+    private async Task<bool> WaitWhileItReportsAsync(Process process)
+    {
+        Task exit = process.WaitForExitAsync();
+        while (!exit.IsCompleted && Interlocked.Increment(ref _silentMinutes) <= SilentMinutesMax)
+        {
+            await Task.WhenAny(exit, Task.Delay(TimeSpan.FromMinutes(1)));
+        }
+
+        return exit.IsCompleted;
+    }
 }

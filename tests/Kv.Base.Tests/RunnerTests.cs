@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using System.Runtime.Versioning;
+
+namespace Kv.Base.Tests;
+
+/// <summary>Runs Kv.Runner in a directory whose only tests are <see cref="RunnerSampleTests"/>.</summary>
+[NeedsLinux("sh")]
+[SupportedOSPlatform("linux")]
+public sealed class RunnerTests : IDisposable
+{
+    private const string Area = nameof(RunnerSampleTests);
+
+    private readonly string _root = Directory.CreateTempSubdirectory("kvrunner-").FullName;
+
+    public RunnerTests()
+    {
+        string program = $"{_root}/tests/Kv.Base.Tests/bin/Release/net10.0/Kv.Base.Tests";
+        Directory.CreateDirectory(Path.GetDirectoryName(program)!);
+        File.WriteAllText($"{_root}/tests/Kv.Base.Tests/{Area}.cs", $"public sealed class {Area}\n");
+        File.WriteAllText(program, $"""
+            #!/bin/sh -f
+            [ "$1" != @@ ] || set -- $(cat "$2")
+            exec '{OwnProcess.Self[0]}' -explicit only "$@"
+            """);
+        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    }
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task QuickTierAndSweeps_TogetherRunEachRowOnce()
+    {
+        Assert.EndsWith("\n1 passed, 0 failed\n", await RunAsync(0, Area));
+        Assert.Equal("a", TakeRows());
+
+        Assert.EndsWith("\n3 passed, 0 failed\n", await RunAsync(0, "--sweeps", Area));
+        Assert.Equal("bcd", string.Concat(TakeRows().Order()));
+    }
+
+    [Fact]
+    [Sweep]
+    public async Task Failed_RepeatsOnlyTheFailedRow_UntilItPasses()
+    {
+        File.WriteAllText($"{_root}/fail-c", "");
+        Assert.Matches("(?s)FAILED .*\"c\".*on purpose.*\n2 passed, 1 failed\n$", await RunAsync(1, "--sweeps", Area));
+        TakeRows();
+
+        Assert.EndsWith("\n0 passed, 1 failed\n", await RunAsync(1, "--sweeps", "--failed"));
+        File.Delete($"{_root}/fail-c");
+        Assert.EndsWith("\n1 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--failed"));
+        Assert.EndsWith("\n0 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--failed"));
+        Assert.Equal("cc", TakeRows());
+    }
+
+    [Fact]
+    [Sweep]
+    public async Task Crash_NamesTheRunningTest_AndResumeRunsTheRest()
+    {
+        File.WriteAllText($"{_root}/crash", "");
+        string output = await RunAsync(1, "--sweeps", Area);
+        string before = TakeRows();
+        File.Delete($"{_root}/crash");
+
+        Assert.Matches($"exited with code 137\\s+still running: .*\"{before[1]}\"", output);
+        Assert.EndsWith("\n2 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--resume"));
+        Assert.Equal("bcd", string.Concat((before[0] + TakeRows()).Order()));
+    }
+
+    [Theory]
+    [InlineData("'Nothing' is no test project", "Nothing")]
+    [InlineData("'--sweeps' is unknown, or conflicts", "--long", "--sweeps")]
+    [InlineData("no earlier run of ./test.sh --long", "--long", "--resume")]
+    [InlineData("areas of the last run", "--failed", Area)]
+    [InlineData("--long has no test in " + Area, "--long", Area)]
+    public async Task WrongArguments_FailWithTheReason(string reason, params string[] arguments) =>
+        Assert.Contains(reason, await RunAsync(1, arguments));
+
+    private async Task<string> RunAsync(int expectedExitCode, params string[] arguments)
+    {
+        (int exitCode, string output) = await OwnProcess.RunAsync(
+            new ProcessStartInfo(OwnProcess.ProgramBeside("Kv.Runner"), arguments)
+            {
+                WorkingDirectory = _root,
+                Environment = { ["KV_TEST_SAMPLE"] = _root },
+            });
+        Assert.True(exitCode == expectedExitCode, output);
+        return output;
+    }
+
+    private string TakeRows()
+    {
+        string rows = File.ReadAllText($"{_root}/ran");
+        File.Delete($"{_root}/ran");
+        return rows;
+    }
+}

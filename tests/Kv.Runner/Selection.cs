@@ -1,0 +1,110 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Kv.Runner;
+
+internal enum RunMode
+{
+    New,
+
+    /// <summary>The tests of the tier's last run that have failed or have no result.</summary>
+    Resume,
+
+    /// <summary>The tests of the tier's last run that have failed.</summary>
+    Failed,
+}
+
+/// <summary>What the command line asks for.</summary>
+/// <param name="Names">Projects, and areas. An area is a directory or a class of a test project.</param>
+/// <param name="Seed">For KV_TEST_SEED; empty for the tests' fixed seeds.</param>
+internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string Seed)
+{
+    /// <summary>The longest projects, which start first.</summary>
+    private static readonly string[] Longest =
+        ["Kv.Cluster.Tests", "Kv.Simulation.Tests", "Kv.Client.Extensions.Tests"];
+
+    public static Selection Parse(string[] arguments)
+    {
+        Tier tier = Tier.Quick;
+        RunMode mode = RunMode.New;
+        List<string> names = [];
+        foreach (string argument in arguments)
+        {
+            switch (argument)
+            {
+                case "--sweeps" or "--long" when tier == Tier.Quick:
+                    tier = argument == "--long" ? Tier.Long : Tier.Sweeps;
+                    break;
+                case "--resume" or "--failed" when mode == RunMode.New:
+                    mode = argument == "--resume" ? RunMode.Resume : RunMode.Failed;
+                    break;
+                case ['-', ..]:
+                    throw new UsageException($"the option '{argument}' is unknown, or conflicts with an earlier one");
+                default:
+                    names.Add(argument);
+                    break;
+            }
+        }
+
+        if (names.Find(name => !AllProjects().Any(project => project == name || HasArea(project, name))) is { } unknown)
+        {
+            throw new UsageException($"'{unknown}' is no test project, and no directory or class of tests in one");
+        }
+
+        if (mode == RunMode.New)
+        {
+            return new Selection(tier, mode, [.. names], ChooseSeed(tier));
+        }
+
+        return names.Count == 0
+            ? Load(tier, mode)
+            : throw new UsageException("--resume and --failed take the projects and areas of the last run");
+    }
+
+    public void Save() => File.WriteAllLines(PathOf(Tier), [Seed, .. Names]);
+
+    public IEnumerable<string> Projects() =>
+        AllProjects().Where(project => IsWhole(project) || Names.Any(name => HasArea(project, name)));
+
+    public bool IsWhole(string project) => Names.Length == 0 || Names.Contains(project);
+
+    /// <summary>xUnit's filters for the selected tests of a project.</summary>
+    public IEnumerable<string> FiltersOf(string project)
+    {
+        string[] areas = IsWhole(project) ? [] : Names;
+        return Tier.Filters.Concat(
+            areas.SelectMany(area => new[] { "-class", $"{project}.{area}.*", "-class", $"*.{area}" }));
+    }
+
+    private static string PathOf(Tier tier) => Path.Combine(tier.Results, "selection.txt");
+
+    private static Selection Load(Tier tier, RunMode mode) =>
+        File.Exists(PathOf(tier)) && File.ReadAllLines(PathOf(tier)) is [var seed, .. var names]
+            ? new Selection(tier, mode, names, seed)
+            : throw new UsageException($"there is no earlier run of {tier.Command} in {tier.Results}");
+
+    private static string ChooseSeed(Tier tier)
+    {
+        if (Environment.GetEnvironmentVariable("KV_TEST_SEED") is not { Length: > 0 } seed)
+        {
+            return tier == Tier.Long ? $"{Random.Shared.Next()}" : "";
+        }
+
+        return ulong.TryParse(seed, CultureInfo.InvariantCulture, out _)
+            ? seed
+            : throw new UsageException($"KV_TEST_SEED must be a whole number, not '{seed}'");
+    }
+
+    private static IEnumerable<string> AllProjects()
+    {
+        string[] all = [.. Directory.GetDirectories("tests", "*.Tests").Select(folder => Path.GetFileName(folder))];
+        return Longest.Intersect(all).Union(all.Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>It reads the sources, since the projects are not built yet.</summary>
+    private static bool HasArea(string project, string area) =>
+        Directory.EnumerateFiles(Path.Combine("tests", project), "*Tests.cs", SearchOption.AllDirectories)
+            .Select(File.ReadAllText)
+            .Any(source => source.Contains($"namespace {project}.{area};", StringComparison.Ordinal)
+                || Regex.IsMatch(source, $@"(?m)^public sealed (partial )?class {Regex.Escape(area)}\b(?<=Tests)"));
+}

@@ -1,0 +1,60 @@
+using System.Diagnostics;
+
+namespace Kv.Runner;
+
+/// <summary>Starts the program of a test project, with runtime settings that save CPU time.</summary>
+internal sealed class TestProgram(string project, Selection selection)
+{
+    private static readonly Dictionary<string, string> ShortProcesses = new()
+    {
+        // Most processes of the tests live for seconds, and would spend half of that on profiles of their own code, and
+        // on compiling again what has run 30 times: only what runs 2,048 times (0x800) is worth it.
+        ["DOTNET_TieredPGO"] = "0",
+        ["DOTNET_TC_CallCountThreshold"] = "800",
+
+        // Mapping compiled code twice costs them another twentieth.
+        ["DOTNET_EnableWriteXorExecute"] = "0",
+
+        // The tests mostly wait, and idle pool threads would spin.
+        ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+
+        // A killed one would leave the sockets for debuggers in the temporary directory.
+        ["DOTNET_EnableDiagnostics"] = "0",
+
+        // 16 MiB between collections, as the native kvserver has.
+        ["DOTNET_GCgen0size"] = "1000000",
+    };
+
+    // Many seeds compute for minutes in one process: profiles pay there, and so do 64 MiB between collections.
+    // Without a delay they leave unoptimized code sooner. Buffers below 2 MiB are short-lived, and need no full
+    // collection.
+    private static readonly Dictionary<string, string> Simulator = new()
+    {
+        ["DOTNET_GCgen0size"] = "4000000",
+        ["DOTNET_TC_CallCountingDelayMs"] = "0",
+        ["DOTNET_GCLOHThreshold"] = "200000",
+        ["DOTNET_gcConcurrent"] = "0",
+        ["DOTNET_EnableWriteXorExecute"] = "0",
+    };
+
+    public Process Start(IEnumerable<string> arguments)
+    {
+        string program = OperatingSystem.IsWindows() ? project + ".exe" : project;
+        var start = new ProcessStartInfo(Path.GetFullPath($"tests/{project}/bin/Release/net10.0/{program}"), arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            Environment = { ["KV_TEST_SEED"] = selection.Seed },
+        };
+        bool runsManySeeds = project == "Kv.Simulation.Tests" && selection.Tier != Tier.Quick;
+        foreach ((string name, string value) in runsManySeeds ? Simulator : ShortProcesses)
+        {
+            start.Environment[name] = value;
+        }
+
+        Process process = Process.Start(start)!;
+        process.StandardInput.Close();
+        return process;
+    }
+}

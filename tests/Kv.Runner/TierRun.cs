@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+
+namespace Kv.Runner;
+
+/// <summary>Runs the selected projects side by side, and prints the sum of their results last.</summary>
+internal sealed class TierRun(Selection selection)
+{
+    /// <summary>Returns the exit code.</summary>
+    public async Task<int> RunAsync()
+    {
+        Tier tier = selection.Tier;
+        if (selection.Mode == RunMode.New)
+        {
+            Directory.CreateDirectory(tier.Results);
+            Array.ForEach(Directory.GetFiles(tier.Results), File.Delete);
+            selection.Save();
+        }
+
+        if (selection.Seed.Length > 0)
+        {
+            Console.WriteLine($"KV_TEST_SEED={selection.Seed}");
+        }
+
+        long startMs = Environment.TickCount64;
+        var counts = new ConcurrentBag<Counts>();
+        await Parallel.ForEachAsync(
+            selection.Projects(),
+            new ParallelOptions { MaxDegreeOfParallelism = tier.ProjectsAtOnce },
+            async (project, _) => counts.Add(await RunProjectAsync(project)));
+
+        Counts sum = counts.Aggregate(default(Counts), (all, one) => all + one);
+        if (sum.Total == 0 && selection.Mode == RunMode.New)
+        {
+            throw new UsageException($"{tier.Command} has no test in {string.Join(", ", selection.Names)}");
+        }
+
+        Console.WriteLine($"the tests took {(Environment.TickCount64 - startMs) / 1000} s; logs are in {tier.Results}");
+        if (sum.Failed > 0)
+        {
+            Console.WriteLine($"{tier.Command} --failed repeats the failed tests");
+        }
+
+        Console.WriteLine(sum);
+        return sum.Failed == 0 ? 0 : 1;
+    }
+
+    private async Task<Counts> RunProjectAsync(string project)
+    {
+        string files = Path.Combine(selection.Tier.Results, project);
+        using var journal = new Journal(files + ".journal");
+        await using var log = new StreamWriter(files + ".log", append: true) { AutoFlush = true };
+        var report = new ProjectReport(journal, log, printsEachTest: selection.Tier == Tier.Long);
+        var program = new TestProgram(project, selection);
+        return await new ProjectRun(project, selection, program, journal, report).RunAsync();
+    }
+}

@@ -1,0 +1,3 @@
+namespace Kv.Runner;
+
+internal sealed class UsageException(string message) : Exception(message);
