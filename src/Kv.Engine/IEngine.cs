@@ -134,9 +134,6 @@ public interface IEngine : IEngineReader, IDisposable
     /// <summary>As Walk over data, for a caller that needs only keys: a large value may appear empty.</summary>
     IEngineIterator WalkKeys(byte[] start, byte[] end) => Walk(ColumnFamily.Data, start, end);
 
-    /// <summary>For tests: a consistent copy of the engine in a new folder. RocksDB needs hard links for it.</summary>
-    void Checkpoint(string folder);
-
     /// <summary>The list of the engine's files as the open found it; the default value where none is kept.</summary>
     EngineManifest FoundManifest => default;
 
@@ -176,9 +173,6 @@ public interface IEngine : IEngineReader, IDisposable
     /// engine that cannot keep the other tables replaces the family with these rows, atomically.
     /// </summary>
     void DropTable(TableDamage table, IEngineBatch rows) => DropTable(table);
-
-    /// <summary>Free text about the engine's inside, for status pages.</summary>
-    string Statistics();
 }
 
 /// <summary>Reads, from the newest state (engine) or a frozen one (snapshot).</summary>

@@ -8,4 +8,4 @@ namespace Kv.Simulation;
 /// <param name="Files">The log's side.</param>
 /// <param name="Tick">The newest tick that the engine held.</param>
 /// <param name="Frame">The newest frame of the log.</param>
-public sealed record SimFolderImage(MemoryEngineDisk Engine, MemoryFileSystem Files, ulong Tick, ulong Frame);
+public sealed record SimFolderImage(SimEngineDisk Engine, MemoryFileSystem Files, ulong Tick, ulong Frame);

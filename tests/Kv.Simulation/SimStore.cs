@@ -60,7 +60,7 @@ public sealed class SimStore
     private readonly SimNetwork _network;
     private readonly RaftChecker _checker;
     private readonly MemoryFileSystem _files = new();
-    private MemoryEngineDisk _engineDisk;
+    private SimEngineDisk _engineDisk;
     private bool _isOldCopy;
     private bool _hasOldLog;
     private bool _wasHarmed;
@@ -105,7 +105,7 @@ public sealed class SimStore
             : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
         Promises = new SimPromises(options.Store.LeaseMs, this, checker);
-        _engineDisk = new MemoryEngineDisk(_files) { UncachedEvery = UncachedEvery };
+        _engineDisk = new SimEngineDisk(_files) { UncachedEvery = UncachedEvery };
     }
 
     public StoreInfo Info { get; private set; }
@@ -420,7 +420,7 @@ public sealed class SimStore
         string name = $"image {++_images}";
         try
         {
-            _engine!.Checkpoint(name);
+            _engineDisk.Checkpoint(name);
         }
         catch (EngineException)
         {
@@ -428,7 +428,7 @@ public sealed class SimStore
         }
 
         return new SimFolderImage(
-            _engineDisk.OpenCheckpoint(name)!, _files.Clone(), EngineTick.Read(_engine).Number, _log!.LastFrame);
+            _engineDisk.OpenCheckpoint(name)!, _files.Clone(), EngineTick.Read(_engine!).Number, _log!.LastFrame);
     }
 
     /// <summary>Another store has heard how far this one's log has come. It forgets that with its life.</summary>

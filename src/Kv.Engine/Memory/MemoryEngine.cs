@@ -1,8 +1,7 @@
-// Owns the memory engine: the contract of IEngine over immutable trees, with RocksDB's durability modelled by its disk.
+// Owns the memory engine: the contract of IEngine over immutable trees. Its disk decides what is durable.
 // Invariants: the published state is whole and immutable, so readers take no lock; writers take one; nothing is written
 // after a failed write, flush or sync; no place of preemption is under the lock.
 using System.Buffers;
-using System.Globalization;
 using Kv.Base;
 using Kv.Engine.Files;
 using Kv.Engine.Shortcuts;
@@ -15,8 +14,6 @@ namespace Kv.Engine.Memory;
 /// </summary>
 public sealed class MemoryEngine : IEngine
 {
-    private static readonly MemoryDamage Intact = new();
-
     private readonly MemoryEngineDisk _disk;
     private readonly MemoryShortcuts? _shortcuts;
     private readonly Lock _writeLock = new();
@@ -49,8 +46,7 @@ public sealed class MemoryEngine : IEngine
     }
 
     /// <summary>
-    /// Opens what the disk holds; all of it is durable on return. Throws <see cref="EngineException"/> when an engine
-    /// is open on the disk. Without <paramref name="shortcuts"/>, the engine has no row cache and no gaps.
+    /// Opens what the disk holds. Without <paramref name="shortcuts"/>, the engine has no row cache and no gaps.
     /// </summary>
     public static MemoryEngine Open(MemoryEngineDisk disk, ShortcutOptions? shortcuts = null)
     {
@@ -85,7 +81,7 @@ public sealed class MemoryEngine : IEngine
 
         // A cached row does not hide an injected fault.
         CheckAlive();
-        _disk.Damaged.Check(family, key);
+        _disk.Damaged?.Check(family, key);
         var get = new RawGet(this);
         return _shortcuts.Shared.Read(ref get, family, key, state, read);
     }
@@ -111,7 +107,7 @@ public sealed class MemoryEngine : IEngine
     }
 
     /// <summary>For checkers: the present state, without gaps and injected corruption.</summary>
-    public IEngineReader Inspect() => new MemorySnapshot(Volatile.Read(ref _state), Intact, shortcuts: null);
+    public IEngineReader Inspect() => new MemorySnapshot(Volatile.Read(ref _state), damage: null, shortcuts: null);
 
     public IEngineBatch NewBatch() => new MemoryBatch(this);
 
@@ -148,7 +144,7 @@ public sealed class MemoryEngine : IEngine
             }
             else if (sync)
             {
-                Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
+                Latch(() => _disk.SyncWal(this));
             }
 
             if (isAhead)
@@ -166,7 +162,7 @@ public sealed class MemoryEngine : IEngine
         lock (_writeLock)
         {
             CheckWritable();
-            Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
+            Latch(() => _disk.SyncWal(this));
         }
     }
 
@@ -198,7 +194,7 @@ public sealed class MemoryEngine : IEngine
         lock (_writeLock)
         {
             CheckWritable();
-            Latch(() => _disk.Sync(this, MemoryEngineSite.Flush, "flush"));
+            Latch(() => _disk.Flush(this));
         }
     }
 
@@ -207,18 +203,6 @@ public sealed class MemoryEngine : IEngine
         KeyTree tree = State[family];
         long end = endOrEmpty.IsEmpty ? tree.Bytes : tree.BytesBelow(endOrEmpty);
         return (ulong)Math.Max(0, end - tree.BytesBelow(start));
-    }
-
-    /// <summary>
-    /// The copy is kept by the disk under the folder's name: <see cref="MemoryEngineDisk.OpenCheckpoint"/>.
-    /// </summary>
-    public void Checkpoint(string folder)
-    {
-        lock (_writeLock)
-        {
-            CheckWritable();
-            _disk.Checkpoint(folder, _state);
-        }
     }
 
     public TableFormat TableFormat => TableFormat.Memory;
@@ -237,14 +221,14 @@ public sealed class MemoryEngine : IEngine
         foreach (MemoryWrite write in writes.Where(static write => write.Kind == MemoryWriteKind.DeleteRange))
         {
             // RocksDB reads what lies below the new table's range, to find its place.
-            _disk.Damaged.Check(family, write.Key, write.Value, isEndTouched: false);
+            _disk.Damaged?.Check(family, write.Key, write.Value, isEndTouched: false);
         }
 
         ChangeTables(() =>
         {
             if (!_disk.SkipsWal)
             {
-                Latch(() => _disk.Sync(this, MemoryEngineSite.SyncWal, "WAL sync"));
+                Latch(() => _disk.SyncWal(this));
             }
 
             MemoryState state = _state.Apply(writes);
@@ -265,7 +249,7 @@ public sealed class MemoryEngine : IEngine
         get
         {
             CheckAlive();
-            return _disk.Damaged.Found;
+            return _disk.Damaged?.Found ?? [];
         }
     }
 
@@ -274,7 +258,7 @@ public sealed class MemoryEngine : IEngine
         ArgumentNullException.ThrowIfNull(table);
         ChangeTables(() =>
         {
-            if (_disk.Damaged.Find(table) is not { } damaged)
+            if (_disk.Damaged?.Find(table) is not { } damaged)
             {
                 return;
             }
@@ -286,15 +270,6 @@ public sealed class MemoryEngine : IEngine
             _disk.Drop(this, state, damaged);
             Publish(state);
         });
-    }
-
-    public string Statistics()
-    {
-        MemoryState state = State;
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"memory engine\nfailure: {_failure ?? "none"}\nunsynced batches: {_disk.UnsyncedBatchCount}\n" +
-            $"data bytes: {state.Data.Bytes}\naux bytes: {state.Aux.Bytes}\nmeta bytes: {state.Meta.Bytes}\n");
     }
 
     public void Dispose() => _disk.Detach(this);
@@ -356,7 +331,7 @@ public sealed class MemoryEngine : IEngine
         }
     }
 
-    private void CheckWritable()
+    internal void CheckWritable()
     {
         CheckAlive();
         if (_failure is not null)

@@ -7,7 +7,7 @@ namespace Kv.Engine.Memory;
 
 internal sealed class MemoryIterator : IRawIterator
 {
-    private readonly MemoryDamage _damage;
+    private readonly IMemoryDamage? _damage;
     private readonly ColumnFamily _family;
     private ReadOnlyMemory<byte> _start;
     private ReadOnlyMemory<byte>? _end;
@@ -17,7 +17,7 @@ internal sealed class MemoryIterator : IRawIterator
 
     internal MemoryIterator(
         MemoryState state,
-        MemoryDamage damage,
+        IMemoryDamage? damage,
         ColumnFamily family,
         ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte>? end)
@@ -143,7 +143,7 @@ internal sealed class MemoryIterator : IRawIterator
     {
         _valid = false;
         bool isInside = IsInside();
-        _damage.Check(_family, from, isInside ? _cursor.Key : _end.GetValueOrDefault().Span, isEndTouched: isInside);
+        _damage?.Check(_family, from, isInside ? _cursor.Key : _end.GetValueOrDefault().Span, isEndTouched: isInside);
         _valid = isInside;
     }
 
@@ -151,7 +151,7 @@ internal sealed class MemoryIterator : IRawIterator
     {
         _valid = false;
         bool isInside = IsInside();
-        _damage.Check(_family, isInside ? _cursor.Key : _start.Span, from, isFromTouched);
+        _damage?.Check(_family, isInside ? _cursor.Key : _start.Span, from, isFromTouched);
         _valid = isInside;
     }
 

@@ -7,9 +7,9 @@ namespace Kv.Engine.Memory;
 internal static class MemoryReads
 {
     /// <summary>Returns the tree's own array, which the caller must not change.</summary>
-    internal static byte[]? Find(MemoryState state, MemoryDamage damage, ColumnFamily family, ReadOnlySpan<byte> key)
+    internal static byte[]? Find(MemoryState state, IMemoryDamage? damage, ColumnFamily family, ReadOnlySpan<byte> key)
     {
-        damage.Check(family, key);
+        damage?.Check(family, key);
         byte[]? value = state[family].Find(key);
         Preemption.At("engine.get.after");
         return value;

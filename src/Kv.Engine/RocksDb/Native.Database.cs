@@ -149,9 +149,6 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_checkpoint_object_create")]
     internal static partial nint CheckpointObjectCreate(nint database, byte** error);
 
-    [LibraryImport(Library, EntryPoint = "rocksdb_checkpoint_create", StringMarshalling = StringMarshalling.Utf8)]
-    internal static partial void CheckpointCreate(nint checkpoint, string folder, ulong logSizeForFlush, byte** error);
-
     [LibraryImport(Library, EntryPoint = "rocksdb_checkpoint_object_destroy")]
     internal static partial void CheckpointObjectDestroy(nint checkpoint);
 

@@ -5,7 +5,6 @@
 // laws); the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
-using System.Text;
 using Kv.Engine.Files;
 using Kv.Engine.Shortcuts;
 using Kv.Os;
@@ -343,23 +342,6 @@ public sealed unsafe class RocksDbEngine : IEngine
     /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
     public void AllowBlobFiles(Func<bool> when) => State.Blobs.AreAllowed = when;
 
-    public void Checkpoint(string folder)
-    {
-        using DatabaseHandle.Use use = EnterWritable();
-        byte* error = null;
-        nint checkpoint = Native.CheckpointObjectCreate(use.Pointer, &error);
-        RocksDbError.Check(error, "checkpoint", folder);
-        try
-        {
-            Native.CheckpointCreate(checkpoint, Path.GetFullPath(folder), logSizeForFlush: 0, &error);
-            RocksDbError.Check(error, "checkpoint", folder);
-        }
-        finally
-        {
-            Native.CheckpointObjectDestroy(checkpoint);
-        }
-    }
-
     public TableFormat TableFormat => TableFormat.RocksDb;
 
     public IEngineTableWriter NewTableWriter(string path) => new RocksDbTableWriter(Database, path);
@@ -422,29 +404,6 @@ public sealed unsafe class RocksDbEngine : IEngine
             DatabaseHandle before = use.Database;
             Volatile.Write(ref _database, ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows)));
         });
-    }
-
-    public string Statistics()
-    {
-        using DatabaseHandle.Use use = Database.Enter();
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"directory: {_folder}\nlibrary: {RocksDbLibrary.LoadedName}\n");
-        text.Append(CultureInfo.InvariantCulture, $"failure: {Volatile.Read(ref _failure) ?? "none"}\n");
-        text.Append(CultureInfo.InvariantCulture, $"block cache bytes: {Options.CacheUsage}\n");
-        foreach (TableDamage damage in DamagedTables)
-        {
-            text.Append(CultureInfo.InvariantCulture, $"corrupt table: {damage.Family} {damage.File}: ");
-            text.Append(damage.Reason).Append('\n');
-        }
-
-        for (ColumnFamily family = ColumnFamily.Data; family <= ColumnFamily.Meta; family++)
-        {
-            text.Append(CultureInfo.InvariantCulture, $"{family} memory table bytes: ");
-            text.Append(use.Property(family, "rocksdb.size-all-mem-tables")).Append('\n');
-            text.Append(use.Property(family, "rocksdb.cfstats-no-file-histogram"));
-        }
-
-        return text.ToString();
     }
 
     public void Dispose()

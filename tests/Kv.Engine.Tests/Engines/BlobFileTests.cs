@@ -59,6 +59,7 @@ public sealed class BlobFileTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public void SizeOfARange_CountsEachLiveValueOnce_AlsoAfterARestart()
     {
         Put("s", 900, valueBytes: 100);
@@ -76,6 +77,7 @@ public sealed class BlobFileTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Sweep(QuickRows = 1)]
     public void DeletedValues_GiveTheirSpaceBack_InAnIdleEngine(bool asRange)
     {
         Fill("a", 120);
@@ -90,6 +92,7 @@ public sealed class BlobFileTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Sweep]
     public void FewDeletes_OfLargeValuesInATable_GiveTheirSpaceBack(bool isIngested)
     {
         _engine.AllowBlobFiles(() => false);
@@ -118,6 +121,7 @@ public sealed class BlobFileTests : IDisposable
     [InlineData(32, false)]
     [InlineData(-1, false)]
     [InlineData(-2, true)]
+    [Sweep(QuickRows = 2)]
     public void CorruptValue_IsNamedByItsKey_AndDroppedAlone(int place, bool byWalk)
     {
         Fill("a", 20);
@@ -136,6 +140,7 @@ public sealed class BlobFileTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public void Collection_ThatMeetsACorruptValue_NamesIt_AndContinuesAfterTheDrop()
     {
         Fill("a", 120);

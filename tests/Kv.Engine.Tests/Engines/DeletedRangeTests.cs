@@ -62,6 +62,7 @@ public sealed class DeletedRangeTests : IDisposable
     [InlineData(100, true)]
     [InlineData(6_000, false)]
     [InlineData(6_000, true)]
+    [Sweep(QuickRows = 1)]
     public void SmallRanges_GiveTheirSpaceBack_AlsoAfterARestart(int tenantCount, bool restarts)
     {
         RocksDbEngine engine = Open();

@@ -38,6 +38,7 @@ public abstract partial class EngineConformance
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Sweep(QuickRows = 1)]
     public void PowerCut_RandomSyncsFlushesIngests_APrefixSurvivesThatHoldsAllPromised(ulong seed)
     {
         var random = new DeterministicRandom(seed);

@@ -11,6 +11,7 @@ public abstract partial class EngineConformance
     [Theory]
     [Seeded]
     [MemberData(nameof(Seeds))]
+    [Sweep(QuickRows = 1)]
     public void RandomOperations_AgainstAModel_AgreeAtEveryStep(ulong seed)
     {
         using EngineHarness h = NewHarness();

@@ -249,7 +249,7 @@ public abstract partial class EngineConformance
         }
 
         string folder = h.NewPath("checkpoint");
-        h.Engine.Checkpoint(folder);
+        h.Checkpoint(folder);
         h.Put("later", "v");
 
         using IEngine copy = h.OpenCheckpoint(folder);
@@ -273,8 +273,8 @@ public abstract partial class EngineConformance
     {
         using EngineHarness h = NewHarness();
         string folder = h.NewPath("checkpoint");
-        h.Engine.Checkpoint(folder);
-        EngineException e = Assert.Throws<EngineException>(() => h.Engine.Checkpoint(folder));
+        h.Checkpoint(folder);
+        EngineException e = Assert.Throws<EngineException>(() => h.Checkpoint(folder));
         Assert.Contains(folder, e.Message, StringComparison.Ordinal);
         h.Put("still", "writes");
         Assert.Equal("writes", h.Text("still"));

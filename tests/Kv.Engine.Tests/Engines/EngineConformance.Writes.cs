@@ -162,6 +162,7 @@ public abstract partial class EngineConformance
     }
 
     [Fact]
+    [Sweep]
     public void Write_100000Keys_AllThereInOrderBothWays()
     {
         const int count = 100_000;

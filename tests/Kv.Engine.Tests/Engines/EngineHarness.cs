@@ -34,6 +34,8 @@ public abstract class EngineHarness : IDisposable
     /// <summary>Power goes: what was not noted durable may be lost, in part or whole. Then opens again.</summary>
     public abstract void PowerCut(DeterministicRandom random);
 
+    public abstract void Checkpoint(string folder);
+
     public abstract IEngine OpenCheckpoint(string folder);
 
     public abstract void Dispose();

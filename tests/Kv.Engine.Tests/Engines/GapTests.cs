@@ -26,6 +26,7 @@ public sealed class GapTests : IDisposable
     [InlineData(true, 100)]
     [InlineData(false, 1)]
     [InlineData(true, 1)]
+    [Sweep(QuickRows = 1)]
     public void Queue_ReadFromEitherEnd_SkipsFewRowsAtAnyAge(bool reverse, int liveCount)
     {
         int Job(int number) => reverse ? 99_999 - number : number;
@@ -147,6 +148,7 @@ public sealed class GapTests : IDisposable
 
     /// <summary>One batch moves the only key to a random place, so every view has exactly one.</summary>
     [Fact]
+    [Sweep]
     public async Task ConcurrentScans_AlwaysFindTheOneLiveKey()
     {
         Delete(Enumerable.Range(0, 300));
@@ -180,6 +182,7 @@ public sealed class GapTests : IDisposable
 
     /// <summary>This also holds RocksDB to following bounds that change between seeks, in tables too.</summary>
     [Fact]
+    [Sweep]
     public void RandomMoves_MatchASortedSet()
     {
         var random = new DeterministicRandom(TestVariables.Seed());

@@ -62,6 +62,7 @@ public sealed class KeyTreeTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Sweep(QuickRows = 1)]
     public void Edits_WideDeletesAndFewPuts_JoinInnerNodesInOrder(ulong seed)
     {
         var random = new DeterministicRandom(seed);

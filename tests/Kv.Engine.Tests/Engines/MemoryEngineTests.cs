@@ -1,15 +1,16 @@
 // Owns what is the memory engine's own: faults on demand, and a disk that outlives it.
 using Kv.Base;
 using Kv.Engine.Memory;
+using Kv.Testing.Files;
 
 namespace Kv.Engine.Tests.Engines;
 
 public sealed class MemoryEngineTests
 {
     private readonly DictionaryFiles _files = new();
-    private readonly MemoryEngineDisk _disk;
+    private readonly SimEngineDisk _disk;
 
-    public MemoryEngineTests() => _disk = new MemoryEngineDisk(_files);
+    public MemoryEngineTests() => _disk = new SimEngineDisk(_files);
 
     [Fact]
     public void Open_DiskAlreadyOpen_IsRefused()
@@ -23,7 +24,7 @@ public sealed class MemoryEngineTests
     [Fact]
     public void TryReadCached_UncachedEveryThird_SaysSoForOneInThree()
     {
-        var disk = new MemoryEngineDisk(_files) { UncachedEvery = 3 };
+        var disk = new SimEngineDisk(_files) { UncachedEvery = 3 };
         using MemoryEngine engine = MemoryEngine.Open(disk);
         CachedRead[] told = [.. Enumerable.Range(0, 6).Select(_ =>
             engine.TryReadCached(ColumnFamily.Data, "k"u8, 0, static (_, _) => { }))];
@@ -72,7 +73,7 @@ public sealed class MemoryEngineTests
         var counts = new Dictionary<int, int>();
         for (ulong seed = 0; seed < 60; seed++)
         {
-            var disk = new MemoryEngineDisk(_files);
+            var disk = new SimEngineDisk(_files);
             MemoryEngine engine = MemoryEngine.Open(disk);
             Put(engine, "a", sync: false);
             disk.FailNext(MemoryEngineSite.Write);
@@ -111,7 +112,7 @@ public sealed class MemoryEngineTests
 
         int Survivors(ulong seed)
         {
-            var disk = new MemoryEngineDisk(_files);
+            var disk = new SimEngineDisk(_files);
             MemoryEngine engine = MemoryEngine.Open(disk);
             for (int i = 0; i < 50; i++)
             {
@@ -131,12 +132,12 @@ public sealed class MemoryEngineTests
         using MemoryEngine engine = MemoryEngine.Open(_disk);
         using IEngineBatch batch = engine.NewBatch();
         batch.Put(ColumnFamily.Data, "k"u8, "v"u8);
-        for (int i = 0; i < MemoryEngineDisk.UnsyncedBatchesMax + 10; i++)
+        for (int i = 0; i < SimEngineDisk.UnsyncedBatchesMax + 10; i++)
         {
             engine.Write(batch, sync: false);
         }
 
-        Assert.Equal(MemoryEngineDisk.UnsyncedBatchesMax, _disk.UnsyncedBatchCount);
+        Assert.Equal(SimEngineDisk.UnsyncedBatchesMax, _disk.UnsyncedBatchCount);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Engine.Memory;
+using Kv.Testing.Files;
 
 namespace Kv.Engine.Tests.Engines;
 
@@ -12,11 +13,11 @@ public sealed class MemoryHarness : EngineHarness
     public MemoryHarness(ShortcutOptions? shortcuts = null)
     {
         _shortcuts = shortcuts;
-        Disk = new MemoryEngineDisk(_files);
+        Disk = new SimEngineDisk(_files);
         _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
 
-    public MemoryEngineDisk Disk { get; }
+    public SimEngineDisk Disk { get; }
 
     public override IEngine Engine => _engine;
 
@@ -49,6 +50,8 @@ public sealed class MemoryHarness : EngineHarness
         Disk.PowerCut(random);
         _engine = MemoryEngine.Open(Disk, _shortcuts);
     }
+
+    public override void Checkpoint(string folder) => Disk.Checkpoint(folder);
 
     public override IEngine OpenCheckpoint(string folder) =>
         MemoryEngine.Open(

@@ -54,6 +54,7 @@ public sealed class RocksDbDamageTests : IDisposable
     [InlineData("missing", false)]
     [InlineData("unsorted", true)]
     [InlineData("unsorted", false)]
+    [Sweep(QuickRows = 2)]
     public void Open_TableThatCannotBeOpened_IsNamedWhenReadAndCanBeDropped(string what, bool ingested)
     {
         string file;
@@ -342,7 +343,7 @@ public sealed class RocksDbDamageTests : IDisposable
     {
         string file = engine.FindTable(
             family, Bytes.Of(last is null ? $"{letter}0" : letter), Bytes.Of(last ?? $"{letter}9"));
-        string folder = engine.Statistics().Split('\n')[0]["directory: ".Length..];
+        string folder = engine.Folder();
         using FileStream stream = File.Open(
             Path.Combine(folder, file), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         seek(stream);

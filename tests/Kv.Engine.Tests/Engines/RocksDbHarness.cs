@@ -96,6 +96,8 @@ public sealed class RocksDbHarness : EngineHarness
         OpenImage(image);
     }
 
+    public override void Checkpoint(string folder) => ((RocksDbEngine)Engine).Checkpoint(folder);
+
     public override IEngine OpenCheckpoint(string folder) =>
         RocksDbEngine.Open(new RocksDbEngineOptions { Folder = folder });
 

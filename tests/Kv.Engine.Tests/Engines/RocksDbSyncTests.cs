@@ -40,6 +40,7 @@ public sealed class RocksDbSyncTests : IDisposable
     [Theory]
     [InlineData("EIO", "Input/output error")]
     [InlineData("ENOSPC", "No space left on device")]
+    [Sweep]
     public void SyncWal_SyncFails_ThrowsAndEveryWriteAfterIsRefused(string error, string message)
     {
         // The folder is made first, without faults; then the tenth sync of the run fails, once.
@@ -57,6 +58,7 @@ public sealed class RocksDbSyncTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public void Ingest_WithoutHardLinks_SyncsACopy()
     {
         string trace = Path.Combine(_root, "trace");

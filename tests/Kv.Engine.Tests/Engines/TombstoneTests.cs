@@ -23,6 +23,7 @@ public sealed class TombstoneTests : IDisposable
     [InlineData(20_000, 50, false)]
     [InlineData(100_000, 5, false)]
     [InlineData(100_000, 5, true)]
+    [Sweep(QuickRows = 1)]
     public void MostKeysAreDeletedOneByOne_TheirSpaceComesBackWithoutFurtherWrites(
         int count, int keptEvery, bool restarts)
     {

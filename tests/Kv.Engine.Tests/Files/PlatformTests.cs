@@ -99,6 +99,7 @@ public sealed class PlatformTests
     [InlineData("linux-arm64")]
     [InlineData("linux-musl-x64")]
     [InlineData("linux-musl-arm64")]
+    [Sweep(QuickRows = 1)]
     public void RocksDbLibrary_OfEachPlatform_NamesEveryFunctionThatIsImported(string id)
     {
         var platform = new PlatformName(id);

@@ -15,6 +15,7 @@ public class SharedLogDamageTests
     private readonly LogModel _model = new();
 
     [Fact]
+    [Sweep]
     public void F4_AnyBitFlipped_IsRefusedOrPinnedOrHarmless()
     {
         WriteSegments(batches: 60);

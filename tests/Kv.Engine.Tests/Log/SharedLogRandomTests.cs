@@ -17,6 +17,7 @@ public class SharedLogRandomTests
     [Theory]
     [Seeded]
     [MemberData(nameof(Seeds))]
+    [Sweep(QuickRows = 6)]
     public void Lives_CrashesAndFailures_LoseNothingAcknowledgedAndResurrectNothing(ulong seed) =>
         new Life(seed).Run(rounds: 25);
 

@@ -18,6 +18,9 @@ public sealed class SeedRunner(RunSettings settings, TextWriter output)
     /// <summary>What all runs did together; read it when <see cref="Run"/> has returned.</summary>
     public RunSum Sum => _sum;
 
+    /// <summary>Is called with each seed before it runs, on any thread.</summary>
+    public Action<ulong>? OnSeed { get; init; }
+
     public int Run()
     {
         TimeSpan cpuBefore = Process.GetCurrentProcess().TotalProcessorTime;
@@ -53,6 +56,7 @@ public sealed class SeedRunner(RunSettings settings, TextWriter output)
     {
         while (TakeSeed() is { } seed)
         {
+            OnSeed?.Invoke(seed);
             SimOptions options = settings.OptionsOf(seed);
             SimReport report = new SimCluster(options).Run();
             ulong? again = settings.Twice ? new SimCluster(options).Run().Hash : null;

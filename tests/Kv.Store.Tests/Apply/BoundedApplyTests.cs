@@ -23,6 +23,7 @@ public sealed class BoundedApplyTests
     [InlineData(2, "56B65C14666258A1")]
     [InlineData(3, "CCD1D8A00876C330")]
     [InlineData(4, "4518AA0BFF7FCACC")]
+    [Sweep(QuickRows = 1)]
     public void AnyBound_OnLeaderOrFollower_LeavesWhatTheEarlierReleaseLeft(ulong seed, string hash)
     {
         foreach (long bound in (long[])[1, 200, 1_000, 16 << 20])
@@ -120,7 +121,7 @@ public sealed class BoundedApplyTests
         var states = new List<string>();
         for (int writes = 0; ; writes++)
         {
-            MemoryEngineDisk disk = NewDisk();
+            SimEngineDisk disk = NewDisk();
             bool hasFailed = false;
             using (MemoryEngine engine = MemoryEngine.Open(disk))
             {
@@ -175,7 +176,7 @@ public sealed class BoundedApplyTests
             batch.Put(family, Convert.FromHexString(key), Convert.FromHexString(value));
     }
 
-    private static MemoryEngineDisk NewDisk() => new(new MemoryFileSystem());
+    private static SimEngineDisk NewDisk() => new(new MemoryFileSystem());
 
     /// <summary>Puts large values, and returns an append for each.</summary>
     private static Mutation[] Fill(ApplyRig rig, int keys)

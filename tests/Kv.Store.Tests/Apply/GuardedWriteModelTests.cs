@@ -24,6 +24,7 @@ public sealed class GuardedWriteModelTests
     [InlineData(3UL)]
     [InlineData(4UL)]
     [InlineData(5UL)]
+    [Sweep(QuickRows = 1)]
     public void RandomWrites_AnswerAsAPlainMap_AndLeaveTheSameBytesOnEveryPeer(ulong seed)
     {
         var random = new DeterministicRandom(seed);

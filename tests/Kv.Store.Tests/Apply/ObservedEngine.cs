@@ -45,15 +45,11 @@ internal sealed class ObservedEngine(IEngine inner) : IEngine
     public ulong EstimateBytes(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> endOrEmpty) =>
         inner.EstimateBytes(family, start, endOrEmpty);
 
-    public void Checkpoint(string folder) => inner.Checkpoint(folder);
-
     public IEngineTableWriter NewTableWriter(string path) => inner.NewTableWriter(path);
 
     public void IngestTable(ColumnFamily family, string path) => inner.IngestTable(family, path);
 
     public void DropTable(TableDamage table) => inner.DropTable(table);
-
-    public string Statistics() => inner.Statistics();
 
     public void Dispose() => inner.Dispose();
 }

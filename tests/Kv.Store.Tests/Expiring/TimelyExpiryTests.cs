@@ -20,6 +20,7 @@ public sealed class TimelyExpiryTests
     [InlineData("restart")]
     [InlineData("split")]
     [InlineData("merge")]
+    [Sweep(QuickRows = 1)]
     public void Lease_BesideManySessions_EndsOnTime_After(string change)
     {
         const int LeaseMs = 20_000;
@@ -57,6 +58,7 @@ public sealed class TimelyExpiryTests
     }
 
     [Fact]
+    [Sweep]
     public void RandomWrites_EveryKeyIsRemovedOnTime_AndNoneEarly()
     {
         using var rig = new StoreRig();

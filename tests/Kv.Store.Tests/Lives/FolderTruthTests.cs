@@ -22,7 +22,7 @@ public sealed class FolderTruthTests
     public void ImageFromWithinALife_ComesBack_EndsByNameAndNothingIsLost()
     {
         using StoreGroup group = Begin();
-        (MemoryEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
+        (SimEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
         Write(group, "k", "acknowledged");
         group.Pass(500);
         group[3].Kill();
@@ -47,7 +47,7 @@ public sealed class FolderTruthTests
     public void CopyFromAnEarlierLife_IsStartedAgainAndAgain_IsStillFoundOut()
     {
         using StoreGroup group = Begin();
-        (MemoryEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
+        (SimEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
         for (int i = 0; i < 2; i++)
         {
             group[3].Kill();
@@ -82,7 +82,7 @@ public sealed class FolderTruthTests
     public void EngineOrLogAloneIsOlder_NobodyThereVotes_UntilReplaced(bool engine, string reason)
     {
         using StoreGroup group = Begin();
-        (MemoryEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
+        (SimEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
         group[1].Kill();
         Write(group, "k", "acknowledged", without: 1);
         group.Pass(2_500);
@@ -114,7 +114,7 @@ public sealed class FolderTruthTests
     public void DataOfNoPeer_StaysWhenEngineIsOlder()
     {
         using StoreGroup group = Begin();
-        (MemoryEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
+        (SimEngineDisk, MemoryFileSystem) image = group[3].TakeImage();
         group.Pass(2_500);
         Write(group, "k", "1");
         group.Pass(2_500);

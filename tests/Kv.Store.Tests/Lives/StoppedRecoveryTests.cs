@@ -18,7 +18,7 @@ public sealed class StoppedRecoveryTests
     [InlineData(false)]
     public void OnlyAStoppedPeerIsLeft_GoesOnWithWhatItHolds(bool engineIsOlder)
     {
-        using StoreGroup group = Begin(out (MemoryEngineDisk, MemoryFileSystem) image);
+        using StoreGroup group = Begin(out (SimEngineDisk, MemoryFileSystem) image);
         group[3].Kill();
         group[3].PutBack(image, engine: engineIsOlder, log: !engineIsOlder);
         group[1].Kill();
@@ -39,7 +39,7 @@ public sealed class StoppedRecoveryTests
     [Fact]
     public void OldCopy_IsStartedAllTheSame_VotesForNobodyUntilItIsChosen()
     {
-        using StoreGroup group = Begin(out (MemoryEngineDisk, MemoryFileSystem) image);
+        using StoreGroup group = Begin(out (SimEngineDisk, MemoryFileSystem) image);
         group[3].Kill();
         group[3].PutBack(image);
         group[3].Start();
@@ -59,7 +59,7 @@ public sealed class StoppedRecoveryTests
         Assert.Equal("early", Read(group, "first"));
     }
 
-    private static StoreGroup Begin(out (MemoryEngineDisk Engine, MemoryFileSystem Files) image)
+    private static StoreGroup Begin(out (SimEngineDisk Engine, MemoryFileSystem Files) image)
     {
         var group = new StoreGroup(3);
         ulong leader = group.AwaitLeader();

@@ -34,7 +34,7 @@ public sealed class DurabilityPumpTests : IDisposable
 
     public DurabilityPumpTests()
     {
-        _engine = MemoryEngine.Open(new MemoryEngineDisk(_files));
+        _engine = MemoryEngine.Open(new SimEngineDisk(_files));
         _log = SharedLog.Open(_files, "/log", new SharedLogOptions { LogId = 1 });
         _regions.Add([_region]);
         var sizes = new Kv.Store.Regions.SizeEstimates(_engine, _regions, _clock);

@@ -40,6 +40,7 @@ public sealed class SendWindowTests
     [Theory]
     [InlineData(0, 500_000, 800_000)]
     [InlineData(8, 1_400_000, 2_300_000)]
+    [Sweep(QuickRows = 1)]
     public void LaggingStore_IsSentAtOnce_WhatItsLinkCarriesInASecond(int busySeconds, int bytesMin, int bytesMax)
     {
         using var group = new StoreGroup(3);

@@ -310,7 +310,7 @@ internal sealed class StoreGroup : IDisposable
     internal sealed class TestStore(StoreGroup group, ulong id, MemoryFileSystem files)
         : ITransport, ISystemRegionListener
     {
-        private MemoryEngineDisk _engineDisk = new(files);
+        private SimEngineDisk _engineDisk = new(files);
         private int _images;
         private readonly List<Driven> _loops = [];
         private MemoryEngine? _engine;
@@ -326,7 +326,7 @@ internal sealed class StoreGroup : IDisposable
 
         public MemoryFileSystem Files => files;
 
-        public MemoryEngineDisk EngineDisk => _engineDisk;
+        public SimEngineDisk EngineDisk => _engineDisk;
 
         public MemoryEngine Engine => _engine!;
 
@@ -415,16 +415,16 @@ internal sealed class StoreGroup : IDisposable
         }
 
         /// <summary>All that its disks hold now, whatever goes on.</summary>
-        public (MemoryEngineDisk Engine, MemoryFileSystem Files) TakeImage()
+        public (SimEngineDisk Engine, MemoryFileSystem Files) TakeImage()
         {
             string name = $"image {++_images}";
-            _engine!.Checkpoint(name);
+            _engineDisk.Checkpoint(name);
             return (_engineDisk.OpenCheckpoint(name)!, files.Clone());
         }
 
         /// <summary>While it is down: engine, log or both are those of an image.</summary>
         public void PutBack(
-            (MemoryEngineDisk Engine, MemoryFileSystem Files) image, bool engine = true, bool log = true)
+            (SimEngineDisk Engine, MemoryFileSystem Files) image, bool engine = true, bool log = true)
         {
             _engineDisk = engine ? image.Engine : _engineDisk;
             if (log)

@@ -24,7 +24,7 @@ public sealed class OfflineStoreTests : IDisposable
 
     public OfflineStoreTests()
     {
-        _engine = MemoryEngine.Open(new MemoryEngineDisk(_files));
+        _engine = MemoryEngine.Open(new SimEngineDisk(_files));
         _log = SharedLog.Open(_files, LogFolder, new SharedLogOptions { SegmentBytes = 64 * 1024, LogId = 7 });
         using IEngineBatch batch = _engine.NewBatch();
         batch.Put(ColumnFamily.Meta, "I"u8, new IdentityRecord { ClusterId = 9, StoreId = 3 }.ToByteArray());

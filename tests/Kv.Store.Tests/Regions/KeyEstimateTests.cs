@@ -39,6 +39,7 @@ public sealed class KeyEstimateTests : IDisposable
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
+    [Sweep(QuickRows = 1)]
     public void LargeRegion_IsEstimatedFromPartsOfIt(bool inMemory, bool isFlushed)
     {
         using IEngine engine = Open(inMemory);

@@ -38,6 +38,7 @@ public sealed class SplitKeyFinderTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Cases))]
+    [Sweep(QuickRows = 1)]
     public void PartsAreEven_WhateverTheKeysLookLike(string shape, int valueBytes, int count)
     {
         foreach (bool inMemory in (bool[])[true, false])

@@ -32,7 +32,7 @@ internal sealed class StoreRig : IDisposable
         Limits? limits = null, int uncachedEvery = 0, uint protocol = ProtocolVersion.Newest,
         StoreOptions? options = null)
     {
-        var disk = new MemoryEngineDisk(_files) { UncachedEvery = uncachedEvery };
+        var disk = new SimEngineDisk(_files) { UncachedEvery = uncachedEvery };
         _engine = MemoryEngine.Open(disk);
         using (IEngineBatch batch = _engine.NewBatch())
         {

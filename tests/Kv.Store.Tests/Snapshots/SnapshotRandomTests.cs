@@ -13,6 +13,7 @@ namespace Kv.Store.Tests.Snapshots;
 public sealed class SnapshotRandomTests
 {
     [Fact]
+    [Sweep]
     public void BadNetworkAndPowerCuts_EveryPeerIsMadeAndNobodyElseIsTouched()
     {
         int finishedAtStart = 0;
@@ -24,6 +25,16 @@ public sealed class SnapshotRandomTests
         }
 
         Assert.True(finishedAtStart >= 10, $"only {finishedAtStart} installs were cut short: this proves little");
+    }
+
+    [Theory]
+    [InlineData(151)]
+    [InlineData(152)]
+    [InlineData(153)]
+    public void OneSeed_EveryPeerIsMadeAndNobodyElseIsTouched(ulong seed)
+    {
+        using var world = new World(seed);
+        Assert.Null(Record.Exception(world.Run));
     }
 
     /// <summary>Stores 1 and 2 lead three regions each and bring all six to store 3.</summary>

@@ -25,7 +25,7 @@ internal sealed class SnapshotStore : ISnapshotOwner, ITransport, ILogger, IDisp
 {
     private readonly SnapshotRig _rig;
     private readonly string? _root;
-    private readonly MemoryEngineDisk? _engineDisk;
+    private readonly SimEngineDisk? _engineDisk;
     private RegionTable _table = new();
     private ulong _incarnation;
     private SharedLog? _log;
@@ -41,7 +41,7 @@ internal sealed class SnapshotStore : ISnapshotOwner, ITransport, ILogger, IDisp
         }
         else
         {
-            _engineDisk = new MemoryEngineDisk(Files);
+            _engineDisk = new SimEngineDisk(Files);
         }
 
         Start();
@@ -60,7 +60,7 @@ internal sealed class SnapshotStore : ISnapshotOwner, ITransport, ILogger, IDisp
 
     public ISharedLog Log => _log!;
 
-    public MemoryEngineDisk EngineDisk => _engineDisk!;
+    public SimEngineDisk EngineDisk => _engineDisk!;
 
     public StoreContext Context { get; private set; } = null!;
 

@@ -2,18 +2,19 @@
 // read may touch, as no read of RocksDB gets past a damaged block.
 // Invariant: the list of tables is never changed, only replaced, so reads look at it without a lock.
 using System.Globalization;
+using Kv.Engine;
+using Kv.Engine.Memory;
 
-namespace Kv.Engine.Memory;
+namespace Kv.Testing.Files;
 
-internal sealed class MemoryDamage
+internal sealed class MemoryDamage : IMemoryDamage
 {
     private readonly Lock _lock = new();
     private readonly SortedSet<string> _found = new(StringComparer.Ordinal);
     private TableDamage[] _tables = [];
     private int _made;
 
-    /// <summary>Those that a read has met since the open.</summary>
-    internal TableDamage[] Found
+    public TableDamage[] Found
     {
         get
         {
@@ -24,7 +25,7 @@ internal sealed class MemoryDamage
         }
     }
 
-    internal void Add(ColumnFamily family, byte[] firstKey, byte[] lastKey)
+    public void Add(ColumnFamily family, byte[] firstKey, byte[] lastKey)
     {
         lock (_lock)
         {
@@ -34,11 +35,10 @@ internal sealed class MemoryDamage
         }
     }
 
-    /// <summary>The table as it is here; null when it is gone.</summary>
-    internal TableDamage? Find(TableDamage table) =>
+    public TableDamage? Find(TableDamage table) =>
         Array.Find(Volatile.Read(ref _tables), one => one.File == table.File && one.Family == table.Family);
 
-    internal void Remove(TableDamage table)
+    public void Remove(TableDamage table)
     {
         lock (_lock)
         {
@@ -48,7 +48,7 @@ internal sealed class MemoryDamage
     }
 
     /// <summary>A new open has met nothing yet.</summary>
-    internal void Forget()
+    public void Forget()
     {
         lock (_lock)
         {
@@ -57,15 +57,11 @@ internal sealed class MemoryDamage
     }
 
     /// <summary>What lies on a copy of the disk.</summary>
-    internal MemoryDamage Copy() => new() { _tables = Volatile.Read(ref _tables), _made = _made };
+    public MemoryDamage Copy() => new() { _tables = Volatile.Read(ref _tables), _made = _made };
 
-    internal void Check(ColumnFamily family, ReadOnlySpan<byte> key) => Check(family, key, key, isEndTouched: true);
+    public void Check(ColumnFamily family, ReadOnlySpan<byte> key) => Check(family, key, key, isEndTouched: true);
 
-    /// <summary>
-    /// Throws when a walk between the keys meets damage; an empty <paramref name="end"/> that is not touched is past
-    /// the last key.
-    /// </summary>
-    internal void Check(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndTouched)
+    public void Check(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndTouched)
     {
         foreach (TableDamage table in Volatile.Read(ref _tables))
         {

@@ -1,6 +1,6 @@
-namespace Kv.Engine.Memory;
+namespace Kv.Testing.Files;
 
-/// <summary>Where <see cref="MemoryEngineDisk.FailNext"/> can make the engine fail.</summary>
+/// <summary>Where <see cref="SimEngineDisk.FailNext"/> can make the engine fail.</summary>
 public enum MemoryEngineSite
 {
     /// <summary>The write of a batch to the write-ahead log.</summary>
@@ -14,7 +14,4 @@ public enum MemoryEngineSite
 
     /// <summary>The ingest of a table, after its file was read and the log synced.</summary>
     Ingest = 3,
-
-    /// <summary>The checkpoint.</summary>
-    Checkpoint = 4,
 }
