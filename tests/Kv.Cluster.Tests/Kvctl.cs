@@ -41,6 +41,7 @@ internal static class Kvctl
         TestScope.Current.OnFailure(Title, () => $"{string.Join(' ', args)}\n{utf8.GetString(errorBytes.ToArray())}");
         int exitCode = await Task.Run(() => CtlCommandLine.RunAsync(args, environment, limit), limit);
         TestScope.Current.OnFailure(Title, null);
+        Watchdog.Current.ReachText($"kvctl {string.Join(' ', args)}");
         return new KvctlResult(exitCode, bytes.ToArray(), utf8.GetString(errorBytes.ToArray()));
     }
 }

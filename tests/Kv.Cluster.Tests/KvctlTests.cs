@@ -31,6 +31,7 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
     }
 
     [Fact]
+    [Sweep]
     public async Task ValuesThatEndAndLocks_DoWhatTheySay()
     {
         (await RunAsync("put", "ends/a", "1", "--ttl", "300ms")).Succeeded();
@@ -223,6 +224,7 @@ public sealed partial class KvctlTests(ThreeStores stores) : IClassFixture<Three
     /// Each is a one-line error that names the thing, with a non-zero exit code, and the cluster lives.
     /// </summary>
     [Fact]
+    [Sweep]
     public async Task BadInput_IsRefusedInOneLine_AndTheClusterLives()
     {
         (await RunAsync("put", "", "v")).FailedWith(2, "key");

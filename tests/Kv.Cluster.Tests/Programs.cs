@@ -6,10 +6,11 @@ namespace Kv.Cluster.Tests;
 internal static class Programs
 {
     /// <summary>The long tier and the soaks name the native program.</summary>
-    public static string KvServer => Environment.GetEnvironmentVariable("KV_TEST_KVSERVER") ?? Find("kvserver");
+    public static string KvServer =>
+        Environment.GetEnvironmentVariable("KV_TEST_KVSERVER") ?? Find("Kv.Server", "kvserver");
 
-    /// <summary>The soaks name the native program where they measure it.</summary>
-    public static string KvCtl => Environment.GetEnvironmentVariable("KV_TEST_KVCTL") ?? Find("kvctl");
+    /// <summary>The long tier names the native program, and so do the soaks that measure it.</summary>
+    public static string KvCtl => Environment.GetEnvironmentVariable("KV_TEST_KVCTL") ?? Find("Kv.Ctl", "kvctl");
 
     /// <summary>Where the whole test run puts its results; not made.</summary>
     public static string ResultsFolder =>
@@ -17,9 +18,10 @@ internal static class Programs
 
     public static string RepositoryRoot => Path.GetFullPath(Metadata("RepositoryRoot"));
 
-    private static string Find(string program)
+    private static string Find(string project, string program)
     {
-        string path = Path.Combine(AppContext.BaseDirectory, "programs", program, program);
+        string path =
+            Path.Combine(RepositoryRoot, "src", project, "bin", Metadata("Configuration"), "net10.0", program);
         return File.Exists(path) ? path : throw new FileNotFoundException($"{program} is not built: {path}");
     }
 

@@ -13,6 +13,7 @@ public sealed class PartialRestoreTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Sweep]
     public async Task EachMode_ChangesOnlyWhatItMay_AndLeavesLeasesAndHigherSequences()
     {
         await using BackupLab lab = await BackupLab.StartAsync();

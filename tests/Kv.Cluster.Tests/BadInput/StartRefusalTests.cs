@@ -25,6 +25,7 @@ public sealed class StartRefusalTests : IDisposable
     [InlineData("listen.client")]
     [InlineData("listen.peer")]
     [InlineData("listen.http")]
+    [Sweep(QuickRows = 1)]
     public async Task PortInUse_IsNamed(string key)
     {
         string address = key switch
@@ -56,6 +57,7 @@ public sealed class StartRefusalTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task FolderOnAReadOnlyDisk_IsNamed()
     {
         Directory.CreateDirectory(_folder["data"]);
@@ -68,6 +70,7 @@ public sealed class StartRefusalTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task StoresFolderThatBecameReadOnly_IsNamed_AndServesAgainWhenItIsNot()
     {
         SkipWithoutMounts();
@@ -96,6 +99,7 @@ public sealed class StartRefusalTests : IDisposable
     [InlineData("{ \"tickMs\": 100 }", "tickMs", "did you mean raft.tickMs")]
     [InlineData("{ \"raft\": { \"tickMs\": \"soon\" } }", "raft.tickMs", "from 10 to 10000")]
     [InlineData("{ \"data\": null }", "data", "must be text")]
+    [Sweep(QuickRows = 1)]
     public async Task WrongConfigurationFile_IsNamed(string text, string what, string more)
     {
         string path = _folder["store.json"];

@@ -6,11 +6,10 @@ using Kv.Cluster.Tests.Packages;
 namespace Kv.Cluster.Tests.Clicker;
 
 /// <summary>Three instances of the Orleans sample, which the tier has built.</summary>
-[Collection(nameof(Packing))]
 public sealed class ClickerTests(ITestOutputHelper output)
 {
     [Long]
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task InChromium_AUserStaysSignedIn_WhenTheInstanceIsKilled()
     {
         Tools.Require("chromium", "node");
@@ -30,7 +29,7 @@ public sealed class ClickerTests(ITestOutputHelper output)
     }
 
     [Long]
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public Task Kills_LoseNoClick_AndStopNoReminder() => SurviveAsync(kills: 4);
 
     [Soak]
@@ -38,7 +37,7 @@ public sealed class ClickerTests(ITestOutputHelper output)
     public Task ManyKills_LoseNoClick_AndStopNoReminder() => SurviveAsync(TestVariables.Number("KV_TEST_KILLS", 30));
 
     [Long]
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task Backup_IsRestoredWhileOnlyTheStoreRuns_AndUsersStaySignedIn()
     {
         using var folder = new TemporaryFolder();

@@ -33,6 +33,7 @@ internal sealed class Lab : IAsyncDisposable
     /// <summary>Runs commands, each of which must succeed, and returns their output.</summary>
     public async Task<string> RunAsync(string commands)
     {
+        Watchdog.Current.ReachText(commands);
         await File.WriteAllTextAsync(_folder["commands"], commands + "\n");
         await _shell.TypeAsync("source ./commands </dev/null");
         return await _shell.RunAsync();

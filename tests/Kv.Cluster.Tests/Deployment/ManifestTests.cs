@@ -37,6 +37,7 @@ public sealed class ManifestTests
     [NeedsLinux("sh")]
     [InlineData("exit 8", "ran 8 8 ")]
     [InlineData("exit 1", "ran 1 ran 1 ")]
+    [Sweep(QuickRows = 1)]
     public async Task StandbyPod_RestartsItsService_UnlessItWasTakenOver(string kvctl, string expected)
     {
         foreach (V1Deployment one in KubernetesYaml.LoadAllFromString(ContainerImage.Read("kubernetes/standby.yaml")))

@@ -1,12 +1,10 @@
 using System.IO.Compression;
-using Kv.Cluster.Tests.Packages;
 using Kv.Embedded;
 
 namespace Kv.Cluster.Tests.Embedded;
 
 /// <summary>The manual's application, built from the packages, under the tools that run its entry point.</summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class DeveloperToolTests(ITestOutputHelper output)
 {
     /// <summary>A deployment's settings, whose files and names do not exist here.</summary>
@@ -46,7 +44,7 @@ public sealed class DeveloperToolTests(ITestOutputHelper output)
         }
         """;
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task EightTestClasses_RunInParallel_ApartFromTheProjectsData()
     {
         await using Workshop workshop = await Workshop.OpenAsync();
@@ -83,7 +81,7 @@ public sealed class DeveloperToolTests(ITestOutputHelper output)
         Assert.False(Path.Exists(workshop["shop/data"]) || Path.Exists(workshop["shop/.kvstore"]));
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task Build_GeneratesOpenApi_InAnyDirectory_AndProductionStillNeedsSettings()
     {
         await using Workshop workshop = await Workshop.OpenAsync();
@@ -106,7 +104,7 @@ public sealed class DeveloperToolTests(ITestOutputHelper output)
         Assert.Contains("KvStore needs KvStore:Data", said);
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task AnotherVersionOfThePackage_ReplacesTheStore_AlsoWithAnOlderFile()
     {
         await using Workshop workshop = await Workshop.OpenAsync();

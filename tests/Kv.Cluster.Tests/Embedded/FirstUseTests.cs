@@ -6,12 +6,11 @@ namespace Kv.Cluster.Tests.Embedded;
 
 /// <summary>The programs of docs/guide/embedded.md, built from the packages and run in a lab.</summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class FirstUseTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task WebApplication_KeepsAValueThroughAKill_AndLeavesNoProcess()
     {
         await using Workshop workshop = await Workshop.OpenAsync();
@@ -34,7 +33,7 @@ public sealed class FirstUseTests(ITestOutputHelper output)
         output.WriteLine(await lab.RunAsync("cat shop/memory"));
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task ConsoleProgram_CountsItsRuns()
     {
         await using Workshop workshop = await Workshop.OpenAsync();
@@ -48,7 +47,7 @@ public sealed class FirstUseTests(ITestOutputHelper output)
         Assert.EndsWith("run 1\nrun 2", await workshop.RunAsync("cd runs; dotnet run; dotnet run --no-build"));
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task AspireAppHost_GivesItsTestClusterToTheApplication()
     {
         await using Workshop workshop = await Workshop.OpenAsync();
@@ -71,7 +70,7 @@ public sealed class FirstUseTests(ITestOutputHelper output)
         Assert.Matches("^[1-9]0$", said);
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task Guide_RunsTheSampleThreeTimes()
     {
         string[] steps = FirstTenMinutesTests.Blocks("docs/guide/multi-raft.md", "bash");

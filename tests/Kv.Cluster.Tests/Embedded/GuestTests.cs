@@ -68,6 +68,7 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task TemporaryStore_KeepsTheLimits_AndNeedsNoFileOfTheDeployment()
     {
         await using var application = new Application(

@@ -63,6 +63,7 @@ public sealed class HostingTests : IDisposable
     [InlineData("MEMBER KvStore:Memory:Bytes=1", ": KvStore:Memory:Bytes is not a setting")]
     [InlineData("MEMBER kvstore:memory:bytesmax=1", "memory:bytesmax cannot be 1")]
     [InlineData("MEMBER KvStore:Data=/proc/kv", "/proc/kv", "(exit code 3)")]
+    [Sweep(QuickRows = 2)]
     public async Task WrongSetting_FailsTheStartWithItsCause(string settings, params string[] causes)
     {
         string member = Application.Member(_port, _port, _port + 10, _port + 20);
@@ -72,6 +73,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task PortInUse_FailsTheStartWithItsCause()
     {
         using var taken = new TcpListener(IPAddress.Loopback, _port + 1);
@@ -96,6 +98,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task Development_OnAnotherSystem_WarnsAndUsesMemory()
     {
         await using var application = new Application(
@@ -107,6 +110,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task ConnectionString_OrAnInstanceThatIsNoMember_RunsOnlyAClient()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(1, cancellationToken: Token);
@@ -127,6 +131,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task Member_StartsWithoutAQuorum_IsNotReady_AndInheritsNoSettings()
     {
         Environment.SetEnvironmentVariable("KV_TEST_OF_THE_APPLICATION", "1");
@@ -173,6 +178,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task Store_IgnoresSignalsToStop_AndIsRestartedAfterAKill_AlsoIfItsDirectoryIsUnusableForAWhile()
     {
         await using var application = new Application(_folder.Path, "Production", Application.Member(_port, _port));

@@ -17,7 +17,7 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
     private static readonly string[] Victims = ["parent", "child", "both"];
 
     /// <summary>Together, the ways start their instances in every order.</summary>
-    [Theory(Timeout = 1_800_000)]
+    [Theory]
     [InlineData("", "0 1 2", "2 1 0")]
     [InlineData("--use-current-runtime --self-contained", "0 2 1", "1 2 0")]
     [InlineData("--use-current-runtime -p:PublishSingleFile=true", "1 0 2", "2 0 1")]
@@ -31,7 +31,7 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
     public async Task ManyKills_LoseNothing_AndBlockedPoolsPauseNoWriteForASecond() => Assert.InRange(
         await SurviveAsync("", "0 1 2", "2 1 0", TestVariables.Number("KV_TEST_KILLS", 50)), 0, 1);
 
-    [Fact(Timeout = 1_800_000)]
+    [Fact]
     public async Task Manual_SecuresBacksUpAndMovesTheCluster_UnderLoad()
     {
         await using Workshop workshop = await Workshop.OpenAsync();

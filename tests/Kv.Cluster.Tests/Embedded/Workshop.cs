@@ -8,8 +8,8 @@ internal sealed class Workshop : IAsyncDisposable
 {
     public static readonly string Feed = Path.Combine(Programs.RepositoryRoot, "artifacts", "test-feed");
 
-    // The tests that open a workshop are in one collection, so they run one at a time.
-    private static bool _isPacked;
+    /// <summary>Names the run whose packages are in the feed.</summary>
+    private static readonly string PackedMark = Path.Combine(Feed, $"packed-{Guid.NewGuid():N}");
 
     private readonly TemporaryFolder _folder = new();
     private readonly TypedShell _shell;
@@ -41,12 +41,12 @@ internal sealed class Workshop : IAsyncDisposable
               <fallbackPackageFolders><add key="machine" value="{cache}" /></fallbackPackageFolders>
             </configuration>
             """);
-        if (!_isPacked)
-        {
-            await workshop.RunAsync($"'{Programs.RepositoryRoot}/eng/packages.sh' --built '{Feed}'");
-            _isPacked = true;
-        }
-
+        await workshop.RunAsync($"""
+            exec 9>'{Feed}.lock'
+            flock 9
+            [ -e '{PackedMark}' ] || {Packing.Command} --built '{Feed}' 9>&-
+            touch '{PackedMark}'
+            """);
         return workshop;
     }
 
@@ -61,6 +61,7 @@ internal sealed class Workshop : IAsyncDisposable
     /// <summary>Runs commands, each of which must succeed, and returns their output.</summary>
     public async Task<string> RunAsync(string commands)
     {
+        Watchdog.Current.ReachText(commands);
         await File.WriteAllTextAsync(_folder["commands"], commands + "\n");
         await _shell.TypeAsync("bash -euo pipefail ./commands </dev/null");
         return await _shell.RunAsync();

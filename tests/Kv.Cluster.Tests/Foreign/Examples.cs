@@ -32,16 +32,17 @@ internal static partial class Examples
             "js" => ["node", "-e", code],
             _ => ["bash", "-ec", code],
         };
-        return Tools.RunAsync(
-            "env",
-            [
-                "no_proxy=*", "GRPC_VERBOSITY=NONE", "PYTHONPATH=clients/python/src", "PYTHONDONTWRITEBYTECODE=1",
-                "NODE_PATH=artifacts/js/node_modules", $"PYTHON={PythonClientTests.Python.Value}",
-                $"PATH={Environment.GetEnvironmentVariable("PATH")}:{Programs.RepositoryRoot}/artifacts/tools/long/bin",
-                $"KVCTL_SEEDS={string.Join(',', stores.Select(store => store.Addresses.Client))}",
-                $"KVAPI=http://{stores[0].Addresses.Http}/v1", .. program,
-            ]);
+        return Tools.RunAsync("env", [.. VariablesOf(stores), .. program]);
     }
+
+    public static string[] VariablesOf(IReadOnlyList<LocalStoreProcess> stores) =>
+    [
+        "no_proxy=*", "GRPC_VERBOSITY=NONE", "PYTHONPATH=clients/python/src", "PYTHONDONTWRITEBYTECODE=1",
+        "NODE_PATH=artifacts/js/node_modules", $"PYTHON={PythonClientTests.Python.Value}",
+        $"PATH={Environment.GetEnvironmentVariable("PATH")}:{Programs.RepositoryRoot}/artifacts/tools/long/bin",
+        $"KVCTL_SEEDS={string.Join(',', stores.Select(store => store.Addresses.Client))}",
+        .. stores.Take(1).Select(store => $"KVAPI=http://{store.Addresses.Http}/v1"),
+    ];
 
     [GeneratedRegex(@"```(\w+)\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Block();

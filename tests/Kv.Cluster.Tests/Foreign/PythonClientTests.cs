@@ -15,6 +15,7 @@ public sealed class PythonClientTests(ITestOutputHelper output)
     internal static readonly Lazy<string?> Python = new(FindPython);
 
     [Fact]
+    [Sweep]
     public async Task PythonGrpc_GoodAndBadCalls_GoodOnesWorkBadOnesAreNamedAndTheClusterLives()
     {
         OptionalTool.Require(

@@ -4,7 +4,18 @@ namespace Kv.Cluster.Tests.Foreign;
 
 public sealed class PythonPackageTests
 {
+    private const string Tests = "clients/python/tests";
+
     [Fact]
+    public async Task TestsOfItsOperations_Pass()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+
+        await new PythonSuite(Tests, cluster.Stores).RequirePassAsync("test_operations.py");
+    }
+
+    [Fact]
+    [Sweep]
     public async Task ItsTestsAndReadme_Pass_AndItsMessagesAreCurrent()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
@@ -14,11 +25,9 @@ public sealed class PythonPackageTests
             print((common_pb2.DESCRIPTOR.serialized_pb + kv_pb2.DESCRIPTOR.serialized_pb).hex())
             """;
 
-        string tests = await Examples.RunAsync(
-            "bash", "$PYTHON -m unittest discover clients/python/tests", cluster.Stores);
+        await new PythonSuite(Tests, cluster.Stores).RequirePassAsync("test_*.py");
         string readme = await Examples.RunAsync("python", Examples.PythonReadme() + Messages, cluster.Stores);
 
-        Assert.Matches(@"Ran [1-9]\d* tests", tests);
         Assert.Contains("put b'user/ann' b'Anna'", readme);
         byte[] current = [.. CommonReflection.Descriptor.SerializedData, .. KvReflection.Descriptor.SerializedData];
         Assert.True(readme.Contains(Convert.ToHexStringLower(current)), "run eng/python-messages.sh");
@@ -63,14 +72,6 @@ public sealed class PythonPackageTests
             "bash", $"{python} -W ignore -c 'import aiohttp, gevent, grpc, gunicorn' || true", cluster.Stores);
         OptionalTool.Require(missing.Length == 0, $"run eng/setup.sh --long: {missing}");
 
-        string printed = await Examples.RunAsync(
-            "bash",
-            $"""
-            export KVSERVER='{Programs.KvServer}' KVCTL='{Programs.KvCtl}'
-            {python} -m unittest discover clients/python/tests '*test_*.py'
-            """,
-            cluster.Stores);
-
-        Assert.Matches(@"Ran [1-9]\d* tests", printed);
+        await new PythonSuite(Tests, cluster.Stores) { Python = python }.RequirePassAsync("*test_*.py");
     }
 }

@@ -38,8 +38,9 @@ public sealed class HistoryTests(ITestOutputHelper output)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact(Timeout = 600_000)]
+    [Fact]
     [Seeded]
+    [Sweep]
     public async Task ClientsOnSharedKeys_StoresKilledAndPaused_HistoryIsLinearizable()
     {
         ulong seed = TestVariables.Seed();

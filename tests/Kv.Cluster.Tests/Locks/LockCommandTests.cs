@@ -27,6 +27,7 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
     [InlineData("kill -KILL $holder", 137)]
     [InlineData("kill -KILL -- -$holder", 137)]
     [InlineData("kill -KILL $(cat guard)", 1)]
+    [Sweep(QuickRows = 1)]
     public async Task Kvctl_HoweverItEnds_LeavesNoProcess(string end, int exitCode) => Assert.Equal(
         $"{exitCode}\n",
         await ShellAsync($$"""
@@ -50,6 +51,7 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
             $"TTL=6s\n{Job}{loss}\nsurvivors; kill -CONT $holder 2>/dev/null; wait $holder; echo $?; cat errors"));
 
     [Fact]
+    [Sweep]
     public async Task Command_StartsAsFromAShell() => Assert.Equal(
         "Linux\nplain\n127\n126\n72e9\n141\nin\nthree\n",
         await ShellAsync("""
@@ -67,6 +69,7 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
     [Theory]
     [InlineData("kill -USR1 $holder")]
     [InlineData("kill -USR1 -- -$holder")]
+    [Sweep]
     public async Task Signal_ReachesTheCommandOnce_WhichDecidesWhatFollows(string signal) => Assert.Equal(
         "9 USR1 USR2\n",
         await ShellAsync($$"""

@@ -18,16 +18,9 @@ internal static class Tools
     public static async Task<string> RunAsync(string program, params string[] arguments)
     {
         Require(program);
-        using Process process = TestScope.Start(new ProcessStartInfo(program, arguments)
-        {
-            WorkingDirectory = Programs.RepositoryRoot,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        });
-        string output = string.Concat(
-            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, output);
+        (int exitCode, string output) = await OwnProcess.RunAsync(
+            new ProcessStartInfo(program, arguments) { WorkingDirectory = Programs.RepositoryRoot });
+        Assert.True(exitCode == 0, output);
         return output;
     }
 }

@@ -8,7 +8,6 @@ namespace Kv.Cluster.Tests.Packages;
 /// addresses and system paths differ, and the packages come from the existing build.
 /// </summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class FirstTenMinutesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -17,7 +16,7 @@ public sealed class FirstTenMinutesTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task Pages_WordForWord_EndWithResponsesOfTheCluster()
     {
         await using var shell = new TypedShell(_folder.Path, Environment());
@@ -49,7 +48,7 @@ public sealed class FirstTenMinutesTests : IDisposable
     {
         string[] commands = Blocks("README.md", "bash");
         Assert.Equal(3, commands.Length);
-        string pack = $"{Programs.RepositoryRoot}/eng/packages.sh --built {_folder["artifacts/packages"]}";
+        string pack = $"{Packing.Command} --built {_folder["artifacts/packages"]}";
         await PasteAsync(shell, commands[1].Replace("eng/packages.sh", pack));
         Assert.Equal(10, Directory.GetFiles(_folder["artifacts/packages"], "*.nupkg").Length);
         await PasteAsync(shell, "grep -q proto/kv/v1/kv.proto artifacts/packages/KvStore.Client.[0-9]*.nupkg");

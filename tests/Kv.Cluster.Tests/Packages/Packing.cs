@@ -1,5 +1,8 @@
 namespace Kv.Cluster.Tests.Packages;
 
-/// <summary>Tests that run eng/packages.sh, which writes into the projects' directories: one at a time.</summary>
-[CollectionDefinition(nameof(Packing))]
-public sealed class Packing;
+internal static class Packing
+{
+    /// <summary>eng/packages.sh writes into the projects' directories, so tests run it one at a time.</summary>
+    public static string Command =>
+        $"flock --close '{Programs.RepositoryRoot}/artifacts/pack.lock' '{Programs.RepositoryRoot}/eng/packages.sh'";
+}

@@ -23,8 +23,10 @@ internal sealed class TypedShell : IAsyncDisposable
         }
 
         _shell = TestScope.Start(start);
+        Watchdog watchdog = Watchdog.Current;
         _shell.OutputDataReceived += (_, line) =>
         {
+            watchdog.ReachText(line.Data ?? "");
             lock (_said)
             {
                 _said.Append(line.Data).Append('\n');

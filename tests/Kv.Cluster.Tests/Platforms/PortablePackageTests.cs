@@ -7,7 +7,6 @@ namespace Kv.Cluster.Tests.Platforms;
 
 /// <summary>Which store an application gets from the packages.</summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class PortablePackageTests
 {
     [Fact]
@@ -17,7 +16,7 @@ public sealed class PortablePackageTests
         await CreateApplicationAsync(workshop);
 
         string said = await workshop.RunAsync($"""
-            '{Programs.RepositoryRoot}/eng/packages.sh' --portable --built "$PWD/feed" >pack.log
+            {Packing.Command} --portable --built "$PWD/feed" >pack.log
             sed -i "s|{Workshop.Feed}|$PWD/feed|" nuget.config
             dotnet build runs -o built >build.log
             for run in 1 2; do

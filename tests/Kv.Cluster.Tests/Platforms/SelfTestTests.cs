@@ -26,6 +26,7 @@ public sealed class SelfTestTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task FailingSyncs_AreReportedWithTheirCause()
     {
         OptionalTool.Require(SyscallFaults.Missing is null, SyscallFaults.Missing);
@@ -44,6 +45,7 @@ public sealed class SelfTestTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task FileSystemWithoutHardLinks_Passes_AndIsNamed()
     {
         OptionalTool.Require(SyscallFaults.Missing is null, SyscallFaults.Missing);
@@ -60,6 +62,7 @@ public sealed class SelfTestTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task MissingDirectory_Fails_AndIsNotCreated()
     {
         (int exitCode, string report) =
@@ -71,6 +74,7 @@ public sealed class SelfTestTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task Interrupted_RemovesItsFiles()
     {
         CancellationToken token = TestContext.Current.CancellationToken;

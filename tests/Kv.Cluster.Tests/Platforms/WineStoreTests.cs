@@ -1,18 +1,16 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Cluster.Tests.Faults;
-using Kv.Cluster.Tests.Packages;
 
 namespace Kv.Cluster.Tests.Platforms;
 
 /// <summary>The store for Windows, under Wine. That says nothing of NTFS, or of a power failure.</summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class WineStoreTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task EngineTests_Pass()
     {
         await using Wine wine = await Wine.OpenAsync();
@@ -29,7 +27,7 @@ public sealed class WineStoreTests(ITestOutputHelper output)
         Assert.Matches(@"Total: \d{3,}, Errors: 0, Failed: 0, Skipped: 1?\d,", said);
     }
 
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public async Task ThreeStores_Killed20Times_LoseNoAcknowledgedWrite()
     {
         ulong seed = TestVariables.Seed();

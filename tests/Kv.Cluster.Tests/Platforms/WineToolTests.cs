@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Kv.Cluster.Tests.Embedded;
-using Kv.Cluster.Tests.Packages;
 using Kv.Embedded;
 using Kv.Os;
 
@@ -9,7 +8,6 @@ namespace Kv.Cluster.Tests.Platforms;
 
 /// <summary>kvctl and embedded mode for Windows, from the packages, under Wine.</summary>
 [Long]
-[Collection(nameof(Packing))]
 public sealed class WineToolTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

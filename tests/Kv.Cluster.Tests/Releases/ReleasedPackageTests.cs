@@ -14,18 +14,27 @@ namespace Kv.Cluster.Tests.Releases;
 /// today's client. Later companions accept only their own.
 /// </summary>
 [Long]
-[Collection(nameof(Packing))]
-public sealed class ReleasedPackageTests
+public sealed class ReleasedPackageTests : IDisposable
 {
     /// <summary>The assemblies of the package KvStore.Client.</summary>
     private static readonly string[] ClientAssemblies = ["Kv.Base", "Kv.Client", "Kv.Os", "Kv.Protocol", "Kv.Rpc"];
+
+    private string? _mixed;
+
+    public void Dispose()
+    {
+        if (_mixed is not null)
+        {
+            Directory.Delete(_mixed, recursive: true);
+        }
+    }
 
     [Theory]
     [MemberData(nameof(Release.Judges), MemberType = typeof(Release))]
     public async Task Packages_KeepTheBinarySurface_AndNameTheirExactClient(string version)
     {
         using var feed = new TemporaryFolder();
-        var start = OwnSession.Of($"{Programs.RepositoryRoot}/eng/packages.sh", ["--portable", "--built", feed.Path]);
+        var start = OwnSession.Of("sh", ["-c", $"{Packing.Command} --portable --built '{feed.Path}'"]);
         start.Environment["KvBaselineFolder"] = PackagesOf(version);
         start.Environment["KvBaselineVersion"] = version;
         Assert.True(File.Exists($"{PackagesOf(version)}/KvStore.Client.{version}.nupkg"), "run eng/released-tests.sh");
@@ -43,7 +52,7 @@ public sealed class ReleasedPackageTests
     [InlineData("0.5.0")]
     public void Companions_OnTodaysClient_FindAllThatTheyCall(string version)
     {
-        string folder = Mix(version, "Kv.Client.Extensions.Tests", "Loaded");
+        string folder = Mix(version, "Kv.Client.Extensions.Tests");
         var context = new FolderContext(folder);
         string[] companions =
         [
@@ -62,7 +71,7 @@ public sealed class ReleasedPackageTests
     [InlineData("0.5.0", "Kv.Client.Extensions.Tests")]
     [InlineData("0.5.0", "Kv.Orleans.Tests")]
     public Task Companions_OnTodaysClient_PassTheirOwnTests(string version, string project) =>
-        ReleasedTests.RequirePassAsync($"{version}-binary", Path.Combine(Mix(version, project, "Run"), project));
+        ReleasedTests.RequirePassAsync($"{version}-binary", Path.Combine(Mix(version, project), project));
 
     private static string PackagesOf(string version) => $"{ReleasedTests.Folder}/{version}/packages";
 
@@ -78,11 +87,14 @@ public sealed class ReleasedPackageTests
     }
 
     /// <summary>Copies a release's built tests beside themselves, and upgrades the client there.</summary>
-    private static string Mix(string version, string project, string configuration)
+    private string Mix(string version, string project)
     {
         string sources = $"{ReleasedTests.Folder}/sources/{version}";
         string built = $"{sources}/tests/{project}/bin/Release/net10.0";
-        string mixed = $"{sources}/tests/{project}/bin/{configuration}/net10.0";
+
+        // All clones on the machine share the sources.
+        _mixed = $"{sources}/tests/{project}/bin/{Guid.NewGuid():N}";
+        string mixed = $"{_mixed}/net10.0";
         foreach (string file in Directory.GetFiles(built, "*", SearchOption.AllDirectories))
         {
             string copy = Path.Combine(mixed, Path.GetRelativePath(built, file));

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Kv.Cluster.Tests.Foreign;
 
 namespace Kv.Cluster.Tests.Releases;
@@ -7,8 +6,7 @@ namespace Kv.Cluster.Tests.Releases;
 /// The last two releases' tests of the clients, HTTP and kvctl pass with today's libraries and programs.
 /// </summary>
 [Long]
-[Collection(nameof(Alone))]
-public sealed partial class ReleasedSuiteTests
+public sealed class ReleasedSuiteTests
 {
     private static readonly Dictionary<string, string[]> Classes = new()
     {
@@ -38,30 +36,14 @@ public sealed partial class ReleasedSuiteTests
 
     [Theory]
     [MemberData(nameof(Release.Judges), MemberType = typeof(Release))]
-    public async Task PythonSuite_WithTodaysPackage_Passes(string version)
+    public Task PythonSuite_WithTodaysPackage_Passes(string version) => ReleasedTests.JudgeAsync(version, async _ =>
     {
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
         (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "m", "--timeout", "2m")).Succeeded();
-
-        string printed = await Examples.RunAsync(
-            "bash",
-            $"""
-            cd '{ReleasedTests.Folder}/suites/{version}'
-            $PYTHON -m unittest discover -v clients/python/tests || true
-            """,
-            cluster.Stores);
-
-        TestScope.Current.OnFailure("the output of the released tests", () => printed);
-        Assert.Matches(@"Ran [1-9]\d* tests", printed);
-        ReleasedTests.Judge(
-            version,
-            [.. Started().Matches(printed).Select(match => match.Groups[1].Value)],
-            Failed().Matches(printed).Select(match => match.Groups[1].Value));
-    }
-
-    [GeneratedRegex(@"^(test_\w+) \(", RegexOptions.Multiline)]
-    private static partial Regex Started();
-
-    [GeneratedRegex(@"^(?:FAIL|ERROR): (\w+)", RegexOptions.Multiline)]
-    private static partial Regex Failed();
+        var suite = new PythonSuite("clients/python/tests", cluster.Stores)
+        {
+            WorkingDirectory = $"{ReleasedTests.Folder}/suites/{version}",
+        };
+        return await suite.RunAsync("test_*.py");
+    });
 }

@@ -18,7 +18,7 @@ public sealed class PromotionTests(ITestOutputHelper output)
     private ulong _highestToken;
 
     [Long]
-    [Fact(Timeout = 1_200_000)]
+    [Fact]
     public Task Promotions_GiveAStateOfThePrimary() => RunAsync(promotions: 2);
 
     [Soak]

@@ -1,0 +1,53 @@
+namespace Kv.Cluster.Tests.Foreign;
+
+public sealed class PythonSuiteTests
+{
+    private const string Tests = """
+        import asyncio, pathlib, unittest
+
+        class Tests(unittest.IsolatedAsyncioTestCase):
+            def test_1_passes(self):
+                pass
+
+            def test_2_fails(self):
+                with self.subTest():
+                    self.fail("on purpose")
+
+        """;
+
+    [Fact]
+    public async Task Tests_AreReportedOneByOne()
+    {
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder["test_some.py"], Tests);
+
+        SuiteResult result = await new PythonSuite(folder.Path, []).RunAsync("test_*.py");
+
+        Assert.Equal(["test_1_passes", "test_2_fails"], result.Ran);
+        Assert.Equal(["test_2_fails"], result.Failed);
+        Assert.Matches(
+            @"passed test_some.Tests.test_1_passes \(.* s\)\s+failed test_some.Tests.test_2_fails",
+            TestContext.Current.TestOutputHelper!.Output);
+    }
+
+    [Fact]
+    public async Task Test_ThatHangs_IsPrintedWithItsThreadsAndTasks()
+    {
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(folder["test_some.py"], Tests + $"""
+                async def test_3_hangs(self):
+                    asyncio.get_running_loop().call_soon(pathlib.Path("{folder["hangs"]}").touch)
+                    await asyncio.Event().wait()
+            """);
+        Task<SuiteResult> run = new PythonSuite(folder.Path, []).RunAsync("test_*.py");
+        await await Task.WhenAny(run, Wait.UntilAsync(() => File.Exists(folder["hangs"]) || run.IsCompleted));
+
+        // As the watchdog does.
+        TestScope.Current.End(hasFailed: true);
+
+        Assert.Matches(
+            @"(?s)started test_some.Tests.test_3_hangs\s+Current thread.*line 12, in test_3_hangs",
+            TestContext.Current.TestOutputHelper!.Output);
+        Assert.Contains("ended in 'test_3_hangs'", (await Record.ExceptionAsync(() => run))?.Message);
+    }
+}
