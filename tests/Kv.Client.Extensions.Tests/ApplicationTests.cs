@@ -79,7 +79,7 @@ public sealed class ApplicationTests : IAsyncDisposable
                 await resolver.GetEndpointsAsync("http://cart", Ct);
                 await Task.Yield();
             }
-        }))).WaitAsync(TimeSpan.FromMinutes(2), Ct);
+        }))).WaitAsync(Ct);
 
         await changes;
         await caller.WaitForTargetAsync("http://cart", "a:1");

@@ -45,6 +45,7 @@ public sealed class CallerContextTests
 
     [Theory]
     [MemberData(nameof(Methods))]
+    [Sweep(QuickRows = 1)]
     public async Task Caller_ThatBlocksItsContext_GetsItsResult(string method)
     {
         await using var fake = new KvFake();

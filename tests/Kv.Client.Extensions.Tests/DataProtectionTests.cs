@@ -52,6 +52,7 @@ public sealed class DataProtectionTests : IAsyncDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task KeysThatACertificateProtects_AreOfNoUseWithoutIt()
     {
         using var rsa = RSA.Create(2048);

@@ -14,6 +14,7 @@ public sealed class KvAdminExtensionsTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Sweep]
     public async Task Cluster_IsWaitedFor_Split_AndEmptiedOfAStore()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(5, cancellationToken: Ct);

@@ -58,6 +58,7 @@ public sealed class KvTestClusterTests
     }
 
     [Fact]
+    [Sweep]
     public async Task Clusters_SideBySide_KnowNothingOfEachOther()
     {
         KvTestCluster[] clusters = await Task.WhenAll(

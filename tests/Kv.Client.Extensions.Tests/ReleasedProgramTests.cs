@@ -12,7 +12,7 @@ public sealed class ReleasedProgramTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("kvprogram-").FullName;
 
-    public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
+    public static TheoryData<string> Versions => ["0.6.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0"];
 
     private string Built => Path.Combine(_directory, "built");
 
@@ -20,6 +20,7 @@ public sealed class ReleasedProgramTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Versions))]
+    [Sweep(QuickRows = 1)]
     public async Task Program_WithoutRecompiling_Runs(string version)
     {
         await ExtractAsync(version);

@@ -18,7 +18,7 @@ public sealed class PumpHostTests
                 pump.Mail.Post(1);
             }
         })));
-        await pump.WhenHandled(160_000).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await pump.WhenHandled(160_000).WaitAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(0, pump.Overlaps);
     }
@@ -32,7 +32,7 @@ public sealed class PumpHostTests
 
         pump.Mail.Post(1);
 
-        await pump.WhenDue.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        await pump.WhenDue.WaitAsync(TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class PumpHostTests
 
         pump.Mail.Post(1);
 
-        Exception told = await fault.Task.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        Exception told = await fault.Task.WaitAsync(TestContext.Current.CancellationToken);
         Assert.Equal("broken", told.Message);
         await host.DisposeAsync();
     }

@@ -24,6 +24,7 @@ public sealed class RandomClusterTests
     [InlineData(7)]
     [InlineData(8)]
     [InlineData(9)]
+    [Sweep(QuickRows = 1)]
     public void G13_RandomHistory_WritesTakeEffectAsToldAndScansShowEveryKeyOnce(int offset)
     {
         ulong seed = FirstSeed() + (ulong)offset;
@@ -53,6 +54,7 @@ public sealed class RandomClusterTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Sweep(QuickRows = 1)]
     public void G13_SplitsAllTheTime_PlacementLags_NothingIsDoneTwiceOrMissed(int offset)
     {
         var options = new ModelOptions
@@ -76,6 +78,7 @@ public sealed class RandomClusterTests
     }
 
     [Fact]
+    [Sweep]
     public void EverySecondMessageInDoubt_NothingIsAppliedTwice()
     {
         Run run = Play(FirstSeed() + 100, new ModelOptions { LossChance = 0.1, InDoubtChance = 0.5 });
@@ -85,6 +88,7 @@ public sealed class RandomClusterTests
     }
 
     [Fact]
+    [Sweep]
     public void SameSeedTwice_SameTrace()
     {
         Run first = Play(FirstSeed() + 200, new ModelOptions());
@@ -95,6 +99,7 @@ public sealed class RandomClusterTests
     }
 
     [Fact]
+    [Sweep]
     public void RegionsThatForgetOutcomes_AreSeenByTheCheck()
     {
         Run run = Play(

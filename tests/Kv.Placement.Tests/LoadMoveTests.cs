@@ -33,6 +33,7 @@ public class LoadMoveTests
     [InlineData(6, 3)]
     [InlineData(12, 3)]
     [InlineData(30, 1)]
+    [Sweep(QuickRows = 1)]
     public void AnyLoad_ComesToRest_AndNoPeerComesBack(int stores, int racks)
     {
         int moves = 0;

@@ -18,6 +18,7 @@ public class RegionMapTests
     [InlineData(6)]
     [InlineData(7)]
     [InlineData(8)]
+    [Sweep(QuickRows = 1)]
     public void G14_SplitsToldInAnyOrder_NoKeyGoesBackToAnOlderRange_AndNoneStaysUnknown(ulong seed)
     {
         var random = new DeterministicRandom(seed);

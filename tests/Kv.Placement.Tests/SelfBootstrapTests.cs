@@ -5,8 +5,14 @@ public sealed class SelfBootstrapTests
 {
     [Fact]
     [Seeded]
-    public void Founders_AmongCrashesPartitionsAndWipedDisks_FormOneCluster() =>
-        Assert.All(TestVariables.Seeds(first: 1, count: 1_000), seed =>
+    [Sweep]
+    public void Founders_AmongCrashesPartitionsAndWipedDisks_FormOneCluster() => RunSeeds(first: 1, count: 1_000);
+
+    [Fact]
+    public void Founders_OfAFewSeeds_FormOneCluster() => RunSeeds(first: 1_001, count: 20);
+
+    private static void RunSeeds(ulong first, int count) =>
+        Assert.All(Watchdog.Steps(TestVariables.Seeds(first, count)), seed =>
         {
             var world = new SelfBootstrapWorld(seed % 4 == 0 ? 5 : 3, seed) { FaultChance = 0.005 * (1 + (seed % 5)) };
             world.Run(100 + (int)(seed % 1_500));

@@ -9,14 +9,21 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private const int Seconds = 20;
 
     [Fact]
+    [Sweep]
     public void Chaos_FixedMembership_IsSafeAndRecovers() => RunSeeds(firstSeed: 1, withConfChanges: false);
 
     [Fact]
+    [Sweep]
     public void Chaos_ChangingMembership_IsSafeAndRecovers() => RunSeeds(firstSeed: 100_001, withConfChanges: true);
 
-    private void RunSeeds(ulong firstSeed, bool withConfChanges)
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void FewSeeds_AreSafeAndRecover(bool withConfChanges) => RunSeeds(200_001, withConfChanges, seedCount: 3);
+
+    private void RunSeeds(ulong firstSeed, bool withConfChanges, int seedCount = 60)
     {
-        ulong[] seeds = TestVariables.Seeds(firstSeed, count: 60);
+        ulong[] seeds = TestVariables.Seeds(firstSeed, seedCount);
         ulong count = (ulong)seeds.Length;
         ulong committed = 0;
         int crashes = 0;
@@ -24,7 +31,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         int reads = 0;
         int leases = 0;
         int snapshots = 0;
-        foreach (ulong seed in seeds)
+        foreach (ulong seed in Watchdog.Steps(seeds))
         {
             var chaos = new Chaos(seed, withConfChanges);
             try

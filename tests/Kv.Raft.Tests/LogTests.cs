@@ -9,6 +9,7 @@ public sealed class LogTests
     /// <summary>Row B8: cuts at either end are off by nothing, whatever is persisted, handed out or
     /// overwritten.</summary>
     [Fact]
+    [Sweep]
     public void B8_RandomAppendsTruncationsAndWrites_EqualAList()
     {
         for (ulong seed = 1; seed <= 300; seed++)

@@ -62,6 +62,7 @@ public sealed class MembershipTests
     /// <summary>Any chain of random changes: always a voter, never one peer in two roles, majorities that
     /// overlap.</summary>
     [Fact]
+    [Sweep]
     public void Changer_RandomChanges_KeepsItsInvariants()
     {
         for (ulong seed = 1; seed <= 500; seed++)

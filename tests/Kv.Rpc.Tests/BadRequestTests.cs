@@ -167,6 +167,7 @@ public sealed class BadRequestTests
     [InlineData("GET / HTTP/1.1\r\nHost: x\r\n\r\n")]
     [InlineData("\u0016\u0003\u0001 tls hello to a plain port, padded to more than the preface")]
     [InlineData("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\u00ff\u00ff\u00ff\u0000\u0000\u0000\u0000\u0000\u0000")]
+    [Sweep(QuickRows = 1)]
     public async Task Connection_ThatDoesNotSpeakHttp2_IsClosed(string sent)
     {
         // The good call at the end must begin to speak in time, too.
@@ -197,7 +198,7 @@ public sealed class BadRequestTests
         await third.ConnectAsync(server.EndPoint, Token);
         // One of the two is over the limit: whichever the server looked at last.
         Task closed = Task.WhenAny(ReadToEndAsync(second), ReadToEndAsync(third));
-        await closed.WaitAsync(TimeSpan.FromSeconds(20), Token);
+        await closed.WaitAsync(Token);
         await channel.CallUnaryAsync(EchoMethods.Say, new EchoRequest(), cancellationToken: Token);
     }
 

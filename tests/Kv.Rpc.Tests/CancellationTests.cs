@@ -33,7 +33,7 @@ public sealed class CancellationTests
             EchoMethods.Say, new EchoRequest { Hang = true }, options, Token).AsTask();
         RpcException e = await Assert.ThrowsAsync<RpcException>(() => call);
         Assert.Equal((StatusCode.DeadlineExceeded, "the call did not end within 2000 ms"), (e.StatusCode, e.Detail));
-        await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
+        await server.Echo.Cancelled.Task.WaitAsync(Token);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class CancellationTests
         RawAnswer answer = await raw.SendAsync(
             "/kv.rpc.tests.Echo/Say", RawRequest.Frame(new EchoRequest { Hang = true }), [("grpc-timeout", "2000m")]);
         Assert.Equal("4", answer.GrpcStatus);
-        await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
+        await server.Echo.Cancelled.Task.WaitAsync(Token);
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class CancellationTests
         using HttpMessageInvoker connection = new(new SocketsHttpHandler());
         using var stalled = new StalledContent();
         Task<HttpResponseMessage> first = connection.SendAsync(Request(server, stalled, "7S"), Token);
-        await stalled.Begun.WaitAsync(Patience, Token);
+        await stalled.Begun.WaitAsync(Token);
         while (!first.IsCompleted)
         {
             using var content = new ByteArrayContent(RawRequest.Frame(new EchoRequest()));
@@ -106,11 +106,11 @@ public sealed class CancellationTests
         using CancellationTokenSource source = CancellationTokenSource.CreateLinkedTokenSource(Token);
         Task<EchoResponse> call = server.Channel().CallUnaryAsync(
             EchoMethods.Say, new EchoRequest { Hang = true }, cancellationToken: source.Token).AsTask();
-        await server.Echo.Hanging.Task.WaitAsync(Patience, Token);
+        await server.Echo.Hanging.Task.WaitAsync(Token);
         await source.CancelAsync();
         RpcException e = await Assert.ThrowsAsync<RpcException>(() => call);
         Assert.Equal(StatusCode.Cancelled, e.StatusCode);
-        await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
+        await server.Echo.Cancelled.Task.WaitAsync(Token);
     }
 
     [Fact]
@@ -128,10 +128,10 @@ public sealed class CancellationTests
         await using EchoServer server = await EchoServer.StartAsync();
         var call = server.Channel().OpenDuplex(EchoMethods.Chat, Token);
         await call.WriteAsync(new EchoRequest { Hang = true });
-        await server.Echo.Hanging.Task.WaitAsync(Patience, Token);
+        await server.Echo.Hanging.Task.WaitAsync(Token);
         call.Dispose();
         call.Dispose();
-        await server.Echo.Cancelled.Task.WaitAsync(Patience, Token);
+        await server.Echo.Cancelled.Task.WaitAsync(Token);
     }
 
     [Fact]
@@ -247,7 +247,7 @@ public sealed class CancellationTests
         Assert.NotNull(await call.ReadAsync());
         proxy.HoldAll();
         RpcException e = await Assert.ThrowsAsync<RpcException>(
-            async () => await call.ReadAsync().AsTask().WaitAsync(Patience, Token));
+            async () => await call.ReadAsync().AsTask().WaitAsync(Token));
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
     }
 
@@ -269,8 +269,8 @@ public sealed class CancellationTests
         RpcException e = await Assert.ThrowsAsync<RpcException>(async () =>
         {
             var last = new EchoRequest { Text = new string('x', bytes) };
-            await call.WriteAsync(last).AsTask().WaitAsync(Patience, Token);
-            await call.ReadAsync().AsTask().WaitAsync(Patience, Token);
+            await call.WriteAsync(last).AsTask().WaitAsync(Token);
+            await call.ReadAsync().AsTask().WaitAsync(Token);
         });
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
     }
@@ -292,9 +292,9 @@ public sealed class CancellationTests
 
         proxy.Resume();
 
-        await writing.WaitAsync(Patience, Token);
+        await writing.WaitAsync(Token);
         Assert.Equal(StatusCode.ResourceExhausted, (await Assert.ThrowsAsync<RpcException>(
-            async () => await call.ReadAsync().AsTask().WaitAsync(Patience, Token))).StatusCode);
+            async () => await call.ReadAsync().AsTask().WaitAsync(Token))).StatusCode);
     }
 
     private static HttpRequestMessage Request(EchoServer server, HttpContent content, string timeout)

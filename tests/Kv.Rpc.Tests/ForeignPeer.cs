@@ -50,15 +50,13 @@ internal sealed class ForeignPeer : IDisposable
 
     public async Task<string> ReadLineAsync()
     {
-        using CancellationTokenSource patience =
-            CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        patience.CancelAfter(TimeSpan.FromSeconds(60));
-        if (await _process.StandardOutput.ReadLineAsync(patience.Token) is { } line)
+        CancellationToken limit = TestContext.Current.CancellationToken;
+        if (await _process.StandardOutput.ReadLineAsync(limit) is { } line)
         {
             return line;
         }
 
-        string errors = await _process.StandardError.ReadToEndAsync(patience.Token);
+        string errors = await _process.StandardError.ReadToEndAsync(limit);
         throw new InvalidOperationException($"the foreign peer ended: {errors}");
     }
 

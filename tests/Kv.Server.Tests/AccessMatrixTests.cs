@@ -33,6 +33,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Sweep]
     public Task EveryWayIn_ForOneUser_AgreesWithTheModel() => CheckAsync(["reader"]);
 
     [Long]

@@ -26,6 +26,7 @@ public sealed class BackgroundErrorTests
 
     [Theory]
     [MemberData(nameof(LoopNames))]
+    [Sweep(QuickRows = 2)]
     public async Task Loop_ThatThrows_StopsTheStoreWithTheCause(string loop)
     {
         RunningServer.SkipWithoutRocksDb();

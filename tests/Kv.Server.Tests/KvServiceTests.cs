@@ -241,16 +241,14 @@ public sealed class KvServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Sweep]
     public async Task Pipeline_OpenedOverAndOver_OnFreshConnections_IsAlwaysAnswered()
     {
         _door.Threads = true;
         for (int round = 0; round < 300; round++)
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
-            limit.CancelAfter(TimeSpan.FromSeconds(20));
             using var channel = new GrpcChannel(_channel!.Address);
-            using GrpcDuplexCall<PipelineRequest, PipelineResponse> call =
-                channel.OpenDuplex(Pipeline, limit.Token);
+            using GrpcDuplexCall<PipelineRequest, PipelineResponse> call = channel.OpenDuplex(Pipeline, Token);
             for (int id = 1; id <= 3; id++)
             {
                 await call.WriteAsync(Batch(id, 1));

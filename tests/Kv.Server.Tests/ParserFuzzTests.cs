@@ -10,6 +10,7 @@ namespace Kv.Server.Tests;
 
 /// <summary>Mutated requests give a result or a clear error.</summary>
 [Seeded]
+[Sweep]
 public sealed class ParserFuzzTests(HttpApiTests.Store store) : IClassFixture<HttpApiTests.Store>, IDisposable
 {
     private static readonly byte[] Pipeline = new PipelineRequest

@@ -7,7 +7,7 @@ namespace Kv.Server.Tests;
 
 public class PumpThreadTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = Timeout.InfiniteTimeSpan;
 
     [Fact]
     public void MailFromManyThreads_IsAllHandled_AndNoWakeIsLost()

@@ -25,6 +25,12 @@ internal sealed class RunningServer : IAsyncDisposable
     public static readonly GrpcMethod<ChangePeersRequest, ChangePeersResponse> ChangePeers =
         new(AdminReflection.Descriptor.Services[0], "ChangePeers");
 
+    public static readonly GrpcMethod<MergeRegionsRequest, MergeRegionsResponse> MergeRegions =
+        new(AdminReflection.Descriptor.Services[0], "MergeRegions");
+
+    public static readonly GrpcMethod<TransferLeaderRequest, TransferLeaderResponse> TransferLeader =
+        new(AdminReflection.Descriptor.Services[0], "TransferLeader");
+
     public static readonly GrpcMethod<ClusterStatusRequest, ClusterStatusResponse> ClusterStatus =
         new(AdminReflection.Descriptor.Services[0], "ClusterStatus");
 
@@ -149,13 +155,13 @@ internal sealed class RunningServer : IAsyncDisposable
     public async Task<int> StopAsync()
     {
         await _stop.CancelAsync();
-        return await Running.WaitAsync(Patience, Token);
+        return await Running.WaitAsync(Token);
     }
 
     /// <summary>Waits until it has ended by itself and its last line is written; the exit code.</summary>
     public async Task<int> EndAsync()
     {
-        int code = await Running.WaitAsync(Patience, Token);
+        int code = await Running.WaitAsync(Token);
         _output.Dispose();
         return code;
     }

@@ -208,6 +208,40 @@ public class ServerProcessTests
         Assert.Equal(StatusCode.Unavailable, failure!.StatusCode);
     }
 
+    [Fact]
+    public async Task Merge_DuringWhichPlacementMoves_IsInDoubt()
+    {
+        RunningServer.SkipWithoutRocksDb();
+        using var folder = new TestFolder();
+        string[] addresses = TestPorts.Addresses(9);
+        await using RunningServer first = Start(folder, addresses, 0, "--wait-init");
+        await using RunningServer second = Start(folder, addresses, 1, "--wait-init");
+        await using RunningServer third = Start(folder, addresses, 2, "--wait-init");
+        RunningServer[] stores = [first, second, third];
+        await FoundAsync(stores, addresses);
+
+        // Only the store that runs placement splits. It then merges, and transfers the leadership of region 1.
+        int turn = 0;
+        RpcException? failure = null;
+        await first.UntilAsync(async () =>
+        {
+            Rpc.Client.GrpcChannel store = stores[turn++ % stores.Length].Channel;
+            var move = new TransferLeaderRequest { RegionId = 1, StoreId = await JoinedAsync(stores[turn % 3]) };
+            var split = new SplitRegionRequest { SplitKeys = { Google.Protobuf.ByteString.CopyFromUtf8($"{turn}") } };
+            SplitRegionResponse parts = await store.CallUnaryAsync(RunningServer.SplitRegion, split);
+            var merge = new MergeRegionsRequest { RegionId = parts.Regions[1].Region.Id };
+
+            Task merging = store.CallUnaryAsync(RunningServer.MergeRegions, merge).AsTask();
+            await Record.ExceptionAsync(() => store.CallUnaryAsync(RunningServer.TransferLeader, move).AsTask());
+
+            failure = (RpcException?)await Record.ExceptionAsync(() => merging);
+            string outcome = failure?.Detail ?? "the merge ended first";
+            return outcome.Contains("placement moved", StringComparison.Ordinal) ? null : outcome;
+        });
+
+        Assert.Equal(StatusCode.Unavailable, failure!.StatusCode);
+    }
+
     /// <summary>Others could never reach it, and a living store must not be taken for lost.</summary>
     [Fact]
     public async Task StoreThatIsNotWhereItSays_IsNotTakenIn()
@@ -233,6 +267,7 @@ public class ServerProcessTests
     [Theory]
     [InlineData("--wait-init")]
     [InlineData("--set", "cluster.founding=auto")]
+    [Sweep(QuickRows = 1)]
     public async Task FounderThatLostItsFolder_IsRefusedByName(params string[] how)
     {
         RunningServer.SkipWithoutRocksDb();
@@ -320,6 +355,7 @@ public class ServerProcessTests
     [InlineData("lost-engine", "cannot be used")]
     [InlineData("lost-log", "cannot be used")]
     [InlineData("file", "cannot be used")]
+    [Sweep(QuickRows = 1)]
     public async Task FolderThatIsNotThisStores_IsRefusedByName_AndLeftAsItIs(string kind, string expected)
     {
         RunningServer.SkipWithoutRocksDb();
@@ -488,6 +524,6 @@ public class ServerProcessTests
     {
         await using var server = new RunningServer(data, addresses, more);
         return await Assert.ThrowsAsync<StartException>(
-            async () => await server.Running.WaitAsync(TimeSpan.FromSeconds(60), Token));
+            async () => await server.Running.WaitAsync(Token));
     }
 }

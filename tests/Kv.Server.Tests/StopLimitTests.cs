@@ -17,6 +17,6 @@ public sealed class StopLimitTests
 
         Assert.Equal(
             ("closing the ports", false),
-            await overdue.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken));
+            await overdue.Task.WaitAsync(TestContext.Current.CancellationToken));
     }
 }

@@ -10,6 +10,7 @@ public sealed class ContentionTests(ITestOutputHelper output)
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Sweep]
     public void NoWaiter_IsOvertakenWithoutBound(ulong seed)
     {
         SimReport report = new SimCluster(new SimOptions

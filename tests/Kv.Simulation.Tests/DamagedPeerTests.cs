@@ -11,6 +11,7 @@ public sealed class DamagedPeerTests
     [InlineData(3, SystemRegion)]
     [InlineData(3, 2UL)]
     [InlineData(4, 2UL)]
+    [Sweep(QuickRows = 1)]
     public void PeerFoundDamaged_IsReplaced_OnItsOwnStoreIfThereIsNoOther(int stores, ulong region)
     {
         for (ulong seed = 1; seed <= 3; seed++)

@@ -29,6 +29,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Sites))]
+    [Sweep(QuickRows = 1)]
     public void Disk_FailsAtOneSite_NothingUnsyncedIsPromisedAndTheOthersGoOn(string site)
     {
         for (int i = 0; i < Errors.Length; i++)
@@ -66,6 +67,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output)
     [Theory]
     [InlineData(SyncSites.LogSegmentWrite)]
     [InlineData(SyncSites.LogSegmentSync)]
+    [Sweep]
     public void Disk_FailsBeforeAnElection_NoVoteLeavesTheStore(string site)
     {
         SimReport report = Run(53, new SimDiskFault(site, "EIO", AtStart: false) { DuringElection = true });

@@ -15,15 +15,18 @@ public sealed class PauseBoundTests(ITestOutputHelper output)
     [InlineData(FaultKind.ProcessKill)]
     [InlineData(FaultKind.FastRestart)]
     [InlineData(FaultKind.LongPause)]
+    [Sweep(QuickRows = 1)]
     public void OneStoreFails_NoOperationTakesThreeSeconds(FaultKind fault) =>
         Assert.InRange(LongestMs(fault, new LoadOptions { ThreadsPerClient = 4 }).Values.Max(), 500, 2_999);
 
     [Fact]
+    [Sweep]
     public void OneStoreIsKilled_NoTransactionTakesFiveSeconds() => Assert.InRange(
         LongestMs(FaultKind.ProcessKill, new LoadOptions { ThreadsPerClient = 2, TransactionShare = 1 }).Values.Max(),
         500, 4_999);
 
     [Fact]
+    [Sweep]
     public void ViewsOpen_NoWriteWaitsHalfASecond()
     {
         Dictionary<string, long> longest = LongestMs(null, new LoadOptions { ThreadsPerClient = 4, ViewShare = 0.1 });

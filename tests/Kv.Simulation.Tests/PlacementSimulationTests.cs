@@ -15,6 +15,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     [InlineData(PlacementScenario.Add)]
     [InlineData(PlacementScenario.Drain)]
     [InlineData(PlacementScenario.Down)]
+    [Sweep(QuickRows = 1)]
     public void Cluster_Changed_IsEvenAgainWithFewMoves(PlacementScenario scenario)
     {
         PlacementSimReport report = Run(scenario);
@@ -27,6 +28,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Sweep]
     public void Hours_OfWanderingLoad_MoveNothingThereAndBack()
     {
         PlacementSimReport report = Run(PlacementScenario.Day);
@@ -36,6 +38,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Sweep]
     public void BusyRegions_OnAThirdOfTheStores_AreSharedByAll()
     {
         PlacementSimReport report = Run(PlacementScenario.Hot);

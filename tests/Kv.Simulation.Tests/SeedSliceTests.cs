@@ -20,18 +20,31 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
         "pause at engine.gaps.current", "row cache hits", "gaps used", "keep Ok",
     ];
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void ShortWorld_HasNoProblem(ulong seed)
+    {
+        SimReport report = new SimCluster(SimOptions.Draw(seed, stores: 3, regions: 3, faultSeconds: 5)).Run();
+
+        Assert.Empty(report.Problems);
+        Assert.InRange(report.Acknowledged, 1, long.MaxValue);
+    }
+
     [Long]
-    [Fact(Timeout = 1_500_000)]
+    [Fact]
     public void Seeds_SecondSlice_AllGreenAndAllFaultsStrike() =>
         Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1, LongSliceSeeds);
 
-    [Theory(Timeout = 1_500_000)]
+    [Theory]
     [InlineData(1, SliceSeeds)]
+    [Sweep]
     public void Seeds_FixedSlice_AllGreenAndAllFaultsStrike(ulong first, int count)
     {
         var settings = new RunSettings { Seed = first, Count = count, Shrink = false };
         using var text = new StringWriter();
-        var runner = new SeedRunner(settings, text);
+        var runner = new SeedRunner(settings, text) { OnSeed = ReportProgress };
 
         int exitCode = runner.Run();
 
@@ -43,13 +56,14 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
         Assert.True(runner.Sum.MedianCompleted >= 1_000, $"median of {runner.Sum.MedianCompleted} operations");
     }
 
-    [Fact(Timeout = 600_000)]
+    [Fact]
+    [Sweep]
     public void Seeds_RunTwice_GiveTheSameTraceHash()
     {
         var settings = new RunSettings { Seed = 7_001, Count = TwiceSeeds, Twice = true, Shrink = false };
         using var text = new StringWriter();
 
-        int exitCode = new SeedRunner(settings, text).Run();
+        int exitCode = new SeedRunner(settings, text) { OnSeed = ReportProgress }.Run();
 
         Assert.True(exitCode == 0, text.ToString());
     }
@@ -59,19 +73,23 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     [InlineData(4_004_646)]
     [InlineData(5_002_154)]
     [InlineData(5_009_641)]
+    [Sweep]
     public void Seeds_WithWallClocksFarApart_LeaveNoWriteUndeterminedAfterTheHealing(ulong seed) =>
         Assert.Empty(new SimCluster(new RunSettings().OptionsOf(seed)).Run().Problems);
 
     [Fact]
+    [Sweep]
     public void CorruptPeer_WhoseLeaderJoinedAfterItStoppedApplying_IsRebuilt() =>
         Assert.Empty(new SimCluster(new RunSettings().OptionsOf(6_356)).Run().Problems);
 
     [Fact]
+    [Sweep]
     public void RegionFromASplit_ThatWaitsForItsTurnToSend_GetsNoAcknowledgementBeyondALog() =>
         Assert.Empty(new SimCluster(new RunSettings().OptionsOf(1_035)).Run().Problems);
 
     /// <summary>One read of a good history is changed to a stale one: both checkers must name it.</summary>
     [Fact]
+    [Sweep]
     public void Canary_AStaleReadIsTold_BothCheckersFindIt()
     {
         SimReport report = new SimCluster(new RunSettings { Canary = true }.OptionsOf(3)).Run();
@@ -86,4 +104,6 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
     [InlineData("--sed", "1")]
     public void Command_WrongArguments_ExitCodeTwo(params string[] arguments) =>
         Assert.Equal(2, SimCommand.Run(arguments));
+
+    private static void ReportProgress(ulong seed) => Watchdog.Current.Reach($"seed {seed}");
 }

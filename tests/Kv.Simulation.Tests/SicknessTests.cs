@@ -11,6 +11,7 @@ public sealed class SicknessTests
 
     [Theory]
     [MemberData(nameof(All))]
+    [Sweep(QuickRows = 1)]
     public void Sickness_ThatIsNeverHealed_FailsNoCall(Sickness sickness)
     {
         var world = new SimOptions
@@ -30,6 +31,7 @@ public sealed class SicknessTests
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
+    [Sweep]
     public void Region_ThatNeverRegainsItsQuorum_LeavesOtherKeysAvailable(ulong seed, bool hasAccessControl)
     {
         var world = new SimOptions

@@ -16,6 +16,7 @@ public sealed class SimulationTests
     [Theory]
     [InlineData(11UL)]
     [InlineData(12UL)]
+    [Sweep]
     public void Cluster_SameSeedTwice_SameHashAndNothingLost(ulong seed)
     {
         var options = new SimOptions { Seed = seed, FaultSeconds = 20, Faults = LossAndCrashes };
@@ -34,6 +35,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Sweep]
     public void Cluster_OtherSeed_OtherHash()
     {
         SimReport first = new SimCluster(new SimOptions { Seed = 21, FaultSeconds = 3 }).Run();
@@ -46,6 +48,7 @@ public sealed class SimulationTests
     [InlineData(31UL)]
     [InlineData(32UL)]
     [InlineData(33UL)]
+    [Sweep]
     public void Cluster_HeavyLossAndCrashes_NothingLost(ulong seed)
     {
         SimReport report = new SimCluster(new SimOptions
@@ -64,7 +67,8 @@ public sealed class SimulationTests
     /// Once law: every second answer to a write is lost and leaders crash, so that more than half of all writes are
     /// sent twice or more. Each takes effect once, counted by session and sequence inside every store's apply loop.
     /// </summary>
-    [Fact(Timeout = 600_000)]
+    [Fact]
+    [Sweep]
     public void Cluster_EverySecondReplyDroppedAndLeadersCrash_EachWriteAppliedOnce()
     {
         SimReport report = new SimCluster(new SimOptions
@@ -100,6 +104,7 @@ public sealed class SimulationTests
     /// may end undetermined, when their rejection is lost; from then on it knows that region's time.
     /// </summary>
     [Fact]
+    [Sweep]
     public void Cluster_WallClocksFarApartAndRepliesLost_WritesAreNotUndetermined()
     {
         SimReport[] reports =
@@ -140,6 +145,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Sweep]
     public void Follower_WhoseReadIndexTakesOverHalfASecond_BecomesReady()
     {
         SimReport report = new SimCluster(SimOptions.Draw(7_000_414) with { FaultSeconds = 1 }).Run();

@@ -47,6 +47,7 @@ public sealed class StandbyRuleTests : IPrimary
         StandbyRecords.Parse<SentSteps>(StandbyKeys.Sent, _standby.Find(StandbyKeys.Sent)) ?? new();
 
     [Fact]
+    [Sweep]
     public void IdleDay_OpensNoView_AndKeepsTheLagShort()
     {
         Send();

@@ -41,6 +41,7 @@ public sealed class StandbyTests
 
     private static SimReport Run(SimOptions world)
     {
+        Watchdog.Current.Reach($"seed {world.Seed}");
         SimReport report = new SimCluster(world).Run();
         Assert.True(report.Problems.Count == 0, $"seed {world.Seed}: {string.Join('\n', report.Problems)}");
         return report;

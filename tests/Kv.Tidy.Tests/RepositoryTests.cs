@@ -70,7 +70,7 @@ public sealed class RepositoryTests
     [Fact]
     public void Files_NameNoPathOfAMachine() => AssertNone(Tree.Files.SelectMany(PrivacyRule.Check));
 
-    /// <summary>A process that is started in another way survives a test that exceeds its time limit.</summary>
+    /// <summary>A process that is started in another way survives a test that hangs.</summary>
     [Fact]
     public void Tests_StartProcessesInTheirScope() => Assert.Empty(
         Tree.CSharp.Where(file => file.Path.Contains(".Tests/", StringComparison.Ordinal)

@@ -158,6 +158,7 @@ public abstract partial class ClientConformance
     }
 
     [Fact]
+    [Sweep]
     public async Task Scans_AtTheirLimitsCommit_AndBeyondThemAreAnError()
     {
         var rows = new WriteBatch();

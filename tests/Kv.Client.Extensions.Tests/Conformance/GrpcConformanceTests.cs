@@ -1,6 +1,7 @@
 namespace Kv.Client.Extensions.Tests.Conformance;
 
 /// <summary>A real store, without a framed stream.</summary>
+[Sweep]
 public sealed class GrpcConformanceTests(ClusterConformanceTests.Store store)
     : ClientConformance, IClassFixture<ClusterConformanceTests.Store>
 {

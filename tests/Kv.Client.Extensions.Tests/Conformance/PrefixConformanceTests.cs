@@ -3,6 +3,7 @@ using Kv.Client.Testing;
 namespace Kv.Client.Extensions.Tests.Conformance;
 
 /// <summary>Two prefixes with a decorator between them. No test may touch the keys around them.</summary>
+[Sweep]
 public sealed class PrefixConformanceTests : ClientConformance
 {
     private static readonly string[] Neighbours = ["a", "t/", "t/1/", "t/10", "t/2/a", "z"];

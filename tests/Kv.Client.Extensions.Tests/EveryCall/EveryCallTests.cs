@@ -85,6 +85,7 @@ public sealed class EveryCallTests
         });
 
     [Fact]
+    [Sweep]
     public async Task Admin_WithNullOrDefaults_FailsWithADocumentedError_AndChangesNoKey()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(storeCount: 1);

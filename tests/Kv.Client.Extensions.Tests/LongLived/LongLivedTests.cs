@@ -23,6 +23,7 @@ public sealed class LongLivedTests(ITestOutputHelper output) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Faults))]
+    [Sweep(QuickRows = 1)]
     public Task InProcess_RecoverOrReport(Fault fault) => RunAsync(fault, DotNetSubjects.All, faultSeconds: 3);
 
     [Long]
@@ -45,6 +46,7 @@ public sealed class LongLivedTests(ITestOutputHelper output) : IAsyncLifetime
     public Task FairLock_ServesAllClientsInOrder() => QueueAsync([.. AllKinds, .. AllKinds.Reverse()]);
 
     [Fact]
+    [Sweep]
     public async Task StoreThatStaysCutOff_EndsItsWatchesAndLockWaits()
     {
         Cell[] cells = await StartAsync(
@@ -57,6 +59,7 @@ public sealed class LongLivedTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    [Sweep]
     public async Task UserWhoMayReadOneService_FindsIt_AndIsDegradedOnlyByItsDeniedCache()
     {
         await _cluster.Root.PutAsync("svc/cart/a:1", "");

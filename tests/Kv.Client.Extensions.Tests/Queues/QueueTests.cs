@@ -34,6 +34,7 @@ public sealed class QueueTests : IAsyncDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task ManyWorkers_RunEachJobOnce_AndLeaveNoKey()
     {
         _fake.Split("q#queue/ready/16");

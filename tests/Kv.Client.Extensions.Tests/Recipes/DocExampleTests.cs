@@ -47,6 +47,7 @@ public sealed partial class DocExampleTests
     private static readonly string[] NotRun = ["app.Run()", "store1:7400", "GetEnvironmentVariable"];
 
     [Fact]
+    [Sweep]
     public async Task EveryExample_CompilesAndRuns()
     {
         CancellationToken ct = TestContext.Current.CancellationToken;

@@ -55,6 +55,7 @@ public sealed class BackupVerifyTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public void Manifest_WithAnyOneBitChanged_IsRefusedAsDamaged()
     {
         byte[] bytes = File.ReadAllBytes(Manifest);

@@ -19,6 +19,7 @@ public sealed class PointDirectoryTests : IDisposable
 
     [Fact]
     [Seeded]
+    [Sweep]
     public async Task MonthsOfRuns_WithWrongClocksFailuresAndNewClusters_KeepTheNewestPointOfEachCluster()
     {
         var random = new DeterministicRandom(TestVariables.Seed());

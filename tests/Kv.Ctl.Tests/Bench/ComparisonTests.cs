@@ -35,6 +35,7 @@ public sealed class ComparisonTests : IDisposable
     [InlineData("{\"Operations\":5}", "lacks the field 'Seconds'")]
     [InlineData("{\"Operations\":0,\"Seconds\":2," + Figures + "}", "above 0")]
     [InlineData(null, "exited with 3, without a result:\nno members")]
+    [Sweep(QuickRows = 1)]
     public async Task ProgramWithoutAResult_IsNamedWithTheReason(string? line, string reason)
     {
         string wrong = await ProgramAsync("wrong", line is null ? "echo no members; exit 3" : Writing(line));
@@ -47,6 +48,7 @@ public sealed class ComparisonTests : IDisposable
     }
 
     [Fact]
+    [Sweep]
     public async Task CloudProfile_DelaysEverySync()
     {
         string syncing = await ProgramAsync(

@@ -104,6 +104,7 @@ public sealed class CompletionTests
     [InlineData("store sh", "show")]
     [InlineData("get k --output=js", "json")]
     [InlineData("import roo", "root file")]
+    [Sweep(QuickRows = 1)]
     public async Task Script_InBash_CompletesTheLine(string line, string expected)
     {
         const string Ask = """
@@ -119,6 +120,7 @@ public sealed class CompletionTests
     [InlineData("store sh", "show\tShows a store's details, and explains its state.")]
     [InlineData("get k -o js", "json")]
     [InlineData("import roo", "root file")]
+    [Sweep(QuickRows = 1)]
     public async Task Script_InFish_CompletesTheLine(string line, string expected)
     {
         const string Ask = """set PATH $argv[1] $PATH; kvctl completion fish | source; complete -C "kvctl $argv[2]" """;

@@ -32,6 +32,7 @@ public sealed class DataCommandTests : IDisposable
     [InlineData("plain")]
     [InlineData("table")]
     [InlineData("json")]
+    [Sweep(QuickRows = 1)]
     public async Task WhatIsPrinted_GivenBackOnTheCommandLine_IsTheSameBytes(string format)
     {
         ulong seed = TestVariables.Seed();

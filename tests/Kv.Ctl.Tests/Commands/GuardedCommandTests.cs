@@ -174,6 +174,7 @@ public sealed class GuardedCommandTests
     [InlineData("--prefix b", 2, false)]
     [InlineData("--start x", 0, false)]
     [InlineData("--start c --end 0xff", 100_000, true)]
+    [Sweep(QuickRows = 1)]
     public async Task DeleteRange_AsDryRun_CountsKeysUpToABound_AndDeletesNone(string range, int keys, bool more)
     {
         foreach (string key in (string[])["a", "b", "ba", .. Enumerable.Range(0, 100_001).Select(i => $"c{i}")])

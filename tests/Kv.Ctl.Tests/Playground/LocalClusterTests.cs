@@ -85,7 +85,7 @@ public sealed class LocalClusterTests : IDisposable
         }
 
         // A child that another test is starting may hold the listener for a moment. TIME_WAIT lasts much longer.
-        Assert.True(SpinWait.SpinUntil(() => Os.LoopbackPort.TryClaim(Port) is not null, TimeSpan.FromSeconds(10)));
+        Wait.Until(() => Os.LoopbackPort.TryClaim(Port) is not null);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class LocalClusterTests : IDisposable
         string program = Script("echo first >&2; echo 'port 1 is taken' >&2; exit 7");
         using LocalCluster cluster = LocalCluster.Open(_folder, 1, program, []);
         cluster.Start();
-        Assert.True(await cluster.Stores[0].WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.True(await cluster.Stores[0].WaitAsync(Timeout.InfiniteTimeSpan));
 
         string message = (await Assert.ThrowsAsync<LocalClusterException>(() =>
             cluster.FoundAsync([], TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken))).Message;

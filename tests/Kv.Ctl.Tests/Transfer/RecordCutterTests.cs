@@ -19,6 +19,7 @@ public sealed class RecordCutterTests
     [InlineData("lines")]
     [InlineData("json")]
     [InlineData("csv")]
+    [Sweep(QuickRows = 1)]
     public async Task Cut_RandomTextInRandomChunks_IsTheSameAsInOne(string kind)
     {
         ulong seed = TestVariables.Seed();

@@ -13,6 +13,7 @@ public sealed class ConfChangerOracleTests
     /// <summary>Rows D1, D5: what comes out is what the steps say, neighbours always share a voter, and there is always
     /// one.</summary>
     [Fact]
+    [Sweep]
     public void Apply_EveryReachableMembershipAndChange_EqualsTheOracle()
     {
         Dictionary<string, ConfState> reached = Reachable();
@@ -52,6 +53,7 @@ public sealed class ConfChangerOracleTests
 
     /// <summary>A change that says twice what it says once, or that changes nothing, does no harm.</summary>
     [Fact]
+    [Sweep]
     public void Apply_StepsRepeated_MakeTheSameMembership()
     {
         foreach (ConfState current in Reachable().Values.Where(conf => conf.VotersOutgoing.Count == 0))

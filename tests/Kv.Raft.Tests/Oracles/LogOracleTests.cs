@@ -13,6 +13,7 @@ public sealed class LogOracleTests
     private const int OperationCount = 9;
 
     [Fact]
+    [Sweep]
     public void B8_EverySequenceOfSevenOperations_EqualsAList()
     {
         int[] steps = new int[StepCount];

@@ -12,6 +12,7 @@ public sealed class QuorumOracleTests
     private const int FewPeers = 4;
 
     [Fact]
+    [Sweep]
     public void Tally_EveryConfigAndEveryVote_EqualsTheOracle()
     {
         int count = 0;
@@ -55,6 +56,7 @@ public sealed class QuorumOracleTests
     }
 
     [Fact]
+    [Sweep]
     public void CommitIndex_EveryConfigAndEveryAcknowledgement_EqualsTheOracle()
     {
         int count = 0;

@@ -162,6 +162,7 @@ public sealed class ElectionRowTests
 
     /// <summary>A store with a thousand regions comes back: all elect at once, with the same ticks.</summary>
     [Fact]
+    [Sweep]
     public void A9_ThousandGroupsElectAtOnce_AllHaveALeaderWithinSecondsAndFewElections()
     {
         const int Count = 1_000;
