@@ -71,7 +71,7 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await Wait.UntilAsync(async () => await WhatLagsAsync(cluster) ?? await WhatStillWritesAsync(disks));
 
         // Somebody else takes everything that is left, to the last byte.
-        FileStream[] foreign = [.. disks.Volumes.Select(static volume => volume.Fill("foreign"))];
+        FileStream[] foreign = [.. Enumerable.Range(0, disks.Volumes.Count).Select(disks.TakeFreeSpace)];
         await ReactsAsync("writes are rejected", () => IsRefusedAsync(client));
         long readsBefore = Interlocked.Read(ref _reads);
         await Wait.UntilAsync(() => Interlocked.Read(ref _reads) > readsBefore + 100 || reads.IsCompleted);
@@ -109,12 +109,13 @@ public sealed partial class FullDisksTests(ITestOutputHelper output)
         await Wait.UntilAsync(() => WhatStillWritesAsync(disks));
 
         // Somebody takes what is left, and then it has to start.
-        FileStream foreign = disks.Volumes[0].Fill("foreign");
+        FileStream foreign = disks.TakeFreeSpace(0);
         await Task.Delay(2_000, TestContext.Current.CancellationToken);
         disks.RequireAllRun();
         await cluster.KillAsync(0);
         cluster.Start(0);
         await cluster.WaitReadyAsync();
+        disks.RequireAllRun();
         await client.PutAsync("after"u8.ToArray(), "x"u8.ToArray(), CancellationToken.None);
 
         foreign.SetLength(0);

@@ -42,6 +42,15 @@ internal sealed class SmallDisks : IAsyncDisposable
     /// <summary>Free bytes on the volume of a store.</summary>
     public long FreeBytes(int store) => new DriveInfo(Cluster.Stores[store].DataFolder).AvailableFreeSpace;
 
+    /// <summary>The store is paused meanwhile: otherwise it would free its reserve, and lose that space too.</summary>
+    public FileStream TakeFreeSpace(int store)
+    {
+        Cluster.Pause(store);
+        FileStream foreign = Volumes[store].Fill("foreign");
+        Cluster.Resume(store);
+        return foreign;
+    }
+
     public void RequireAllRun()
     {
         foreach (LocalStoreProcess store in Cluster.Stores)
