@@ -48,6 +48,12 @@ def python(*arguments, **options):
 
 
 def run_program(name, *arguments, **variables):
-    with python(PROGRAMS / name, *arguments, env=os.environ | variables, stderr=subprocess.PIPE, text=True) as process:
-        _, errors = process.communicate(timeout=PATIENCE)
+    """A program that hangs fails with its stacks, and with those of its children."""
+    environment = os.environ | variables | {"PYTHONFAULTHANDLER": "1"}
+    with python(PROGRAMS / name, *arguments, env=environment, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            _, errors = process.communicate(timeout=PATIENCE)
+        except subprocess.TimeoutExpired:
+            os.killpg(process.pid, signal.SIGABRT)
+            _, errors = process.communicate()
         assert process.returncode == 0, errors

@@ -91,8 +91,14 @@ class ClientTests(unittest.TestCase):
         self.assertEqual(kv.multi_get(["a/once", "z/once"]), [b"3", b"3"])
 
     def test_only_a_sent_write_is_in_doubt(self):
-        lossy = self.connect(self.proxy(itertools.repeat(True)), timeout=0.5)
-        self.assertRaises(kvstore.InDoubtError, lossy.put, "doubt", "1")
+        # On a busy machine, a short timeout can end before the write is sent.
+        for doublings in itertools.count():
+            lossy = self.connect(self.proxy(itertools.repeat(True)), timeout=0.5 * 2**doublings)
+            with self.assertRaises((kvstore.InDoubtError, kvstore.UnavailableError)) as failure:
+                lossy.put(f"doubt/{doublings}", "1")
+            if self.kv.get(f"doubt/{doublings}"):
+                break
+        self.assertIsInstance(failure.exception, kvstore.InDoubtError)
         self.assertRaises(kvstore.UnavailableError, lossy.get, "doubt")
         self.assertRaises(kvstore.UnavailableError, self.connect(self.closed_port(), timeout=2).put, "doubt", "1")
 

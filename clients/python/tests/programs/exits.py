@@ -24,7 +24,7 @@ def hold_all_calls():
         is_held.wait()
 
 
-with kvstore.Client(os.environ["KVCTL_SEEDS"]) as kv:
+with kvstore.Client(os.environ["KVCTL_SEEDS"], timeout=100) as kv:
     watch = iter(kv.watch("exits"))
     next(watch)
 hold_all_calls()
