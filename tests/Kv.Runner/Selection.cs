@@ -19,10 +19,6 @@ internal enum RunMode
 /// <param name="Seed">For KV_TEST_SEED; empty for the tests' fixed seeds.</param>
 internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string Seed)
 {
-    /// <summary>The longest projects, which start first.</summary>
-    private static readonly string[] Longest =
-        ["Kv.Cluster.Tests", "Kv.Simulation.Tests", "Kv.Client.Extensions.Tests"];
-
     public static Selection Parse(string[] arguments)
     {
         Tier tier = Tier.Quick;
@@ -95,11 +91,9 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
             : throw new UsageException($"KV_TEST_SEED must be a whole number, not '{seed}'");
     }
 
-    private static IEnumerable<string> AllProjects()
-    {
-        string[] all = [.. Directory.GetDirectories("tests", "*.Tests").Select(folder => Path.GetFileName(folder))];
-        return Longest.Intersect(all).Union(all.Order(StringComparer.Ordinal));
-    }
+    private static IEnumerable<string> AllProjects() =>
+        Directory.GetDirectories("tests", "*.Tests").Select(folder => Path.GetFileName(folder))
+            .Order(StringComparer.Ordinal);
 
     /// <summary>It reads the sources, since the projects are not built yet.</summary>
     private static bool HasArea(string project, string area) =>

@@ -5,6 +5,12 @@ namespace Kv.Runner;
 /// <summary>Runs the selected projects side by side, and prints the sum of their results last.</summary>
 internal sealed class TierRun(Selection selection)
 {
+    private const int ProjectsAtOnce = 3;
+    private const string Cluster = "Kv.Cluster.Tests";
+
+    /// <summary>The projects that take longest start first.</summary>
+    private static readonly string[] Longest = ["Kv.Simulation.Tests", "Kv.Client.Extensions.Tests", "Kv.Server.Tests"];
+
     /// <summary>Returns the exit code.</summary>
     public async Task<int> RunAsync()
     {
@@ -22,13 +28,7 @@ internal sealed class TierRun(Selection selection)
         }
 
         long startMs = Environment.TickCount64;
-        var counts = new ConcurrentBag<Counts>();
-        await Parallel.ForEachAsync(
-            selection.Projects(),
-            new ParallelOptions { MaxDegreeOfParallelism = tier.ProjectsAtOnce },
-            async (project, _) => counts.Add(await RunProjectAsync(project)));
-
-        Counts sum = counts.Aggregate(default(Counts), (all, one) => all + one);
+        Counts sum = await RunProjectsAsync();
         if (sum.Total == 0 && selection.Mode == RunMode.New)
         {
             throw new UsageException($"{tier.Command} has no test in {string.Join(", ", selection.Names)}");
@@ -42,6 +42,25 @@ internal sealed class TierRun(Selection selection)
 
         Console.WriteLine(sum);
         return sum.Failed == 0 ? 0 : 1;
+    }
+
+    private async Task<Counts> RunProjectsAsync()
+    {
+        string[] projects = [.. selection.Projects().OrderByDescending(Longest.Contains)];
+        var counts = new ConcurrentBag<Counts>();
+        await Parallel.ForEachAsync(
+            projects.Except([Cluster]),
+            new ParallelOptions { MaxDegreeOfParallelism = ProjectsAtOnce },
+            async (project, _) => counts.Add(await RunProjectAsync(project)));
+
+        // Linux divides the CPU among sessions, and each store of this project has its own. Beside a dozen of them, all
+        // other projects together would get a thirteenth.
+        if (projects.Contains(Cluster))
+        {
+            counts.Add(await RunProjectAsync(Cluster));
+        }
+
+        return counts.Aggregate(default(Counts), (all, one) => all + one);
     }
 
     private async Task<Counts> RunProjectAsync(string project)
