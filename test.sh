@@ -36,6 +36,8 @@ kill_own_processes() {
   done
 }
 trap kill_own_processes EXIT
+# One compiler process serves all builds of the long tier, also those of its tests.
+[ "$is_long" = false ] || export SharedCompilationId=kvstore-$$
 
 eng/setup.sh
 say "building"

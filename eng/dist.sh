@@ -4,7 +4,7 @@
 #   eng/dist.sh [OPTION...]  compiles the programs first; writes to artifacts/dist
 #
 #   --platform RID  for linux-arm64, linux-musl-x64 or win-x64, instead of this machine
-#   --built FOLDER  takes the programs of eng/publish.sh as they are; for tests
+#   --built FOLDER  takes the programs of eng/publish.sh as they are, and compresses quickly; for tests
 set -euo pipefail
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -14,10 +14,11 @@ programs=artifacts/native
 name=linux-$(uname -m)
 platform=()
 is_built=false
+gzip_level=6
 while [ "$#" -gt 0 ]; do
   case "$1" in
     --platform) platform=(--platform "${2:?a runtime identifier}") programs=artifacts/platforms/$2 name=$2 ;;
-    --built) out=${2:?a directory for the packages} is_built=true ;;
+    --built) out=${2:?a directory for the packages} is_built=true gzip_level=1 ;;
     *) stop "unknown argument '$1'; use --platform RID or --built FOLDER" ;;
   esac
   shift 2
@@ -45,7 +46,7 @@ build_debian_package() {
     config/debian/control >"$root/DEBIAN/control"
   install config/debian/postinst.sh "$root/DEBIAN/postinst"
   install config/debian/prerm.sh "$root/DEBIAN/prerm"
-  dpkg-deb --root-owner-group -Zgzip -z6 --build "$root" "$out" >/dev/null
+  dpkg-deb --root-owner-group -Zgzip "-z$gzip_level" --build "$root" "$out" >/dev/null
   say "the programs need glibc $glibc"
 }
 
@@ -59,7 +60,8 @@ if [ "$name" = win-x64 ]; then
   (cd "$root/opt" && zip -qr - kvstore) >"$out/kvstore-$version-$name.zip"
 else
   install -t "$root/opt/kvstore" config/backup/kvbackup.sh
-  tar --owner 0 --group 0 -czf "$out/kvstore-$version-$name.tar.gz" -C "$root/opt" kvstore -C "$root/usr/share/doc" kvstore
+  tar --owner 0 --group 0 -I "gzip -$gzip_level" -cf "$out/kvstore-$version-$name.tar.gz" \
+    -C "$root/opt" kvstore -C "$root/usr/share/doc" kvstore
 fi
 
 if [ -e "$programs/librocksdb.so" ]; then

@@ -27,9 +27,9 @@ say() {
 
 # Builds one project or solution as it ships; further arguments go to the build. It names each finished project. If it
 # fails, it prints each error once, and where the rest is. One compiler process serves all projects, which takes a third
-# of the time, and is stopped afterwards.
+# of the time, and is stopped afterwards, unless the caller has named it in SharedCompilationId for further builds.
 build_release() {
-  local target=$1 log=artifacts/build.log compiler=kvstore-$$ result=0 nodes
+  local target=$1 log=artifacts/build.log compiler=${SharedCompilationId:-kvstore-$$} result=0 nodes
   shift
   mkdir -p artifacts
   # The compiler uses several cores by itself, and each further MSBuild process compiles its own code again.
@@ -41,7 +41,7 @@ build_release() {
     dotnet build "$target" -c Release --no-restore -v m --nologo -m:"$nodes" \
     -p:UseSharedCompilation=true -p:SharedCompilationId="$compiler" "$@" 2>&1 </dev/null |
     tee "$log" | show_progress || result=$?
-  stop_compiler "$compiler" >>"$log" 2>&1 || true
+  [ -n "${SharedCompilationId:-}" ] || stop_compiler "$compiler" >>"$log" 2>&1 || true
   [ "$result" -eq 0 ] || {
     grep -E '(error|warning) [A-Z]+[0-9]+' "$log" | sort -u | head -n 40 >&2 || tail -n 40 "$log" >&2
     stop "$target does not build (whole output: $log)"

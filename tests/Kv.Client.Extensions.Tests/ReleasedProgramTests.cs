@@ -40,7 +40,7 @@ public sealed class ReleasedProgramTests : IDisposable
     {
         await ExtractAsync(version);
 
-        await DotNetAsync(["build", _directory, $"-p:KvLibraries={Built}", "--disable-build-servers"]);
+        await DotNetAsync(["build", _directory, $"-p:KvLibraries={Built}", "-nodeReuse:false"]);
 
         Assert.True(File.Exists(Path.Combine(_directory, "bin", "Debug", "net10.0", "compat.dll")));
     }

@@ -1,4 +1,3 @@
-using Kv.Engine.Memory;
 using Kv.Testing.Files;
 
 namespace Kv.Simulation;

@@ -10,6 +10,9 @@ internal static class ProcessSubjects
 {
     private static readonly string Root = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../.."));
 
+    private static readonly string KvctlProgram =
+        Environment.GetEnvironmentVariable("KV_TEST_KVCTL") ?? $"{Root}/src/Kv.Ctl/bin/Release/net10.0/kvctl";
+
     public static IEnumerable<SubjectKind> All =>
     [
         Kvctl("watch", Role.Follower, key => ["watch", "--prefix", key]),
@@ -20,9 +23,8 @@ internal static class ProcessSubjects
            select Python(client, role),
     ];
 
-    private static SubjectKind Kvctl(string name, Role role, Func<string, string[]> arguments) => new(
-        $"kvctl-{name}", role,
-        subject => RunAsync(subject, $"{Root}/src/Kv.Ctl/bin/Release/net10.0/kvctl", arguments(subject.Key)));
+    private static SubjectKind Kvctl(string name, Role role, Func<string, string[]> arguments) =>
+        new($"kvctl-{name}", role, subject => RunAsync(subject, KvctlProgram, arguments(subject.Key)));
 
     private static SubjectKind Python(string client, Role role)
     {

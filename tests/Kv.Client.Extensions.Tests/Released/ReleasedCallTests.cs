@@ -42,6 +42,9 @@ public sealed class ReleasedCallTests
         "KvExpectation.Value({0})", "new KvRange({0}, {1})", "KvRange.Prefix({0})",
     ];
 
+    private static readonly Lazy<IMethodSymbol?[]> BoundToday =
+        new(() => Bind([.. Calls().Distinct()], typeof(KvClient).Assembly.Location));
+
     [Theory]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
@@ -52,7 +55,7 @@ public sealed class ReleasedCallTests
         string released = Path.Combine(RecipeTests.Root(), "artifacts", "releases", version, "Kv.Client.dll");
 
         IMethodSymbol?[] before = Bind(calls, released);
-        IMethodSymbol?[] now = Bind(calls, typeof(KvClient).Assembly.Location);
+        IMethodSymbol?[] now = BoundToday.Value;
 
         Assert.InRange(before.Count(method => method is not null), calls.Length / 3, calls.Length);
         string[] rejected = [.. calls.Where((_, i) => before[i] is not null && now[i] is null)];

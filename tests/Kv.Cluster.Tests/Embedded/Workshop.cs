@@ -22,7 +22,6 @@ internal sealed class Workshop : IAsyncDisposable
         ["DOTNET_NOLOGO"] = "1",
         ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
         ["MSBUILDDISABLENODEREUSE"] = "1",
-        ["UseSharedCompilation"] = "false",
     });
 
     public static string DotnetRoot =>

@@ -134,7 +134,6 @@ public sealed class FirstTenMinutesTests : IDisposable
             ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
             ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
             ["MSBUILDDISABLENODEREUSE"] = "1",
-            ["UseSharedCompilation"] = "false",
             ["PATH"] = string.Join(
                 ':', Path.GetDirectoryName(DotNet()), System.Environment.GetEnvironmentVariable("PATH")),
         };

@@ -170,7 +170,7 @@ public sealed class EarlierReleaseTests
         string[] build =
         [
             "build", Path.Combine(Programs.RepositoryRoot, "bench", "Kv.Bench"), $"-p:KvLibraries={libraries}",
-            "--artifacts-path", output.Path, "-p:RunAnalyzers=false", "--disable-build-servers",
+            "--artifacts-path", output.Path, "-p:RunAnalyzers=false", "-nodeReuse:false",
         ];
 
         (int exitCode, string log) = await OwnProcess.RunAsync(new ProcessStartInfo("dotnet", build));

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Kv.Engine.Memory;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Store.Lives;

@@ -1,6 +1,5 @@
 using Kv.Base;
 using Kv.Engine;
-using Kv.Engine.Memory;
 using Kv.Testing.Files;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;

@@ -2,7 +2,6 @@ using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
 using Kv.Engine.Log;
-using Kv.Engine.Memory;
 using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
