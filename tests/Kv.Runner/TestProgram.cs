@@ -25,6 +25,16 @@ internal sealed class TestProgram(string project, Selection selection)
         ["DOTNET_GCgen0size"] = "1000000",
     };
 
+    // Tests that mostly compute optimize their hot code without a delay, and collect garbage less often.
+    private static readonly Dictionary<string, string> Computing = new(ShortProcesses)
+    {
+        ["DOTNET_TC_CallCountingDelayMs"] = "0",
+        ["DOTNET_TC_CallCountThreshold"] = "2000",
+        ["DOTNET_GCgen0size"] = "4000000",
+        ["DOTNET_GCLOHThreshold"] = "200000",
+        ["DOTNET_gcConcurrent"] = "0",
+    };
+
     // Many seeds compute for minutes in one process: profiles pay there, and so do 64 MiB between collections.
     // Without a delay they leave unoptimized code sooner. Buffers below 2 MiB are short-lived, and need no full
     // collection.
@@ -37,6 +47,13 @@ internal sealed class TestProgram(string project, Selection selection)
         ["DOTNET_EnableWriteXorExecute"] = "0",
     };
 
+    private Dictionary<string, string> Settings => project switch
+    {
+        "Kv.Simulation.Tests" => selection.Tier == Tier.Quick ? Computing : Simulator,
+        "Kv.Ctl.Tests" or "Kv.Placement.Tests" or "Kv.Raft.Tests" or "Kv.Store.Tests" or "Kv.Tidy.Tests" => Computing,
+        _ => ShortProcesses,
+    };
+
     public Process Start(IEnumerable<string> arguments)
     {
         string program = OperatingSystem.IsWindows() ? project + ".exe" : project;
@@ -47,8 +64,7 @@ internal sealed class TestProgram(string project, Selection selection)
             RedirectStandardError = true,
             Environment = { ["KV_TEST_SEED"] = selection.Seed },
         };
-        bool runsManySeeds = project == "Kv.Simulation.Tests" && selection.Tier != Tier.Quick;
-        foreach ((string name, string value) in runsManySeeds ? Simulator : ShortProcesses)
+        foreach ((string name, string value) in Settings)
         {
             start.Environment[name] = value;
         }

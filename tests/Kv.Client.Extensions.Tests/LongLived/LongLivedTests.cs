@@ -23,7 +23,7 @@ public sealed class LongLivedTests(ITestOutputHelper output) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Faults))]
-    [Sweep(QuickRows = 1)]
+    [Sweep]
     public Task InProcess_RecoverOrReport(Fault fault) => RunAsync(fault, DotNetSubjects.All, faultSeconds: 3);
 
     [Long]

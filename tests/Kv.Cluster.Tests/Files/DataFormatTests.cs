@@ -23,7 +23,7 @@ public sealed partial class DataFormatTests : IDisposable
     [InlineData("data-format-2.tar.gz", 100)]
     [InlineData("data-format-3.tar.gz", 100)]
     [InlineData("data-0.2.0.tar.gz", 105, "--sequences")]
-    [Sweep(QuickRows = 1)]
+    [Sweep]
     public Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture, int nextOrder, params string[] flags) =>
         OpenAsync(fixture, nextOrder, flags, static _ => Task.CompletedTask);
 
