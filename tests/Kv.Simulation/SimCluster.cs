@@ -10,6 +10,7 @@ using Kv.Simulation.Lines;
 using Kv.Simulation.Standby;
 using Kv.Simulation.Threads;
 using Kv.Simulation.Workload;
+using Kv.Testing.Files;
 
 namespace Kv.Simulation;
 
@@ -534,8 +535,8 @@ public sealed partial class SimCluster
             counts[$"pause at {place}"] = count;
         }
 
-        counts["row cache hits"] = _stores.Sum(static store => store.Engine?.ShortcutCounts.CacheHits ?? 0);
-        counts["gaps used"] = _stores.Sum(static store => store.Engine?.ShortcutCounts.GapsUsed ?? 0);
+        counts["row cache hits"] = _stores.Sum(static store => ShortcutCounts.Of(store.Engine).CacheHits);
+        counts["gaps used"] = _stores.Sum(static store => ShortcutCounts.Of(store.Engine).GapsUsed);
         counts["parallel commits"] = _stores.Sum(static store => store.StagedCount);
         counts["outages"] = _hadOutage ? 1 : 0;
         counts["probes"] = _stores.Sum(static store => store.ProbeCount);

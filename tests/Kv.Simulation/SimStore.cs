@@ -240,7 +240,7 @@ public sealed class SimStore
     private void Open()
     {
         RelieveEngine();
-        MemoryEngine engine = MemoryEngine.Open(_engineDisk, DrawShortcuts());
+        MemoryEngine engine = DrawShortcuts().OpenEngine(_engineDisk);
         _engine = engine;
         SharedLog log = RaftLogFolder.Open(
             _files, "log", _options.Log with { LogId = Info.Id + ((ulong)Life << 32) }, engine, Id, _logger);

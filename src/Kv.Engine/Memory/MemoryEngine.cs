@@ -15,7 +15,7 @@ namespace Kv.Engine.Memory;
 public sealed class MemoryEngine : IEngine
 {
     private readonly MemoryEngineDisk _disk;
-    private readonly MemoryShortcuts? _shortcuts;
+    private readonly IMemoryShortcuts? _shortcuts;
     private readonly Lock _writeLock = new();
     private MemoryState _state = MemoryState.Empty;
     private string? _failure;
@@ -24,17 +24,16 @@ public sealed class MemoryEngine : IEngine
     // Written under the disk's lock when the engine ends; read by all.
     private string? _dead;
 
-    private MemoryEngine(MemoryEngineDisk disk, ShortcutOptions? shortcuts)
+    private MemoryEngine(MemoryEngineDisk disk, Func<MemoryEngine, IMemoryShortcuts>? newShortcuts)
     {
         _disk = disk;
-        _shortcuts = shortcuts is null ? null : new MemoryShortcuts(this, shortcuts);
+        _shortcuts = newShortcuts?.Invoke(this);
     }
-
-    /// <summary>Can be read after the engine has ended, too.</summary>
-    public ShortcutCounts ShortcutCounts => _shortcuts?.Counts ?? default;
 
     /// <summary>For checkers: called under the lock, whenever a new state has become visible.</summary>
     public Action? Changed { get; set; }
+
+    internal IMemoryShortcuts? Shortcuts => _shortcuts;
 
     private MemoryState State
     {
@@ -45,13 +44,13 @@ public sealed class MemoryEngine : IEngine
         }
     }
 
-    /// <summary>
-    /// Opens what the disk holds. Without <paramref name="shortcuts"/>, the engine has no row cache and no gaps.
-    /// </summary>
-    public static MemoryEngine Open(MemoryEngineDisk disk, ShortcutOptions? shortcuts = null)
+    /// <summary>Opens what the disk holds, without a row cache and gaps.</summary>
+    public static MemoryEngine Open(MemoryEngineDisk disk) => Open(disk, newShortcuts: null);
+
+    internal static MemoryEngine Open(MemoryEngineDisk disk, Func<MemoryEngine, IMemoryShortcuts>? newShortcuts)
     {
         ArgumentNullException.ThrowIfNull(disk);
-        var engine = new MemoryEngine(disk, shortcuts);
+        var engine = new MemoryEngine(disk, newShortcuts);
         engine._state = disk.Attach(engine);
         return engine;
     }

@@ -30,7 +30,7 @@ internal sealed class MemoryIterator : IRawIterator
         _cursor = new KeyTreeCursor(state[family]);
     }
 
-    public MemoryShortcuts? Shortcuts { get; init; }
+    public IMemoryShortcuts? Shortcuts { get; init; }
 
     public bool Valid => _valid;
 

@@ -5,7 +5,7 @@ using Kv.Engine.Shortcuts;
 
 namespace Kv.Engine.Memory;
 
-internal sealed class MemorySnapshot(MemoryState state, IMemoryDamage? damage, MemoryShortcuts? shortcuts)
+internal sealed class MemorySnapshot(MemoryState state, IMemoryDamage? damage, IMemoryShortcuts? shortcuts)
     : IEngineSnapshot
 {
     private MemoryState? _state = state;

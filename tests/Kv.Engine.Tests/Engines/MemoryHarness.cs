@@ -14,7 +14,7 @@ public sealed class MemoryHarness : EngineHarness
     {
         _shortcuts = shortcuts;
         Disk = new SimEngineDisk(_files);
-        _engine = MemoryEngine.Open(Disk, _shortcuts);
+        _engine = Open();
     }
 
     public SimEngineDisk Disk { get; }
@@ -31,13 +31,13 @@ public sealed class MemoryHarness : EngineHarness
     public override void Restart()
     {
         _engine.Dispose();
-        _engine = MemoryEngine.Open(Disk, _shortcuts);
+        _engine = Open();
     }
 
     public override void Kill(DeterministicRandom random)
     {
         Disk.ProcessKill(random);
-        _engine = MemoryEngine.Open(Disk, _shortcuts);
+        _engine = Open();
     }
 
     // The disk knows by itself what is durable; that is the model.
@@ -48,7 +48,7 @@ public sealed class MemoryHarness : EngineHarness
     public override void PowerCut(DeterministicRandom random)
     {
         Disk.PowerCut(random);
-        _engine = MemoryEngine.Open(Disk, _shortcuts);
+        _engine = Open();
     }
 
     public override void Checkpoint(string folder) => Disk.Checkpoint(folder);
@@ -58,4 +58,6 @@ public sealed class MemoryHarness : EngineHarness
             Disk.OpenCheckpoint(folder) ?? throw new InvalidOperationException($"no checkpoint {folder}"));
 
     public override void Dispose() => _engine.Dispose();
+
+    private MemoryEngine Open() => _shortcuts?.OpenEngine(Disk) ?? MemoryEngine.Open(Disk);
 }

@@ -1,5 +1,6 @@
 using Kv.Base;
 using Kv.Engine.Memory;
+using Kv.Testing.Files;
 
 namespace Kv.Engine.Tests.Engines;
 
@@ -31,7 +32,7 @@ public sealed class ShortcutRaceTests
             Repeat(400, world.Get),
             Repeat(400, world.Get),
             Repeat(150, world.Scan));
-        return ((MemoryEngine)harness.Engine).ShortcutCounts;
+        return ShortcutCounts.Of((MemoryEngine)harness.Engine);
     }
 
     private static Action Repeat(int count, Action step) => () =>

@@ -2,11 +2,13 @@
 // finding and forgetting gaps are made up here. Invariant: they depend only on the order of calls. Thread-safe.
 using System.Buffers;
 using Kv.Base;
+using Kv.Engine;
+using Kv.Engine.Memory;
 using Kv.Engine.Shortcuts;
 
-namespace Kv.Engine.Memory;
+namespace Kv.Testing.Files;
 
-internal sealed class MemoryShortcuts(MemoryEngine engine, ShortcutOptions options) : IRawEngine
+internal sealed class MemoryShortcuts(MemoryEngine engine, ShortcutOptions options) : IMemoryShortcuts
 {
     private const int WritesPerStep = 8;
 
