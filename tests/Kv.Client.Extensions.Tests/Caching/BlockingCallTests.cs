@@ -31,15 +31,26 @@ public sealed class BlockingCallTests
         Assert.Equal(before, PoolMinimum);
     }
 
+    /// <summary>Time passes with the calls, so the burst outlasts the cache's 2 s on a machine of any speed.</summary>
     [Long]
     [Fact]
     public async Task Burst_OnAHealthyCluster_Succeeds()
     {
-        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMinutes(1));
+        var clock = new FakeTimeProvider();
+        await using var fake = new KvFake(options =>
+        {
+            options.Clock = clock;
+            options.OperationTimeout = TimeSpan.FromMinutes(1);
+            options.AttemptTimeout = TimeSpan.FromMinutes(1);
+        });
         await using var cache = new KvDistributedCache(fake.Client);
         await cache.SetAsync("k", [1], new());
 
-        byte[]?[] values = await Task.WhenAll(Enumerable.Range(0, 3_000).Select(_ => Task.Run(() => cache.Get("k"))));
+        byte[]?[] values = await Task.WhenAll(Enumerable.Range(0, 3_000).Select(_ => Task.Run(() =>
+        {
+            clock.Advance(TimeSpan.FromMilliseconds(3));
+            return cache.Get("k");
+        })));
 
         Assert.All(values, value => Assert.Equal([1], value));
     }
