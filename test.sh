@@ -50,13 +50,15 @@ if [ "$#" -gt 0 ]; then
     target=tests/$projects
   fi
 fi
+if [ "$is_long" = true ]; then
+  eng/setup.sh --long
+  # The native compiler mostly uses one core, so the other builds run beside it.
+  eng/publish.sh >/dev/null &
+  publishing=$!
+fi
 # Release: what is tested is what ships, and invariants stay on in it.
 build_release "$target"
 if [ "$is_long" = true ]; then
-  eng/setup.sh --long
-  eng/publish.sh kvctl
-  export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
-  use_native_server
   for version in $(released_versions); do
     eng/release.sh "$version"
   done
@@ -64,6 +66,9 @@ if [ "$is_long" = true ]; then
   for version in $(printf '%s\n' 0.4.0 0.5.0 "$(judging_versions)" | sort -u); do
     eng/released-tests.sh "$version"
   done
+  say "waiting for the native kvserver and kvctl"
+  wait "$publishing"
+  export KV_TEST_KVSERVER=$PWD/artifacts/native/kvserver KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
 fi
 say "built after $SECONDS s"
 

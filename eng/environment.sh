@@ -29,8 +29,10 @@ say() {
 # fails, it prints each error once, and where the rest is. One compiler process serves all projects, which takes a third
 # of the time, and is stopped afterwards, unless the caller has named it in SharedCompilationId for further builds.
 build_release() {
-  local target=$1 log=artifacts/build.log compiler=${SharedCompilationId:-kvstore-$$} result=0 nodes
+  local target=$1 compiler=${SharedCompilationId:-kvstore-$$} result=0 log nodes
   shift
+  # Scripts may build side by side.
+  log=artifacts/build-$(basename "$0" .sh).log
   mkdir -p artifacts
   # The compiler uses several cores by itself, and each further MSBuild process compiles its own code again.
   nodes=$((($(getconf _NPROCESSORS_ONLN) + 1) / 2))
