@@ -9,7 +9,7 @@ namespace Kv.Simulation.Tests;
 public sealed class SeedSliceTests(ITestOutputHelper output)
 {
     private const int SliceSeeds = 110;
-    private const int LongSliceSeeds = 190;
+    private const int SecondSliceSeeds = 190;
     private const int TwiceSeeds = 20;
 
     /// <summary>Without these, the seeds could not find a race.</summary>
@@ -32,10 +32,10 @@ public sealed class SeedSliceTests(ITestOutputHelper output)
         Assert.InRange(report.Acknowledged, 1, long.MaxValue);
     }
 
-    [Long]
     [Fact]
+    [Sweep]
     public void Seeds_SecondSlice_AllGreenAndAllFaultsStrike() =>
-        Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1, LongSliceSeeds);
+        Seeds_FixedSlice_AllGreenAndAllFaultsStrike(SliceSeeds + 1, SecondSliceSeeds);
 
     [Theory]
     [InlineData(1, SliceSeeds)]
