@@ -37,6 +37,9 @@ public sealed class PythonSuiteTests
         File.WriteAllText(folder["test_some.py"], Tests + $"""
                 async def test_3_hangs(self):
                     asyncio.get_running_loop().call_soon(pathlib.Path("{folder["hangs"]}").touch)
+                    await self.inner()
+
+                async def inner(self):
                     await asyncio.Event().wait()
             """);
         Task<SuiteResult> run = new PythonSuite(folder.Path, []).RunAsync("test_*.py");
@@ -46,7 +49,7 @@ public sealed class PythonSuiteTests
         TestScope.Current.End(hasFailed: true);
 
         Assert.Matches(
-            @"(?s)started test_some.Tests.test_3_hangs\s+Current thread.*line 12, in test_3_hangs",
+            @"(?s)on purpose.*started \S+test_3_hangs\s+Current thread.*line 12, in test_3_hangs.*line 15, in inner",
             TestContext.Current.TestOutputHelper!.Output);
         Assert.Contains("ended in 'test_3_hangs'", (await Record.ExceptionAsync(() => run))?.Message);
     }

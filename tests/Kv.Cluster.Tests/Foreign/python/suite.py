@@ -10,10 +10,14 @@ import gc
 import signal
 import sys
 import time
+import traceback
 import unittest
 
 
 class OneByOne(unittest.TextTestResult):
+    printed_errors = 0
+    printed_failures = 0
+
     def startTest(self, test):
         super().startTest(test)
         self.began = time.monotonic()
@@ -23,16 +27,34 @@ class OneByOne(unittest.TextTestResult):
         super().stopTest(test)
         # A subtest names its test in test_case.
         failed = [getattr(one, "test_case", one) for one, _ in self.errors + self.failures]
-        skipped = [one for one, _ in self.skipped]
-        result = "failed" if test in failed else "skipped" if test in skipped else "passed"
-        print(f"{result} {test.id()} ({time.monotonic() - self.began:.1f} s)", flush=True)
+        reasons = [reason for one, reason in self.skipped if one is test]
+        result = "failed" if test in failed else "skipped" if reasons else "passed"
+        print(f"{result} {test.id()} ({time.monotonic() - self.began:.1f} s)", *reasons)
+        # A later test may hang, and then the suite never reaches its summary.
+        self.printErrors()
+
+    def printErrors(self):
+        self.printErrorList("ERROR", self.errors[self.printed_errors :])
+        self.printErrorList("FAIL", self.failures[self.printed_failures :])
+        self.printed_errors = len(self.errors)
+        self.printed_failures = len(self.failures)
+        sys.stdout.flush()
+
+
+def awaiting_frames(coroutine):
+    """Task.print_stack shows only the outermost frame of a task that waits."""
+    while frame := getattr(coroutine, "cr_frame", None):
+        yield frame, frame.f_lineno
+        coroutine = coroutine.cr_await
 
 
 def print_tasks(_signal, _frame):
     asyncio = sys.modules.get("asyncio")
     for task in gc.get_objects():
         if asyncio and type(task) is asyncio.Task and not task.done():
-            task.print_stack(file=sys.stdout)
+            stack = traceback.StackSummary.extract(awaiting_frames(task.get_coro()))
+            print(f"{task.get_name()} (most recent call last):")
+            print("".join(stack.format()))
     print("end of the stacks", flush=True)
 
 
