@@ -11,6 +11,7 @@ public sealed class RunnerTests : IDisposable
     private const string Area = nameof(RunnerSampleTests);
 
     private readonly string _root = Directory.CreateTempSubdirectory("kvrunner-").FullName;
+    private readonly Dictionary<string, string> _variables = [];
 
     public RunnerTests()
     {
@@ -47,6 +48,10 @@ public sealed class RunnerTests : IDisposable
 
         Assert.EndsWith("\n0 passed, 1 failed\n", await RunAsync(1, "--sweeps", "--failed"));
         File.Delete($"{_root}/fail-c");
+
+        // A rejected command keeps the results.
+        File.WriteAllText($"{_root}/tests/Kv.Base.Tests/EmptyTests.cs", "public sealed class EmptyTests\n");
+        Assert.Contains("has no test in EmptyTests", await RunAsync(1, "--sweeps", Area, "EmptyTests"));
         Assert.EndsWith("\n1 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--failed"));
         Assert.EndsWith("\n0 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--failed"));
         Assert.Equal("cc", TakeRows());
@@ -66,23 +71,60 @@ public sealed class RunnerTests : IDisposable
         Assert.Equal("bcd", string.Concat((before[0] + TakeRows()).Order()));
     }
 
+    [Fact]
+    [Sweep]
+    public async Task Failed_WhileTestsHaveNotRun_DoesNotPass()
+    {
+        File.WriteAllText($"{_root}/crash", "");
+        await RunAsync(1, "--sweeps", Area);
+        File.Delete($"{_root}/crash");
+
+        string output = await RunAsync(1, "--sweeps", "--failed");
+
+        Assert.Matches("(?s)have not run yet.*--resume.*\n1 passed, 1 failed\n$", output);
+        Assert.EndsWith("\n1 passed, 0 failed\n", await RunAsync(0, "--sweeps", "--resume"));
+    }
+
+    [Theory]
+    [InlineData("tests/Kv.Base.Tests/")]
+    [InlineData("tests/Kv.Base.Tests/" + Area + ".cs")]
+    [InlineData("Kv.Base.Tests." + Area)]
+    [InlineData("runnersampletests")]
+    public async Task Name_AsAPathOrInAnotherCase_IsFound(string name) =>
+        Assert.Equal("Kv.Base.Tests\n", await RunAsync(0, "--projects", name));
+
+    [Theory]
+    [InlineData("KV_TEST_LIMIT_SECONDS", "3m")]
+    [InlineData("KV_TEST_SEEDS", "0")]
+    public async Task WrongVariable_FailsWithItsName(string variable, string value)
+    {
+        _variables[variable] = value;
+
+        Assert.Contains($"{variable} must be a whole number above 0, not '{value}'", await RunAsync(1, Area));
+    }
+
     [Theory]
     [InlineData("'Nothing' is no test project", "Nothing")]
     [InlineData("'--sweeps' is unknown, or conflicts", "--long", "--sweeps")]
     [InlineData("no earlier run of ./test.sh --long", "--long", "--resume")]
     [InlineData("areas of the last run", "--failed", Area)]
-    [InlineData("--long has no test in " + Area, "--long", Area)]
+    [InlineData("--long has no test in " + Area + "; ./test.sh has some", "--long", Area)]
     public async Task WrongArguments_FailWithTheReason(string reason, params string[] arguments) =>
         Assert.Contains(reason, await RunAsync(1, arguments));
 
     private async Task<string> RunAsync(int expectedExitCode, params string[] arguments)
     {
-        (int exitCode, string output) = await OwnProcess.RunAsync(
-            new ProcessStartInfo(OwnProcess.ProgramBeside("Kv.Runner"), arguments)
-            {
-                WorkingDirectory = _root,
-                Environment = { ["KV_TEST_SAMPLE"] = _root },
-            });
+        var start = new ProcessStartInfo(OwnProcess.ProgramBeside("Kv.Runner"), arguments)
+        {
+            WorkingDirectory = _root,
+            Environment = { ["KV_TEST_SAMPLE"] = _root },
+        };
+        foreach ((string name, string value) in _variables)
+        {
+            start.Environment[name] = value;
+        }
+
+        (int exitCode, string output) = await OwnProcess.RunAsync(start);
         Assert.True(exitCode == expectedExitCode, output);
         return output;
     }

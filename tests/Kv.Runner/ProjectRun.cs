@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Text.Json;
 
 namespace Kv.Runner;
 
@@ -41,17 +40,17 @@ internal sealed class ProjectRun(
     /// <summary>xUnit's filters for the test cases that the last run has left.</summary>
     private async Task<string[]> SelectRestAsync()
     {
-        using Process process = program.Start(["-noColor", "-list", "full/json", .. selection.FiltersOf(project)]);
-        string[] printed =
-            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        if (process.ExitCode != 0)
+        string[] all;
+        try
         {
-            report.Abort($"{project} cannot list its tests", string.Concat(printed));
+            all = await program.ListAsync();
+        }
+        catch (InvalidOperationException error)
+        {
+            report.Abort(error.Message, errors: "");
             return [];
         }
 
-        string[] all = [.. JsonElement.Parse(printed[0]).EnumerateArray().Select(test => $"{test.GetProperty("ID")}")];
         string[] notRun = [.. all.Where(id => !journal.HasResult(id))];
         List<string> rest = [.. all.Where(journal.HasFailed)];
         if (selection.Mode == RunMode.Resume)
@@ -60,7 +59,7 @@ internal sealed class ProjectRun(
         }
         else if (notRun.Length > 0)
         {
-            Console.WriteLine($"{project}: {notRun.Length} tests have not run yet; --resume runs them");
+            report.Abort($"{project} has {notRun.Length} tests that have not run yet", errors: "");
         }
 
         return [.. rest.SelectMany(id => new[] { "-id", id })];

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 
 namespace Kv.Runner;
 
@@ -37,16 +36,13 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
                 case ['-', ..]:
                     throw new UsageException($"the option '{argument}' is unknown, or conflicts with an earlier one");
                 default:
-                    names.Add(argument);
+                    names.Add(TestNames.Resolve(argument));
                     break;
             }
         }
 
-        if (names.Find(name => !AllProjects().Any(project => project == name || HasArea(project, name))) is { } unknown)
-        {
-            throw new UsageException($"'{unknown}' is no test project, and no directory or class of tests in one");
-        }
-
+        CheckCount("KV_TEST_LIMIT_SECONDS");
+        CheckCount("KV_TEST_SEEDS");
         if (mode == RunMode.New)
         {
             return new Selection(tier, mode, [.. names], ChooseSeed(tier));
@@ -60,7 +56,7 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
     public void Save() => File.WriteAllLines(PathOf(Tier), [Seed, .. Names]);
 
     public IEnumerable<string> Projects() =>
-        AllProjects().Where(project => IsWhole(project) || Names.Any(name => HasArea(project, name)));
+        TestNames.Projects().Where(project => IsWhole(project) || TestNames.AreasOf(project).Any(Names.Contains));
 
     public bool IsWhole(string project) => Names.Length == 0 || Names.Contains(project);
 
@@ -91,14 +87,14 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
             : throw new UsageException($"KV_TEST_SEED must be a whole number, not '{seed}'");
     }
 
-    private static IEnumerable<string> AllProjects() =>
-        Directory.GetDirectories("tests", "*.Tests").Select(folder => Path.GetFileName(folder))
-            .Order(StringComparer.Ordinal);
-
-    /// <summary>It reads the sources, since the projects are not built yet.</summary>
-    private static bool HasArea(string project, string area) =>
-        Directory.EnumerateFiles(Path.Combine("tests", project), "*Tests.cs", SearchOption.AllDirectories)
-            .Select(File.ReadAllText)
-            .Any(source => source.Contains($"namespace {project}.{area};", StringComparison.Ordinal)
-                || Regex.IsMatch(source, $@"(?m)^public sealed (partial )?class {Regex.Escape(area)}\b(?<=Tests)"));
+    /// <summary>Otherwise every test would fail with the same error.</summary>
+    private static void CheckCount(string variable)
+    {
+        string? text = Environment.GetEnvironmentVariable(variable);
+        bool isCount = int.TryParse(text, CultureInfo.InvariantCulture, out int count) && count > 0;
+        if (!isCount && !string.IsNullOrEmpty(text))
+        {
+            throw new UsageException($"{variable} must be a whole number above 0, not '{text}'");
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 
 namespace Kv.Runner;
 
@@ -53,6 +54,21 @@ internal sealed class TestProgram(string project, Selection selection)
         "Kv.Ctl.Tests" or "Kv.Placement.Tests" or "Kv.Raft.Tests" or "Kv.Store.Tests" or "Kv.Tidy.Tests" => Computing,
         _ => ShortProcesses,
     };
+
+    /// <summary>Returns xUnit's ids of the selected test cases.</summary>
+    public async Task<string[]> ListAsync()
+    {
+        using Process process = Start(["-noColor", "-list", "full/json", .. selection.FiltersOf(project)]);
+        string[] printed =
+            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        if (process.ExitCode != 0)
+        {
+            throw new InvalidOperationException($"{project} cannot list its tests: {string.Concat(printed)}");
+        }
+
+        return [.. JsonElement.Parse(printed[0]).EnumerateArray().Select(test => $"{test.GetProperty("ID")}")];
+    }
 
     public Process Start(IEnumerable<string> arguments)
     {

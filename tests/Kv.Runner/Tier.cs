@@ -11,5 +11,7 @@ internal sealed record Tier(string Name, string Command, string[] Filters)
     public static readonly Tier Long = new(
         "long", "./test.sh --long", ["-trait", "Tier=Long", "-trait", "Tier=Seeded", "-trait-", "Tier=Soak"]);
 
+    public static readonly Tier[] All = [Quick, Sweeps, Long];
+
     public string Results => Path.Combine("artifacts", "test-results", Name);
 }

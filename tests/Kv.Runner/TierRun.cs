@@ -17,6 +17,11 @@ internal sealed class TierRun(Selection selection)
         Tier tier = selection.Tier;
         if (selection.Mode == RunMode.New)
         {
+            foreach (string name in selection.Names)
+            {
+                await CheckHasTestsAsync(name);
+            }
+
             Directory.CreateDirectory(tier.Results);
             Array.ForEach(Directory.GetFiles(tier.Results), File.Delete);
             selection.Save();
@@ -31,17 +36,51 @@ internal sealed class TierRun(Selection selection)
         Counts sum = await RunProjectsAsync();
         if (sum.Total == 0 && selection.Mode == RunMode.New)
         {
-            throw new UsageException($"{tier.Command} has no test in {string.Join(", ", selection.Names)}");
+            throw new UsageException($"{tier.Command} has run no test");
         }
 
         Console.WriteLine($"the tests took {(Environment.TickCount64 - startMs) / 1000} s; logs are in {tier.Results}");
         if (sum.Failed > 0)
         {
-            Console.WriteLine($"{tier.Command} --failed repeats the failed tests");
+            Console.WriteLine($"{tier.Command} --resume runs the tests that have failed or have not run");
         }
 
         Console.WriteLine(sum);
         return sum.Failed == 0 ? 0 : 1;
+    }
+
+    private static async Task<bool> HasTestsAsync(Selection part)
+    {
+        foreach (string project in part.Projects())
+        {
+            if ((await new TestProgram(project, part).ListAsync()).Length > 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Comes before the results of the last run are deleted.</summary>
+    private async Task CheckHasTestsAsync(string name)
+    {
+        Selection part = selection with { Names = [name] };
+        if (await HasTestsAsync(part))
+        {
+            return;
+        }
+
+        string message = $"{selection.Tier.Command} has no test in {name}";
+        foreach (Tier other in Tier.All.Except([selection.Tier]))
+        {
+            if (await HasTestsAsync(part with { Tier = other }))
+            {
+                message += $"; {other.Command} has some";
+            }
+        }
+
+        throw new UsageException(message);
     }
 
     private async Task<Counts> RunProjectsAsync()
