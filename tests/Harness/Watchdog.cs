@@ -35,6 +35,10 @@ internal sealed class Watchdog
     /// <summary>For a command or a line of output, whose counters and times would make each repetition new.</summary>
     public void ReachText(string text) => Reach(string.Concat(text.Where(static c => !char.IsAsciiDigit(c))), text);
 
+    /// <summary>For a loop whose other steps repeat. Counts beyond what the test wants are no progress.</summary>
+    public void ReachCount(string what, long count, long wanted) =>
+        Reach($"{Math.Min(count, wanted)} of {wanted} {what}");
+
     public void Reach(string step) => Reach(step, step);
 
     /// <summary>Returns null when the work has ended, or the error when it hangs.</summary>

@@ -64,6 +64,21 @@ public sealed class TimeLimitTests
         Assert.Equal(areNew ? null : "the test has made no progress for 4 s since: attempt 1", hang?.Message);
     }
 
+    [Fact]
+    public async Task Count_IsProgress_OnlyUpToWhatTheTestWants()
+    {
+        var watchdog = new Watchdog { LimitSeconds = 4 };
+        int kills = 0;
+
+        TimeoutException? hang = await watchdog.FindHangAsync(new TaskCompletionSource().Task, passSecond: () =>
+        {
+            watchdog.ReachCount("kills", ++kills, wanted: 20);
+            return Task.CompletedTask;
+        });
+
+        Assert.Equal("the test has made no progress for 4 s since: 20 of 20 kills", hang?.Message);
+    }
+
     /// <summary>A zombie, which only waits for its parent, has an empty command line.</summary>
     private static bool IsRunning(string id) =>
         Directory.Exists($"/proc/{id}") && File.ReadAllText($"/proc/{id}/cmdline").Length > 0;

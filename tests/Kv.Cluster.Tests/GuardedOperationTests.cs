@@ -40,6 +40,7 @@ public sealed class GuardedOperationTests(ITestOutputHelper output)
         Task handingOn = locks.RunAsync(stop.Token);
         for (int kill = 0; kill < cluster.Stores.Count || locks.Count < Handovers; kill++)
         {
+            Watchdog.Current.ReachCount("handovers", locks.Count, Handovers);
             await WaitForAsync(more: 200);
             await faults.KillOneAsync(kill % cluster.Stores.Count, whileDown: () => WaitForAsync(more: 50));
             await cluster.WaitReadyAsync();

@@ -26,6 +26,8 @@ public sealed class KillTests(ITestOutputHelper output)
         Task running = load.RunAsync(stop.Token);
         for (int i = 0; i < Kills; i++)
         {
+            Watchdog.Current.ReachCount("kills", i, Kills);
+
             // However long the last one took to come back: without a quorum for long, no write could succeed.
             await load.WaitForWritesAsync(100);
             await faults.KillOneAsync();

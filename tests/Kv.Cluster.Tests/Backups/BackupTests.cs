@@ -43,6 +43,7 @@ public sealed class BackupTests(ITestOutputHelper output) : IDisposable
 
         for (int i = 0; i < folders.Length; i++)
         {
+            Watchdog.Current.ReachCount("backups", i, folders.Length);
             await using TestCluster other = await TestCluster.StartAsync(stores: 1, regions: 1 + (i % 5));
             (await Kvctl.RunAsync(other.Seeds, "restore", folders[i])).Succeeded();
             await RestoredCluster.HoldsAsync(other, folders[i]);

@@ -357,6 +357,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
             await using KvClient client = await cluster.ConnectAsync();
             for (int point = 0; point < count; point++)
             {
+                Watchdog.Current.ReachCount("backups", point, count);
                 string full = lab[$"full{point / PointsPerBase}"];
                 if (point % PointsPerBase == 0)
                 {
@@ -378,6 +379,7 @@ public sealed class RestorePointTests(ITestOutputHelper output)
 
         for (int point = 0; point < count; point++)
         {
+            Watchdog.Current.ReachCount("restores", point, count);
             await lab.JsonAsync("restore", lab[$"{point}"], "--replace", "--yes");
             await Transfers.CheckSumAsync(lab.Client);
             string? written = point == 0 ? null : $"{((point - 1) / PointsPerBase * PointsPerBase) + 1}";

@@ -79,6 +79,7 @@ public sealed class BankTests(ITestOutputHelper output)
         while (Stopwatch.GetElapsedTime(begun).TotalSeconds < Seconds || _acknowledged.Count < TransfersMin
             || _sums == 0)
         {
+            Watchdog.Current.ReachCount("transfers", _acknowledged.Count, TransfersMin);
             await faults.NextAsync();
         }
 

@@ -100,6 +100,7 @@ public sealed class ClickerTests(ITestOutputHelper output)
             await ProgressAsync(players, first.Url);
             for (int kill = 0; kill < kills && !load.IsCompleted; kill++)
             {
+                Watchdog.Current.ReachCount("kills", kill, kills);
                 int victim = random.Next(3);
                 await KillAsync(instances[victim], instances[(victim + 1) % 3], way: kill % 4);
                 await AllReadyAsync();

@@ -118,6 +118,7 @@ public sealed class GuestTests : IDisposable
 
         for (int run = 1; run <= 25; run++)
         {
+            Watchdog.Current.ReachCount("runs", run, 25);
             await using KvEmbeddedStore store =
                 await KvEmbeddedStore.OpenAsync(data, Application.Linux, NullLoggerFactory.Instance, default);
             Assert.Equal(run, await store.Client.AddAsync("runs"));

@@ -122,6 +122,7 @@ public sealed class PublishedSampleTests(ITestOutputHelper output)
             """);
         for (int kill = 0; kill < kills; kill++)
         {
+            Watchdog.Current.ReachCount("kills", kill, kills);
             await lab.RunAsync($"crash {random.Next(3)} {Victims[kill % 3]}; all_ready");
         }
 

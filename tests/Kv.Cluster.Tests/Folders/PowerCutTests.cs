@@ -66,6 +66,7 @@ public sealed class PowerCutTests(ITestOutputHelper output)
             Task load = keys.RunAsync(client, writers: 16, TimeSpan.FromMilliseconds(2), stop.Token);
             for (int i = 0; i < cuts; i++)
             {
+                Watchdog.Current.ReachCount("power cuts", i, cuts);
                 if (isLarge)
                 {
                     await UntilBlobsAreWrittenWithoutWalAsync(cluster.Stores[0], keys);

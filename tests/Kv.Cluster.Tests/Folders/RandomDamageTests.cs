@@ -77,6 +77,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         var inTables = new Stack<DamagedPlace>();
         while (done < places)
         {
+            Watchdog.Current.ReachCount("corrupted places", done, places);
             IReadOnlyList<DamagedPlace> hit = await DamageAsync(
                 cluster, Math.Min(PlacesPerRound, places - done), random);
             done += hit.Count;

@@ -68,17 +68,18 @@ public sealed class GatewayTests(ITestOutputHelper output)
         Task<string[]> histories = Task.WhenAll(by == "py"
             ? [Examples.RunAsync("bash", $"$PYTHON clients/python/tests/increments.py {Increments}", cluster.Stores)]
             : Enumerable.Range(0, Callers).Select(caller => IncrementAsync(cluster, caller)));
+        await using KvClient kv = await cluster.ConnectAsync();
         while (!histories.IsCompleted)
         {
             await faults.KillOneAsync(faults.Kills % 3);
             await cluster.WaitReadyAsync();
+            Watchdog.Current.Reach($"the first counter is at {await kv.GetTextAsync($"{by}/0", Token)}");
         }
 
         await stop.CancelAsync();
         HistoryOperation[] history = HistoryText.Parse(string.Join('\n', await histories));
         LinearizabilityVerdict verdict = new LinearizabilityChecker().Check(history);
         output.WriteLine($"{faults.Kills} kills, {await changes} splits and merges, {_retries} retries by HTTP");
-        await using KvClient kv = await cluster.ConnectAsync();
         Assert.True(verdict.IsLinearizable && history.Length == Increments, $"{verdict}");
         foreach (string key in Enumerable.Range(0, 4).Select(i => $"{by}/{i}").Append($"0/{by}/0"))
         {

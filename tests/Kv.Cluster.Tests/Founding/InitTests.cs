@@ -69,6 +69,7 @@ public sealed partial class InitTests(ITestOutputHelper output)
         int rounds = Rounds;
         for (int round = 0; round < rounds; round++)
         {
+            Watchdog.Current.ReachCount("bootstraps", round, rounds);
             await using TestCluster cluster = TestCluster.Prepare(3);
             cluster.Cluster.Start();
             await WaitListeningAsync(cluster);

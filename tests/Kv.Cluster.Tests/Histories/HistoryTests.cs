@@ -155,6 +155,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
         while (history.Answered < Operations || faults.Kills < kills || faults.LongPauses < pauses
             || history.KindsWithoutAnswer().Any() || history.Sum(CallEnd.Unknown) == 0)
         {
+            Watchdog.Current.ReachCount("operations", history.Answered, Operations);
+            Watchdog.Current.ReachCount("faults", faults.Kills + faults.LongPauses, kills + pauses);
             await faults.NextAsync();
             Assert.False(ended.IsCompleted, "a client ended early");
         }

@@ -42,6 +42,7 @@ public sealed class WineStoreTests(ITestOutputHelper output)
 
         for (int i = 0; i < 20; i++)
         {
+            Watchdog.Current.ReachCount("kills", i, 20);
             await load.WaitForWritesAsync(100);
             await faults.KillOneAsync();
         }

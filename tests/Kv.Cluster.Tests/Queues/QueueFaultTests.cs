@@ -112,6 +112,7 @@ public sealed class QueueFaultTests(ITestOutputHelper output)
         {
             while (_acknowledged.Count < Jobs || !hasHadFaults() || !processes.HaveBothLanguagesWorked)
             {
+                Watchdog.Current.ReachCount("jobs", _acknowledged.Count, Jobs);
                 int number = Interlocked.Increment(ref next);
                 await Task.Delay(_acknowledged.Count > processes.Runs.Count + 500 ? 1_000 : 0, Token);
                 try

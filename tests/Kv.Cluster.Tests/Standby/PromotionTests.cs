@@ -47,6 +47,7 @@ public sealed class PromotionTests(ITestOutputHelper output)
         {
             for (int round = 0; round < promotions && !load.IsCompleted; round++)
             {
+                Watchdog.Current.ReachCount("promotions", round, promotions);
                 (await sites.RunAsync(
                     "init", "--primary", sites.PrimarySeeds, "--allow-open", "--replace", "--discard-newer", "--yes"))
                     .Succeeded();

@@ -45,6 +45,7 @@ public sealed class SwitchoverTests(ITestOutputHelper output)
         {
             for (int round = 0; round < calm + faulty; round++)
             {
+                Watchdog.Current.ReachCount("switchovers", round, calm + faulty);
                 long began = await SwitchAsync(sites, from, to, hasFaults: round >= calm);
                 TimeSpan pause = await JudgeAsync(clients[(round + 1) % 2], began);
                 output.WriteLine(

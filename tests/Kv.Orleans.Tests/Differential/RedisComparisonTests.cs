@@ -29,6 +29,7 @@ public sealed class RedisComparisonTests(ITestOutputHelper output)
         List<string> results = [];
         for (int call = 0; call < CallCount; call++)
         {
+            Watchdog.Current.ReachCount("calls", call, CallCount);
             string expected = await CallAsync(callers.Redis);
             string actual = await CallAsync(callers.Kv);
             Assert.True(expected == actual, $"call {call}\nRedis: {expected}\nKvStore: {actual}");
