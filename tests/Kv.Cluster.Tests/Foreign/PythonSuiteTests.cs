@@ -19,7 +19,12 @@ public sealed class PythonSuiteTests
     public async Task Tests_AreReportedOneByOne()
     {
         using var folder = new TemporaryFolder();
-        File.WriteAllText(folder["test_some.py"], Tests);
+        File.WriteAllText(folder["test_some.py"], Tests + """
+            class Skipped(Tests):
+                @classmethod
+                def setUpClass(cls):
+                    raise unittest.SkipTest("a tool is missing")
+            """);
 
         SuiteResult result = await new PythonSuite(folder.Path, []).RunAsync("test_*.py");
 
@@ -28,6 +33,7 @@ public sealed class PythonSuiteTests
         Assert.Matches(
             @"passed test_some.Tests.test_1_passes \(.* s\)\s+failed test_some.Tests.test_2_fails",
             TestContext.Current.TestOutputHelper!.Output);
+        Assert.Contains("(test_some.Skipped): a tool is missing", TestContext.Current.TestOutputHelper.Output);
     }
 
     [Fact]
@@ -37,10 +43,10 @@ public sealed class PythonSuiteTests
         File.WriteAllText(folder["test_some.py"], Tests + $"""
                 async def test_3_hangs(self):
                     asyncio.get_running_loop().call_soon(pathlib.Path("{folder["hangs"]}").touch)
-                    await self.inner()
+                    async for _ in self.inner(): pass
 
                 async def inner(self):
-                    await asyncio.Event().wait()
+                    yield await asyncio.Event().wait()
             """);
         Task<SuiteResult> run = new PythonSuite(folder.Path, []).RunAsync("test_*.py");
         await await Task.WhenAny(run, Wait.UntilAsync(() => File.Exists(folder["hangs"]) || run.IsCompleted));

@@ -7,6 +7,7 @@ SIGUSR1 prints the stacks of all threads, and those of all asyncio tasks if the 
 
 import faulthandler
 import gc
+import inspect
 import signal
 import sys
 import time
@@ -23,13 +24,17 @@ class OneByOne(unittest.TextTestResult):
         self.began = time.monotonic()
         print(f"\nstarted {test.id()}", flush=True)
 
+    def addSkip(self, test, reason):
+        super().addSkip(test, reason)
+        print(f"skipping {test.id()}: {reason}", flush=True)
+
     def stopTest(self, test):
         super().stopTest(test)
         # A subtest names its test in test_case.
         failed = [getattr(one, "test_case", one) for one, _ in self.errors + self.failures]
-        reasons = [reason for one, reason in self.skipped if one is test]
-        result = "failed" if test in failed else "skipped" if reasons else "passed"
-        print(f"{result} {test.id()} ({time.monotonic() - self.began:.1f} s)", *reasons)
+        skipped = [getattr(one, "test_case", one) for one, _ in self.skipped]
+        result = "failed" if test in failed else "skipped" if test in skipped else "passed"
+        print(f"{result} {test.id()} ({time.monotonic() - self.began:.1f} s)")
         # A later test may hang, and then the suite never reaches its summary.
         self.printErrors()
 
@@ -41,11 +46,18 @@ class OneByOne(unittest.TextTestResult):
         sys.stdout.flush()
 
 
-def awaiting_frames(coroutine):
+def awaiting_frames(awaited):
     """Task.print_stack shows only the outermost frame of a task that waits."""
-    while frame := getattr(coroutine, "cr_frame", None):
-        yield frame, frame.f_lineno
-        coroutine = coroutine.cr_await
+    while awaited is not None:
+        if inspect.iscoroutine(awaited):
+            frame, awaited = awaited.cr_frame, awaited.cr_await
+        elif inspect.isasyncgen(awaited):
+            frame, awaited = awaited.ag_frame, awaited.ag_await
+        else:
+            # "async for" awaits an object that has no attribute for its generator.
+            frame, awaited = None, next(filter(inspect.isasyncgen, gc.get_referents(awaited)), None)
+        if frame:
+            yield frame, frame.f_lineno
 
 
 def print_tasks(_signal, _frame):
