@@ -94,6 +94,18 @@ public sealed class RunnerTests : IDisposable
         Assert.Equal("Kv.Base.Tests\n", await RunAsync(0, "--projects", name));
 
     [Theory]
+    [InlineData(Area, "Kv.Base.Tests\nKv.Other.Tests\n")]
+    [InlineData("Kv.Other.Tests." + Area, "Kv.Other.Tests\n")]
+    [InlineData("tests/Kv.Other.Tests/NamedOtherwiseTests.cs", "Kv.Other.Tests\n")]
+    public async Task Name_WithItsProject_SelectsNoOtherProject(string name, string projects)
+    {
+        Directory.CreateDirectory($"{_root}/tests/Kv.Other.Tests");
+        File.WriteAllText($"{_root}/tests/Kv.Other.Tests/NamedOtherwiseTests.cs", $"public class {Area}\n");
+
+        Assert.Equal(projects, await RunAsync(0, "--projects", name));
+    }
+
+    [Theory]
     [InlineData("KV_TEST_LIMIT_SECONDS", "3m")]
     [InlineData("KV_TEST_SEEDS", "0")]
     public async Task WrongVariable_FailsWithItsName(string variable, string value)
@@ -105,6 +117,7 @@ public sealed class RunnerTests : IDisposable
 
     [Theory]
     [InlineData("'Nothing' is no test project", "Nothing")]
+    [InlineData("is no test project", "Kv.Other.Tests." + Area)]
     [InlineData("'--sweeps' is unknown, or conflicts", "--long", "--sweeps")]
     [InlineData("no earlier run of ./test.sh --long", "--long", "--resume")]
     [InlineData("areas of the last run", "--failed", Area)]

@@ -36,7 +36,7 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
                 case ['-', ..]:
                     throw new UsageException($"the option '{argument}' is unknown, or conflicts with an earlier one");
                 default:
-                    names.Add(TestNames.Resolve(argument));
+                    names.Add(argument);
                     break;
             }
         }
@@ -55,15 +55,15 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
 
     public void Save() => File.WriteAllLines(PathOf(Tier), [Seed, .. Names]);
 
-    public IEnumerable<string> Projects() =>
-        TestNames.Projects().Where(project => IsWhole(project) || TestNames.AreasOf(project).Any(Names.Contains));
+    public IEnumerable<string> Projects() => Parts().Select(part => part.Project).Distinct();
 
-    public bool IsWhole(string project) => Names.Length == 0 || Names.Contains(project);
+    public bool IsWhole(string project) => Parts().Contains(new TestPart(project, Area: null));
 
     /// <summary>xUnit's filters for the selected tests of a project.</summary>
     public IEnumerable<string> FiltersOf(string project)
     {
-        string[] areas = IsWhole(project) ? [] : Names;
+        IEnumerable<string?> areas =
+            IsWhole(project) ? [] : Parts().Where(part => part.Project == project).Select(part => part.Area);
         return Tier.Filters.Concat(
             areas.SelectMany(area => new[] { "-class", $"{project}.{area}.*", "-class", $"*.{area}" }));
     }
@@ -97,4 +97,8 @@ internal sealed record Selection(Tier Tier, RunMode Mode, string[] Names, string
             throw new UsageException($"{variable} must be a whole number above 0, not '{text}'");
         }
     }
+
+    private IEnumerable<TestPart> Parts() => Names.Length == 0
+        ? TestNames.Projects().Select(project => new TestPart(project, Area: null))
+        : Names.SelectMany(TestNames.Resolve);
 }
