@@ -16,8 +16,9 @@ namespace Kv.Testing.Files;
 
 /// <summary>
 /// The disk under a <see cref="MemoryEngine"/>. It survives the engine: after <see cref="ProcessKill"/>,
-/// <see cref="PowerCut"/> or a dispose, <see cref="MemoryEngine.Open"/> finds on it what a real disk would hold. Faults
-/// are asked for here. Deterministic: nothing but the given random numbers decides what survives. Thread-safe.
+/// <see cref="PowerCut"/> or a dispose, <see cref="MemoryEngine.Open(MemoryEngineDisk)"/> finds on it what a real disk
+/// would hold. Faults are asked for here. Deterministic: nothing but the given random numbers decides what survives.
+/// Thread-safe.
 /// </summary>
 public sealed class SimEngineDisk : MemoryEngineDisk
 {
