@@ -6,8 +6,6 @@ set -euo pipefail
 variables=()
 parents=()
 app=/run/app
-# The test runner's runtime settings halve the CPU time of a process that lives for seconds.
-mapfile -t runtime_settings < <(env | grep -E '^DOTNET_(Tiered|TC_|Enable|ThreadPool_Unfair)')
 
 prepare_instances() {
   local n
@@ -29,7 +27,7 @@ start() {
   install -d -o 1654 "/run/shop-$n"
   (cd "$app" && exec nsenter "--net=/run/netns/10.0.0.$((n + 1))" setpriv --reuid 1654 --regid 1654 --clear-groups \
     env -i "HOME=/run/shop-$n" "DOTNET_ROOT=$DOTNET_ROOT" HTTP_PORTS=8080 KV_URL=of-the-application \
-    DOTNET_EnableDiagnostics=0 "${runtime_settings[@]}" "${variables[@]//POD/shop-$n}" ./shop) &>>"shop-$n.log" &
+    DOTNET_EnableDiagnostics=0 "${variables[@]//POD/shop-$n}" ./shop) &>>"shop-$n.log" &
   parents[n]=$!
   responds "$n" live
 }
