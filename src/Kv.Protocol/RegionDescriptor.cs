@@ -108,27 +108,8 @@ public sealed class RegionDescriptor
     public Region ToMessage() => Build(Start, End);
 
     /// <summary>Whether the peers that count are a majority of the voters; in a joint configuration, of both.</summary>
-    public bool HasQuorum(Func<PeerDescriptor, bool> counts)
-    {
-        return IsMajority(static role => role is PeerRole.Voter or PeerRole.IncomingVoter)
-            && IsMajority(static role => role is PeerRole.Voter or PeerRole.DemotingVoter or PeerRole.LeavingVoter);
-
-        bool IsMajority(Func<PeerRole, bool> votes)
-        {
-            int voterCount = 0;
-            int counted = 0;
-            foreach (PeerDescriptor peer in _peers)
-            {
-                if (votes(peer.Role))
-                {
-                    voterCount++;
-                    counted += counts(peer) ? 1 : 0;
-                }
-            }
-
-            return counted * 2 > voterCount;
-        }
-    }
+    public bool HasQuorum(Func<PeerDescriptor, bool> counts) =>
+        Quorum.IsMet(_peers, static peer => peer.Role, counts);
 
     /// <summary>The message in the caller's own keys, for clients.</summary>
     public Region ToUserMessage() => Build(KeySpace.StartToUser(Start), KeySpace.EndToUser(End));

@@ -84,18 +84,8 @@ public sealed record UnsafeRecoveryPlan(
     }
 
     /// <summary>Whether the region can elect and commit without the lost peers.</summary>
-    internal static bool HasQuorum(Region region, Func<Peer, bool> isLost)
-    {
-        bool Most(Func<PeerRole, bool> votes)
-        {
-            Peer[] voters = [.. region.Peers.Where(peer => votes(peer.Role))];
-            return voters.Count(voter => !isLost(voter)) > voters.Length / 2;
-        }
-
-        // While a change of membership is under way both memberships have a say.
-        return Most(static role => role is PeerRole.Voter or PeerRole.IncomingVoter)
-            && Most(static role => role is PeerRole.Voter or PeerRole.DemotingVoter or PeerRole.LeavingVoter);
-    }
+    internal static bool HasQuorum(Region region, Func<Peer, bool> isLost) =>
+        Protocol.Quorum.IsMet(region, peer => !isLost(peer));
 
     /// <summary>What of a range nobody has taken, by rising start.</summary>
     private static IEnumerable<(byte[] Start, byte[] End)> Free(

@@ -1,3 +1,4 @@
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Data;
@@ -25,9 +26,9 @@ internal sealed record LostMajority(IReadOnlyList<ulong> UnheardStores)
         HashSet<ulong> stopped = [.. surveys.SelectMany(static survey => survey.StoppedPeers)];
         Peer[] voters = [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner)];
         ulong[] unheard = [.. voters.Select(static peer => peer.StoreId).Where(IsUnheard).Distinct().Order()];
-        int left = voters.Count(peer => !stopped.Contains(peer.Id) && !unheard.Contains(peer.StoreId));
+        bool hasQuorum = Quorum.IsMet(region, peer => !stopped.Contains(peer.Id) && !unheard.Contains(peer.StoreId));
         IEnumerable<ulong> known = surveys.SelectMany(static survey => survey.KnownStores).Select(static one => one.Id);
-        return left > voters.Length / 2 ? null : new LostMajority([.. unheard.Union(known.Where(IsUnheard)).Order()]);
+        return hasQuorum ? null : new LostMajority([.. unheard.Union(known.Where(IsUnheard)).Order()]);
 
         bool IsUnheard(ulong store) => surveys.All(
             survey => survey.Store.Id != store

@@ -90,9 +90,7 @@ internal sealed class Liveness(Leadership lead)
     /// <summary>Why a region can change nothing now, its peers included; null = it can.</summary>
     public Why? WhyStuck(RegionEntry region)
     {
-        int voters = region.Descriptor.Peers.Count(static peer => peer.Role != PeerRole.Learner);
-        int lost = region.Descriptor.Peers.Count(peer => IsSilentVoter(peer) || IsStoppedVoter(peer));
-        return lost * 2 >= voters ? MajorityLost(lost, voters)
+        return !region.Descriptor.HasQuorum(peer => !IsLostVoter(peer)) ? MajorityLost(region.Descriptor)
             : !HasLeader(region) ? new Why(Reason.NoLeader)
             : null;
     }
@@ -156,16 +154,14 @@ internal sealed class Liveness(Leadership lead)
         Blocks: true,
         LeaseMsLeft);
 
-    private bool IsSilentVoter(PeerDescriptor peer) => peer.Role != PeerRole.Learner && IsSilent(peer.Store);
-
-    private bool IsStoppedVoter(PeerDescriptor peer) =>
-        peer.Role != PeerRole.Learner && _stoppedPeers.ContainsKey(peer.Id);
+    private bool IsLostVoter(PeerDescriptor peer) =>
+        peer.Role != PeerRole.Learner && (IsSilent(peer.Store) || _stoppedPeers.ContainsKey(peer.Id));
 
     /// <summary>A recovery has to name every silent store of the cluster, not only the region's.</summary>
-    private Why MajorityLost(int lost, int voters) => new(Reason.MajorityLost)
+    private Why MajorityLost(RegionDescriptor region) => new(Reason.MajorityLost)
     {
-        Count = lost,
-        Of = voters,
+        Count = region.Peers.Count(IsLostVoter),
+        Of = region.Peers.Count(static peer => peer.Role != PeerRole.Learner),
         Name = string.Join(',', lead.Stores.All.Where(store => !IsUp(store)).Select(static store => store.Id)),
     };
 }

@@ -42,11 +42,8 @@ internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverCon
             return false;
         }
 
-        StoreId[] voters =
-            [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner).Select(static peer => peer.Store)];
-        int reached = voters.Count(voter => !stores.TryFind(voter, out StoreEntry? other)
+        return !region.HasQuorum(voter => !stores.TryFind(voter.Store, out StoreEntry? other)
             || !(Misses(store, other) || (IsReporting(other) && Misses(other, store))));
-        return reached * 2 <= voters.Length;
     }
 
     private IEnumerable<StoreEntry> Reporting => stores.All.Where(IsReporting);

@@ -46,43 +46,28 @@ public sealed record DiskPicture
     /// <summary>Whether everything can be taken without a closer look.</summary>
     public bool IsClear => Full.Count == 0 && !IsPaused;
 
+    /// <summary>Whether a quorum of the region is on stores that are heard and not full.</summary>
+    internal bool HasWritableQuorum(RegionDescriptor region) =>
+        region.HasQuorum(voter => !Full.Contains(voter.Store) && !Silent.Contains(voter.Store));
+
     /// <summary>Why a write that needs room would find none; null = it would.</summary>
-    internal RegionError? WhyNoRoom(RegionDescriptor region, StoreId self)
+    internal RegionError? WhyNoRoom(RegionDescriptor region, StoreId self) =>
+        IsClear ? null : CheckQuorum(region, self);
+
+    private RegionError? CheckQuorum(RegionDescriptor region, StoreId self)
     {
-        if (IsClear)
-        {
-            return null;
-        }
-
-        int voters = 0;
-        int silent = 0;
-        List<StoreId> full = [];
-        foreach (PeerDescriptor peer in region.Peers)
-        {
-            if (peer.Role == PeerRole.Learner)
-            {
-                continue;
-            }
-
-            voters++;
-            if (Full.Contains(peer.Store))
-            {
-                full.Add(peer.Store);
-            }
-            else if (Silent.Contains(peer.Store))
-            {
-                silent++;
-            }
-        }
-
-        int majority = (voters / 2) + 1;
+        List<StoreId> full =
+        [
+            .. region.Peers.Where(peer => peer.Role != PeerRole.Learner && Full.Contains(peer.Store))
+                .Select(static peer => peer.Store),
+        ];
         bool isOwn = State == DiskState.Full && full.Contains(self);
-        if (voters - full.Count < majority)
+        if (!region.HasQuorum(voter => !full.Contains(voter.Store)))
         {
             return Errors.DiskFull(full, isOwn ? self : default, FreeBytes, FullBytes);
         }
 
-        if (full.Count > 0 && voters - full.Count - silent < majority)
+        if (full.Count > 0 && !HasWritableQuorum(region))
         {
             // A silent store may be back in a moment.
             return Errors.Busy(

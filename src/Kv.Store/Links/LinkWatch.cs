@@ -127,18 +127,19 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
     }
 
     /// <summary>Whether appends from this store's or another store's voter would reach a quorum.</summary>
-    public bool ReachesQuorum(StoreId leader, RegionDescriptor region)
-    {
-        StoreId[] voters = VotersOf(region);
-        return 2 * voters.Count(voter => !Misses(leader, voter) && !Misses(voter, leader)) > voters.Length;
-    }
+    public bool ReachesQuorum(StoreId leader, RegionDescriptor region) =>
+        region.HasQuorum(voter => !Misses(leader, voter.Store) && !Misses(voter.Store, leader));
 
     /// <summary>The round trip to the farthest voter of the nearest quorum, in microseconds; 0 = not known.</summary>
     public long QuorumTime(RegionDescriptor region, Func<Link, long> roundTripOf)
     {
-        StoreId[] voters = VotersOf(region);
-        return voters.Select(FindHeard).OfType<Link>().Select(roundTripOf).Where(static time => time > 0).Order()
-            .ElementAtOrDefault((voters.Length / 2) - 1);
+        long? TimeTo(PeerDescriptor peer) =>
+            peer.Store == context.Id ? 0
+            : FindHeard(peer.Store) is { } link && roundTripOf(link) is > 0 and long time ? time
+            : null;
+
+        return region.Peers.Select(TimeTo).OfType<long>().Order()
+            .FirstOrDefault(time => region.HasQuorum(peer => TimeTo(peer) <= time));
     }
 
     public void AddTo(UnsafeSurveyResponse survey)
@@ -157,9 +158,6 @@ internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
 
     public (StoreId Store, long Microseconds)[] RoundTrips() =>
         [.. Heard.Select(static one => (one.Key, one.Value.Delay.RoundTrip)).Where(static one => one.RoundTrip > 0)];
-
-    private static StoreId[] VotersOf(RegionDescriptor region) =>
-        [.. region.Peers.Where(static peer => peer.Role != PeerRole.Learner).Select(static peer => peer.Store)];
 
     private Link? FindHeard(StoreId store) => contacts.IsAlive(store) ? _links.GetValueOrDefault(store) : null;
 

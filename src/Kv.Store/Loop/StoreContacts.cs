@@ -231,12 +231,7 @@ internal sealed class StoreContacts(LoopParts loop)
         }
     }
 
-    public bool HasLiveQuorum(StorePeer peer)
-    {
-        IReadOnlyList<PeerDescriptor> peers = peer.Handle.Descriptor.Peers;
-        return peers.Count(other => other.Role == PeerRole.Voter && IsAlive(other.Store)) * 2
-            > peers.Count(static other => other.Role == PeerRole.Voter);
-    }
+    public bool HasLiveQuorum(StorePeer peer) => peer.Handle.Descriptor.HasQuorum(voter => IsAlive(voter.Store));
 
     /// <summary>To stores that got none along with another message for a while.</summary>
     private void SendHeartbeats()

@@ -189,7 +189,7 @@ internal sealed class StoreRoom(LoopParts loop)
         int begun = 0;
         foreach (StorePeer peer in loop.Peers.All)
         {
-            if (!peer.Core.IsLeader || peer.Handle.Id == RegionId.System || !HasRoomElsewhere(peer, room)
+            if (!peer.Core.IsLeader || peer.Handle.Id == RegionId.System || !room.HasWritableQuorum(peer.Handle.Descriptor)
                 || RoomySuccessor(peer, room) is not { } store)
             {
                 continue;
@@ -204,14 +204,6 @@ internal sealed class StoreRoom(LoopParts loop)
                 return;
             }
         }
-    }
-
-    private static bool HasRoomElsewhere(StorePeer peer, DiskPicture room)
-    {
-        IReadOnlyList<PeerDescriptor> peers = peer.Handle.Descriptor.Peers;
-        int voters = peers.Count(static one => one.Role != PeerRole.Learner);
-        return peers.Count(one => one.Role != PeerRole.Learner && !room.Full.Contains(one.Store)
-            && !room.Silent.Contains(one.Store)) > voters / 2;
     }
 
     /// <summary>Of the voters on stores with room the one that holds most of the log.</summary>
