@@ -1,7 +1,6 @@
 // Owns the decision that a peer must not lead because its appends reach a quorum late or never (Link law).
 // Invariant: a leader resigns only if the appends of another voter would reach one.
 using Kv.Base;
-using Kv.Protocol.V1;
 
 namespace Kv.Store.Links;
 
@@ -36,11 +35,12 @@ internal sealed class Resignations(StoreId self, LinkWatch links, StoreContacts 
         return true;
     }
 
-    private PeerId FindSuccessor(StorePeer peer) => peer.Handle.Descriptor.Peers
-        .Where(other => other.Role != PeerRole.Learner && other.Store != self && contacts.Hears(other.Store))
-        .Where(other => links.ReachesQuorum(other.Store, peer.Handle.Descriptor))
-        .Select(static other => other.Id)
-        .OrderByDescending(other => peer.Core.ProgressOf(other)?.Match.Value)
-        .ThenBy(other => other == peer.Departure?.Target)
-        .FirstOrDefault();
+    /// <summary>It gets no further entries, and is elected only if it holds the most.</summary>
+    private PeerId FindSuccessor(StorePeer peer)
+    {
+        List<Successor> able = Successors
+            .Of(peer, contacts, store => contacts.Hears(store) && links.ReachesQuorum(store, peer.Handle.Descriptor))
+            .ConvertAll(one => one with { HasDeclined = one.Peer == peer.Departure?.Target });
+        return Successors.Choose(able, peer.Handle.Id, lagMax: 0)?.Peer ?? default;
+    }
 }

@@ -186,43 +186,25 @@ internal sealed class StoreRoom(LoopParts loop)
     /// </summary>
     private void LeadAway(DiskPicture room)
     {
+        bool MayLead(StoreId store) => loop.Contacts.IsAlive(store) && !room.Full.Contains(store);
+
         int begun = 0;
         foreach (StorePeer peer in loop.Peers.All)
         {
-            if (!peer.Core.IsLeader || peer.Handle.Id == RegionId.System || !room.HasWritableQuorum(peer.Handle.Descriptor)
-                || RoomySuccessor(peer, room) is not { } store)
+            if (!peer.Core.IsLeader || peer.Handle.Id == RegionId.System
+                || !room.HasWritableQuorum(peer.Handle.Descriptor)
+                || Successors.Choose(Successors.Of(peer, loop.Contacts, MayLead), peer.Handle.Id) is not { } next)
             {
                 continue;
             }
 
             StoreLog.LeaderTransfer(
-                loop.Context.Logger, peer.Handle.Id.Value, peer.Handle.Descriptor.PeerOn(store)!.Value.Id.Value,
-                "the disk of this store is full");
-            loop.Transfers.Transfer(peer.Handle.Id, store);
+                loop.Context.Logger, peer.Handle.Id.Value, next.Peer.Value, "the disk of this store is full");
+            loop.Transfers.Transfer(peer.Handle.Id, next.Store);
             if (++begun == loop.Options.WakePerTickMax)
             {
                 return;
             }
         }
-    }
-
-    /// <summary>Of the voters on stores with room the one that holds most of the log.</summary>
-    private StoreId? RoomySuccessor(StorePeer peer, DiskPicture room)
-    {
-        StoreId? best = null;
-        LogIndex bestMatch = LogIndex.Zero;
-        foreach (PeerProgress progress in peer.Core.Status().Progress)
-        {
-            if (progress.Peer != peer.Core.Id && !progress.IsLearner
-                && peer.Handle.Descriptor.PeerOf(progress.Peer) is { Role: PeerRole.Voter } other
-                && loop.Contacts.IsAlive(other.Store) && !room.Full.Contains(other.Store)
-                && (best is null || progress.Match > bestMatch))
-            {
-                best = other.Store;
-                bestMatch = progress.Match;
-            }
-        }
-
-        return best;
     }
 }

@@ -17,9 +17,6 @@ internal sealed class LeaderTransfers(LoopParts loop)
     /// </summary>
     private const int HandOversMax = 64;
 
-    /// <summary>A peer that lacks no more is as good a successor as any: it has them in a moment.</summary>
-    private const int SuccessorLagMax = 64;
-
     /// <summary>
     /// For so many ticks a core waits until its order to campaign is taken (RaftConfig.TransferTicks).
     /// </summary>
@@ -129,32 +126,17 @@ internal sealed class LeaderTransfers(LoopParts loop)
         loop.Peers.Touch(peer);
     }
 
-    /// <summary>
-    /// One of those with most of the log, another one for each region, so that no store gets all. Who did not take it
-    /// is asked again when all others have been.
-    /// </summary>
+    /// <summary>A voter that did not take the leadership is asked again when all others have been.</summary>
     private PeerId? NextSuccessor(StorePeer peer, Func<StoreId, bool> mayLead)
     {
-        var able = new List<PeerProgress>();
-        foreach (PeerProgress progress in peer.Core.Status().Progress)
-        {
-            if (progress.Peer != peer.Core.Id && !progress.IsLearner
-                && peer.Handle.Descriptor.PeerOf(progress.Peer) is { } descriptor
-                && mayLead(descriptor.Store))
-            {
-                able.Add(progress);
-            }
-        }
-
-        if (able.Count > 0 && able.TrueForAll(one => _offered.Contains((peer.Handle.Id, one.Peer))))
+        List<Successor> able = Successors.Of(peer, loop.Contacts, mayLead);
+        if (able.TrueForAll(one => _offered.Contains((peer.Handle.Id, one.Peer))))
         {
             able.ForEach(one => _offered.Remove((peer.Handle.Id, one.Peer)));
         }
 
         able.RemoveAll(one => _offered.Contains((peer.Handle.Id, one.Peer)));
-        ulong most = able.Count == 0 ? 0 : able.Max(static one => one.Match.Value);
-        able.RemoveAll(one => one.Match.Value + SuccessorLagMax < most);
-        return able.Count == 0 ? null : able[(int)(peer.Handle.Id.Value % (ulong)able.Count)].Peer;
+        return Successors.Choose(able, peer.Handle.Id)?.Peer;
     }
 
     public void OnOrder(TransferOrder order)
