@@ -104,12 +104,6 @@ public sealed record PlacementOptions
     public int HotPeersRestMs { get; init; } = 3_600_000;
 
     /// <summary>
-    /// A store is slow, and gives its leaders away, when its raft log takes this long to write and five times the
-    /// median.
-    /// </summary>
-    public int SlowMs { get; init; } = 300;
-
-    /// <summary>
     /// Every region is checked within this time, whether or not it was reported. With very many regions, half of <see
     /// cref="ChecksPerRoundMax"/> are checked in each round.
     /// </summary>

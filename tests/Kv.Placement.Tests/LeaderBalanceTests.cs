@@ -6,6 +6,8 @@ namespace Kv.Placement.Tests;
 
 public class LeaderBalanceTests
 {
+    private static readonly StoreHealth Low = new() { IsLowOnSpace = true };
+
     [Theory]
     [InlineData("12 0 0", 8)]
     [InlineData("4 4 4", 0)]
@@ -57,10 +59,10 @@ public class LeaderBalanceTests
     public void CrowdedStore_GetsNoLeaderFromOneThatHasRoom()
     {
         RegionView[] regions = [.. Enumerable.Range(10, 6).Select(static id => Region((ulong)id, leader: 1, 1, 2, 3))];
-        StoreView[] stores = [Up(1), Up(2) with { Crowded = true }, Up(3)];
+        StoreView[] stores = [Up(1), Up(2) with { Health = Low }, Up(3)];
         Assert.Equal([3, 3, 3], Targets(stores));
-        Assert.Equal([2, 2], Targets([.. stores.Select(static store => store with { Crowded = true })]).Take(2));
-        Assert.Equal(6, Targets([Up(1) with { LeadersEvicted = true }, Up(2) with { Crowded = true }]).Length);
+        Assert.Equal([2, 2], Targets([.. stores.Select(static store => store with { Health = Low })]).Take(2));
+        Assert.Equal(6, Targets([Up(1) with { LeadersEvicted = true }, Up(2) with { Health = Low }]).Length);
 
         int[] Targets(StoreView[] among) =>
         [

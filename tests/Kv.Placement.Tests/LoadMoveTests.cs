@@ -7,6 +7,8 @@ namespace Kv.Placement.Tests;
 /// <summary>Peers that move because all stores that could lead their region are busy.</summary>
 public class LoadMoveTests
 {
+    private static readonly StoreHealth Low = new() { IsLowOnSpace = true };
+
     private const ulong Busy = 3_000;
 
     /// <summary>An import of a few seconds leaves the region whole.</summary>
@@ -91,7 +93,7 @@ public class LoadMoveTests
         Assert.Equal(3UL, Assert.Single(table.Decide().Moves).From.Value);
         table.Change = static store => store.Id.Value == 4 ? store with { Room = 0 } : store;
         Assert.Equal(5UL, table.Decide().Moves[0].To.Value);
-        table.Change = static store => store.Id.Value == 4 ? store with { Crowded = true } : store;
+        table.Change = static store => store.Id.Value == 4 ? store with { Health = Low } : store;
         Assert.Equal(5UL, table.Decide().Moves[0].To.Value);
         table.Change = static store => store with { Room = 0 };
         Assert.Empty(table.Decide().Moves);

@@ -50,7 +50,8 @@ public class ReasonTests
         [Reason.StoreStalled] = static () => Tells(
             Even(3), 1, static report => report.Stopping = report.Stalled = true),
         [Reason.LeadersEvicted] = static () => Evict(Even(3), 1),
-        [Reason.StoreSlow] = static () => Tells(Even(3), 1, static report => report.LogMs = 5_000, seconds: 10),
+        [Reason.StoreSlow] = static () =>
+            Tells(Even(3), 1, static report => report.Slowness = new() { Cause = SlownessCause.Disk, IsSevere = true }),
         [Reason.StoreBadNetwork] = static () => Tells(Even(3), 1, static report => report.UnstableStores.Add([2, 3])),
         [Reason.DiskSlow] = static () =>
             Tells(Even(3), 1, static report => report.Slowness = new() { Cause = SlownessCause.Disk }),

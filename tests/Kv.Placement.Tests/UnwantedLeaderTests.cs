@@ -10,34 +10,13 @@ public class UnwantedLeaderTests
     public void SlowStore_LeadsNothing_UntilItIsAsFastAsOthersAgain()
     {
         ObedientWorld world = Even();
-        world[1].Change = static report => report.LogMs = 2_000;
+        world[1].Change = static report => report.Slowness = new() { Cause = SlownessCause.Disk, IsSevere = true };
         world.Run(15);
         Assert.Equal(0, world.LedBy(1));
 
-        world[1].Change = static report => report.LogMs = 3;
+        world[1].Change = static _ => { };
         world.Run(15);
         Assert.Equal([3, 3, 3], [world.LedBy(1), world.LedBy(2), world.LedBy(3)]);
-    }
-
-    /// <summary>It was frozen, and its disk is as good as ever: the time that it shows once says nothing.</summary>
-    [Fact]
-    public void StoreThatWasFrozen_KeepsItsLeaders_AndIsNotCalledSlow()
-    {
-        ObedientWorld world = Even();
-        bool told = false;
-        world[1].Change = report =>
-        {
-            report.LogMs = told ? 3u : 60_000;
-            told = true;
-        };
-        for (int i = 0; i < 10; i++)
-        {
-            world.Run(1);
-            Assert.Equal(3, world.LedBy(1));
-            Assert.Empty(world.World.Status().Stores[0].Troubles);
-        }
-
-        Assert.True(told);
     }
 
     [Fact]
@@ -56,20 +35,6 @@ public class UnwantedLeaderTests
         world[1].Change = static _ => { };
         world.Run(15);
         Assert.Equal([3, 3, 3], [world.LedBy(1), world.LedBy(2), world.LedBy(3)]);
-    }
-
-    /// <summary>A disk that is slow for everybody is no reason to move anything.</summary>
-    [Fact]
-    public void AllStoresSlow_NothingMoves()
-    {
-        ObedientWorld world = Even();
-        for (ulong store = 1; store <= 3; store++)
-        {
-            world[store].Change = static report => report.LogMs = 2_000;
-        }
-
-        world.Run(15);
-        Assert.Empty(world.OrderReasons);
     }
 
     [Fact]

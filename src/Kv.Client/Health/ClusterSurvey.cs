@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -7,6 +8,7 @@ namespace Kv.Client.Health;
 internal sealed class ClusterSurvey
 {
     private readonly Dictionary<ulong, UnsafeSurveyResponse> _answers;
+    private readonly ConcurrentDictionary<ulong, StoreHealth> _health = [];
 
     /// <param name="answers">Those of removed stores and of other clusters are ignored.</param>
     /// <param name="failures">Why a store did not answer, by its client address.</param>
@@ -80,6 +82,23 @@ internal sealed class ClusterSurvey
     public bool Misses(ulong store, ulong other) => AnswerOf(store)?.SilentStores.Contains(other) == true;
 
     public bool AreLinked(ulong store, ulong other) => !Misses(store, other) && !Misses(other, store);
+
+    /// <summary>Whether either end says that the link loses packets, flaps, or carries no appends.</summary>
+    public bool IsUnstable(ulong a, ulong b) =>
+        AnswerOf(a)?.UnstableStores.Contains(b) == true || AnswerOf(b)?.UnstableStores.Contains(a) == true;
+
+    public StoreHealth HealthOf(ulong store)
+    {
+        if (!_health.TryGetValue(store, out StoreHealth health))
+        {
+            UnsafeSurveyResponse answer = AnswerOf(store) ?? new UnsafeSurveyResponse();
+            IEnumerable<ulong> others = Stores.Select(static other => other.Id).Where(other => other != store);
+            var links = LinkCounts.Of(others, Runs, other => IsUnstable(store, other));
+            _health[store] = health = StoreHealth.Judge(answer.DiskCrowded, answer.DiskFull, answer.Slowness, links);
+        }
+
+        return health;
+    }
 
     /// <summary>Whether a voter among those that count is linked to a quorum of them.</summary>
     public bool HasQuorum(SurveyedRegion region, Func<PeerDescriptor, bool> counts) => region.Voters.Any(

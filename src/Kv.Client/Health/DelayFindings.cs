@@ -11,10 +11,9 @@ internal static class DelayFindings
 
     private const string CheckNetwork = "unless the sites are that far apart, check the network";
 
-    public static IEnumerable<Finding> Of(ClusterSurvey survey) => survey.Answers
-        .Where(static answer => answer.Slowness is not null)
-        .OrderBy(static answer => answer.Store.Id)
-        .Select(static answer => OfStore(answer.Store.Id, answer.Slowness))
+    public static IEnumerable<Finding> Of(ClusterSurvey survey) => survey.Stores
+        .Select(store => OfStore(store.Id, survey.HealthOf(store.Id)))
+        .OfType<Finding>()
         .Concat(OfLinks(survey))
         .Concat(survey.Answers.OrderBy(static answer => answer.Store.Id).SelectMany(OfBacklogs));
 
@@ -28,10 +27,15 @@ internal static class DelayFindings
             from.Store.Id,
             link.Key));
 
-    private static Finding OfStore(ulong store, Slowness slow)
+    private static Finding? OfStore(ulong store, StoreHealth health)
     {
+        if (health.Slowness is not { } slow)
+        {
+            return null;
+        }
+
         string text = SlownessRule.Describe(store, slow.Cause, slow.DelayMs, slow.UsualMs);
-        return slow.Cause == SlownessCause.Disk
+        return health.HasSlowDisk
             ? new Finding(Severity.Warning, "disk-slow", text, $"check the disk of store {store}", store)
             : new Finding(SeverityOf(slow.DelayMs), "store-far", text, CheckNetwork, store);
     }
@@ -52,8 +56,7 @@ internal static class DelayFindings
     /// <summary>The links that both ends have measured, without those of far stores.</summary>
     private static IEnumerable<(long Microseconds, ulong A, ulong B)> LinksOf(ClusterSurvey survey)
     {
-        UnsafeSurveyResponse[] near =
-            [.. survey.Answers.Where(static answer => answer.Slowness?.Cause != SlownessCause.Distance)];
+        UnsafeSurveyResponse[] near = [.. survey.Answers.Where(answer => !survey.HealthOf(answer.Store.Id).IsFar)];
         foreach (UnsafeSurveyResponse a in near)
         {
             foreach (UnsafeSurveyResponse b in near.Where(b => a.Store.Id < b.Store.Id))

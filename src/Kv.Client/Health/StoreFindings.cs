@@ -23,6 +23,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
     {
         ulong id = store.Id;
         UnsafeSurveyResponse? answer = survey.AnswerOf(id);
+        StoreHealth health = survey.HealthOf(id);
         if (!survey.Runs(id))
         {
             yield return Unreachable(store);
@@ -49,7 +50,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 $"{CheckNetwork}: {survey.Failures.GetValueOrDefault(store.ClientAddress, store.ClientAddress)}",
                 id);
         }
-        else if (HasBadNetwork(id))
+        else if (health.HasBadNetwork)
         {
             yield return Running.Any(other => IsBlocked(id, other))
                 ? Warn("bad-network", $"the links of store {id} carry heartbeats, but no appends", CheckMtu, id)
@@ -69,9 +70,9 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 id);
         }
 
-        if (answer is { DiskCrowded: true })
+        if (health.IsLowOnSpace)
         {
-            yield return answer.DiskFull
+            yield return health.IsFull
                 ? Warn("disk-full", $"the disk of store {id} is full", "free space on it, or add a store", id)
                 : Warn("disk-low", $"the disk of store {id} is nearly full", "free space on it, or add a store", id);
         }
@@ -102,7 +103,7 @@ internal sealed class StoreFindings(ClusterSurvey survey)
 
     private IEnumerable<Finding> OfLinks()
     {
-        ulong[] stores = [.. Running.Where(store => !IsIsolated(store) && !HasBadNetwork(store))];
+        ulong[] stores = [.. Running.Where(store => !IsIsolated(store) && !survey.HealthOf(store).HasBadNetwork)];
         foreach ((ulong a, ulong b) in stores.SelectMany(a => stores.Where(b => a < b).Select(b => (a, b))))
         {
             if (!survey.AreLinked(a, b))
@@ -114,19 +115,13 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 string text = $"the link between stores {a} and {b} carries heartbeats, but no appends";
                 yield return Warn("link-blocked", text, CheckMtu, a, b);
             }
-            else if (IsUnstable(a, b))
+            else if (survey.IsUnstable(a, b))
             {
                 yield return Warn(
                     "link-unstable", $"the link between stores {a} and {b} loses packets or flaps", CheckNetwork, a, b);
             }
         }
     }
-
-    private bool HasBadNetwork(ulong store) =>
-        Running.Count(other => IsUnstable(store, other)) is >= 2 and int bad && bad * 2 >= Running.Count;
-
-    private bool IsUnstable(ulong a, ulong b) => survey.AnswerOf(a)?.UnstableStores.Contains(b) == true
-        || survey.AnswerOf(b)?.UnstableStores.Contains(a) == true;
 
     private bool IsBlocked(ulong a, ulong b) => survey.AnswerOf(a)?.BlockedStores.Contains(b) == true
         || survey.AnswerOf(b)?.BlockedStores.Contains(a) == true;

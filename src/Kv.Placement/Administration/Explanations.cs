@@ -213,7 +213,7 @@ internal sealed class Explanations(Leadership lead)
             reasons.AddRange(lead.Schedulers.BalanceLeaders.Explain(store, lead.Regions.HoldingOf(id).Led));
         }
 
-        if (view is { Crowded: true, Full: false })
+        if (view.Health is { IsLowOnSpace: true, IsFull: false })
         {
             reasons.Add(new CurrentReason(
                 new Why(Reason.StoreCrowded) { Count = (long)(store.Load?.FreeBytes ?? 0) }, Blocks: true));

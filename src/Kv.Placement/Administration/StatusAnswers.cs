@@ -193,10 +193,9 @@ internal sealed class StatusAnswers(Leadership lead)
         new[]
         {
             (store.Lost, "lost"), (store.Replaced && !store.Lost, "replaced"), (store.Down, "down"),
-            (store.Full, "full"), (store.Crowded && !store.Full, "crowded"),
-            (store.Slow || store.Slowness?.Reason == Reason.DiskSlow, "slow"),
-            (store.Slowness?.Reason == Reason.StoreFar, "far"),
-            (store.Stalled, "stalled"), (store.BadNetwork, "bad network"), (hasCutLink, "cut link"),
+            (store.Health.IsFull, "full"), (store.Health is { IsLowOnSpace: true, IsFull: false }, "crowded"),
+            (store.Health.HasSlowDisk, "slow"), (store.Health.IsFar, "far"),
+            (store.Stalled, "stalled"), (store.Health.HasBadNetwork, "bad network"), (hasCutLink, "cut link"),
             (isCutOff, "cut from placement"),
             (store.Stopping && !store.Stalled, "stopping"),
         }.Where(static trouble => trouble.Item1).Select(static trouble => trouble.Item2);

@@ -358,34 +358,24 @@ public static class LeaderBalance
             return path;
         }
 
-        /// <summary>
-        /// The best next leader: on a store with room on its disk, then where leaders are preferred, then not
-        /// slow, then with the fewest leaders.
-        /// </summary>
+        /// <summary>The best next leader: on the fittest store, then on the one with the fewest leaders.</summary>
         private PeerView? BestLeader(RegionView region)
         {
             PeerView? best = null;
-            (bool IsCrowded, bool IsOther, bool IsSlow, int Leaders) least = default;
             for (int i = 0; i < region.Peers.Count; i++)
             {
                 PeerView peer = region.Peers[i];
-                if (!CanLead(region, peer))
-                {
-                    continue;
-                }
-
-                StoreView store = _stores[peer.Store];
-                (bool IsCrowded, bool IsOther, bool IsSlow, int Leaders) score =
-                    (store.Crowded, !store.LeadersPreferred, store.Slowness is not null, _leaders[peer.Store]);
-                if (best is null || score.CompareTo(least) < 0)
+                if (CanLead(region, peer) && (best is not { } other || IsBetter(peer.Store, other.Store)))
                 {
                     best = peer;
-                    least = score;
                 }
             }
 
             return best;
         }
+
+        private bool IsBetter(StoreId one, StoreId other) =>
+            (_stores[one].LeaderRank, _leaders[one]).CompareTo((_stores[other].LeaderRank, _leaders[other])) < 0;
 
         /// <summary>
         /// The system region is left out: placement runs on the store that leads it, and would have to start again

@@ -50,7 +50,7 @@ public sealed partial class PeerBalance
             _stores.Add(store.Id, store);
             _isAnyDown |= store.Down;
             _hasLocations |= store.Location.Any(static place => place is not null);
-            if (store.MayHold || (store.Crowded && (store with { Crowded = false }).MayHold))
+            if (store.IsEligible)
             {
                 StoreShare share = view.ShareOf(store.Id);
                 var place = new Candidate(store) { Peers = share.Peers, Bytes = share.Bytes, Room = store.Room };

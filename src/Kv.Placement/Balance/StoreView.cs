@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol;
 
 namespace Kv.Placement.Balance;
 
@@ -22,26 +23,23 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     /// <summary>It is down because unsafe recovery went on without it.</summary>
     public bool Lost { get; init; }
 
-    /// <summary>Its disk has little room: it takes no new peers.</summary>
-    public bool Crowded { get; init; }
-
-    /// <summary>Its disk has no room for writes; then it is <see cref="Crowded"/> as well.</summary>
-    public bool Full { get; init; }
+    public StoreHealth Health { get; init; }
 
     /// <summary>Room on its disk.</summary>
     public long FreeBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Its disk often takes hundreds of milliseconds, and those of other stores do not.</summary>
-    public bool Slow { get; init; }
-
     /// <summary>
-    /// Why it is much slower as a leader than others; null = it is not. Unlike <see cref="Slow"/>, this yields to
+    /// Why it is much slower as a leader than others; null = it is not. Unless its disk is very slow, this yields to
     /// placement rules, and keeps no peer away.
     /// </summary>
-    public Why? Slowness { get; init; }
-
-    /// <summary>Most of its links to other stores lose packets or flap.</summary>
-    public bool BadNetwork { get; init; }
+    public Why? Slowness => Health.Slowness is { } slow
+        ? new Why(Health.HasSlowDisk ? Reason.DiskSlow : Reason.StoreFar)
+        {
+            Store = Id,
+            Count = slow.DelayMs,
+            Of = slow.UsualMs,
+        }
+        : null;
 
     /// <summary>An administrator has taken its leaders away.</summary>
     public bool LeadersEvicted { get; init; }
@@ -66,21 +64,29 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     /// where leaders are preferred, unless its present store is no better.
     /// </summary>
     public bool Welcomes(StoreView from) =>
-        (!Crowded || from.Crowded) && (LeadersPreferred || !from.LeadersPreferred)
+        (!Health.IsLowOnSpace || from.Health.IsLowOnSpace) && (LeadersPreferred || !from.LeadersPreferred)
         && (Slowness is null || from.Slowness is not null);
 
+    /// <summary>How fit it is as the next leader of a region; the least is best.</summary>
+    public (bool MayNotLead, bool IsLowOnSpace, bool IsNotPreferred, bool IsSlow) LeaderRank =>
+        (!MayLead, Health.IsLowOnSpace, !LeadersPreferred, Health.Slowness is not null);
+
+    /// <summary>Whether peers could be moved here if it had space.</summary>
+    public bool IsEligible =>
+        Up && !Stopping && !Draining && !Health.HasVerySlowDisk && !Health.HasBadNetwork && Lacks is null;
+
     /// <summary>Whether peers may be moved here.</summary>
-    public bool MayHold => Up && !Stopping && !Draining && !Crowded && !Slow && !BadNetwork && Lacks is null;
+    public bool MayHold => IsEligible && !Health.IsLowOnSpace;
 
     /// <summary>Why its leaders have to leave; null = they may stay.</summary>
     public Why? WhyNoLeaders =>
         Draining ? new Why(Reason.StoreDraining) { Store = Id }
         : Stalled ? new Why(Reason.StoreStalled) { Store = Id }
         : Stopping ? new Why(Reason.StoreStopping) { Store = Id }
-        : Full ? new Why(Reason.StoreFull) { Store = Id, Count = FreeBytes }
+        : Health.IsFull ? new Why(Reason.StoreFull) { Store = Id, Count = FreeBytes }
         : LeadersEvicted ? new Why(Reason.LeadersEvicted) { Store = Id }
-        : Slow ? new Why(Reason.StoreSlow) { Store = Id }
-        : BadNetwork ? new Why(Reason.StoreBadNetwork) { Store = Id }
+        : Health.HasVerySlowDisk ? new Why(Reason.StoreSlow) { Store = Id }
+        : Health.HasBadNetwork ? new Why(Reason.StoreBadNetwork) { Store = Id }
         : null;
 
     /// <summary>Why its peers have to leave; null = they may stay.</summary>

@@ -53,20 +53,21 @@ internal sealed class ClusterViews(Leadership lead)
             Stalled = store.Stalled && lead.Liveness.IsReportCurrent(store),
             Replaced = store.Record.Replaced,
             Lost = store.Record.Lost,
-            Crowded = store.Load is { Crowded: true } or { DiskFull: true },
-            Full = store.Load is { DiskFull: true },
+            Health = HealthOf(store),
             FreeBytes = store.Load is { FreeBytes: > 0 } load
                 ? (long)Math.Min(load.FreeBytes, long.MaxValue)
                 : long.MaxValue,
-            Slow = store.IsSlow,
-            Slowness = SlownessOf(store),
-            BadNetwork = store.HasBadNetwork,
             LeadersEvicted = store.Record.LeadersEvicted,
             Lacks = store.Place.Lacks,
             LeadersPreferred = store.Place.LeadersPreferred,
             Location = store.Place.Location,
             Room = lead.Stores.PeerMovesMax(store) - lead.Operators.CountMoves(store.Id),
         };
+
+    public StoreHealth HealthOf(StoreEntry store) => store.Load is { } report
+        ? StoreHealth.Judge(
+            report.Crowded, report.DiskFull, lead.Liveness.IsUp(store) ? report.Slowness : null, store.Links)
+        : default;
 
     public RegionView Of(RegionEntry region)
     {
@@ -97,15 +98,6 @@ internal sealed class ClusterViews(Leadership lead)
             Planned = open?.StoresAfter(descriptor),
         };
     }
-
-    private Why? SlownessOf(StoreEntry store) => store.Load?.Slowness is { } slow && lead.Liveness.IsUp(store)
-        ? new Why(slow.Cause == SlownessCause.Disk ? Reason.DiskSlow : Reason.StoreFar)
-        {
-            Store = store.Id,
-            Count = slow.DelayMs,
-            Of = slow.UsualMs,
-        }
-        : null;
 
     private Picture Draw(IReadOnlyList<StoreView> stores)
     {

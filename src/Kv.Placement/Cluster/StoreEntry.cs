@@ -49,14 +49,8 @@ internal sealed class StoreEntry(StoreRecord record)
     /// <summary>The newest wish for it is its removal.</summary>
     public bool RemovalAsked { get; set; }
 
-    /// <summary>How long its raft log takes to write.</summary>
-    public LogTimes LogTimes { get; } = new();
-
-    /// <summary>Its raft log takes much longer to write than those of other stores.</summary>
-    public bool IsSlow { get; set; }
-
-    /// <summary>Most of its links to other stores lose packets or flap.</summary>
-    public bool HasBadNetwork { get; set; }
+    /// <summary>As the last scheduling round counted them.</summary>
+    public LinkCounts Links { get; set; }
 
     /// <summary>What the placement rules say of it; a new value when its labels or the rules change.</summary>
     public StorePlace Place { get; set; } = StorePlace.None;
@@ -109,7 +103,6 @@ internal sealed class StoreEntry(StoreRecord record)
         Sequence = report.Sequence;
         Reported = true;
         Load = report;
-        LogTimes.Add(report.LogMs);
         Stopping = report.Stopping;
         Stalled = report.Stalled;
     }

@@ -21,15 +21,10 @@ internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverCon
         ? []
         : [.. Reporting.Where(other => Misses(store, other) || Misses(other, store)).Select(static one => one.Id)];
 
-    /// <summary>
-    /// Whether most of the store's links lose packets or flap. One bad link does not show which end is at fault.
-    /// </summary>
-    public bool HasBadNetwork(StoreEntry store)
-    {
-        int others = stores.All.Count(other => other != store && !other.IsGivenUp);
-        int bad = stores.All.Count(other => IsUnstable(store, other) || IsUnstable(other, store));
-        return bad >= 2 && bad * 2 > others;
-    }
+    public LinkCounts CountLinks(StoreEntry store) => LinkCounts.Of(
+        stores.All.Where(other => other != store),
+        liveness.IsUp,
+        other => IsUnstable(store, other) || IsUnstable(other, store));
 
     /// <summary>
     /// Whether the region's voter on this store reaches too few voters to be elected. A transfer to it would only
@@ -53,5 +48,5 @@ internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverCon
     private static bool Misses(StoreEntry store, StoreEntry other) => store.Load!.SilentStores.Contains(other.Id.Value);
 
     private bool IsUnstable(StoreEntry store, StoreEntry other) =>
-        IsReporting(store) && store.Load!.UnstableStores.Contains(other.Id.Value);
+        store.Load?.UnstableStores.Contains(other.Id.Value) == true && IsReporting(store);
 }

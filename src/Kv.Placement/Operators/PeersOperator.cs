@@ -342,14 +342,14 @@ internal sealed class PeersOperator(
     }
 
     /// <summary>
-    /// The next leader: a voter that is up and close behind, preferably one that stays, on the store with the fewest
-    /// leaders. None = no voter can lead now.
+    /// The next leader: a voter that is up and close behind, preferably one that stays, on the fittest store with
+    /// the fewest leaders. None = no voter can lead now.
     /// </summary>
     private PeerView FindHeir(RegionEntry region) => Lead.Views.Of(region).Peers
         .Where(peer =>
             peer.Id != region.Leader && peer.Voter && peer.UpToDate && Lead.Stores.Refuse(peer.Store) is null)
         .OrderBy(peer => Changes.Skip(_next).Any(change => change.StoreId == peer.Store.Value))
-        .ThenBy(peer => Lead.Views.Of(Lead.Stores.Find(peer.Store)!).WhyNoLeaders is not null)
+        .ThenBy(peer => Lead.Views.Of(Lead.Stores.Find(peer.Store)!).LeaderRank)
         .ThenBy(peer => Lead.Regions.HoldingOf(peer.Store).Led.Count)
         .FirstOrDefault();
 

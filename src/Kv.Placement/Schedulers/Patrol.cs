@@ -42,8 +42,7 @@ internal sealed class Patrol(Leadership lead)
     /// <summary>Takes the stores as they are for this round, and has the regions of changed ones checked.</summary>
     public void SeeStores()
     {
-        NoteSlowStores();
-        NoteBadNetworks();
+        CountLinks();
         IReadOnlyList<StoreView> before = lead.Views.StoresSeen;
         List<StoreView> stores = [.. lead.Stores.All.Select(lead.Views.Of)];
         lead.Views.See(stores);
@@ -69,41 +68,18 @@ internal sealed class Patrol(Leadership lead)
         lead.Rounds.NoteNews();
     }
 
-    private void NoteBadNetworks()
+    private void CountLinks()
     {
-        foreach (StoreEntry store in lead.Stores.All.Where(one => lead.Links.HasBadNetwork(one) != one.HasBadNetwork))
+        foreach (StoreEntry store in lead.Stores.All)
         {
-            store.HasBadNetwork = !store.HasBadNetwork;
-            lead.Log($"store {store.Id}: its links {(store.HasBadNetwork ? "lose packets or flap" : "are stable")}");
+            bool wasBad = lead.Views.HealthOf(store).HasBadNetwork;
+            store.Links = lead.Links.CountLinks(store);
+            if (lead.Views.HealthOf(store).HasBadNetwork != wasBad)
+            {
+                lead.Log($"store {store.Id}: its links {(wasBad ? "are stable" : "lose packets or flap")}");
+            }
         }
     }
 
     private static StoreView WithoutRoom(StoreView store) => store with { Room = 0, FreeBytes = 0 };
-
-    /// <summary>
-    /// A store is slow compared with the median: when all disks are slow, no leader is moved for that.
-    /// </summary>
-    private void NoteSlowStores()
-    {
-        StoreEntry[] up = [.. lead.Stores.All.Where(store => store.Reported && lead.Liveness.IsUp(store))];
-        if (up.Length < 3)
-        {
-            return;
-        }
-
-        double[] times = [.. up.Select(static store => store.LogTimes.Ms).Order()];
-        double usual = Math.Max(times[times.Length / 2], 1);
-        foreach (StoreEntry store in up)
-        {
-            // A slow store counts as slow until it is much faster than what made it so.
-            bool isSlow = store.LogTimes.Ms >= (store.IsSlow ? lead.Options.SlowMs / 2 : lead.Options.SlowMs)
-                && store.LogTimes.Ms >= usual * (store.IsSlow ? 2 : 5);
-            if (isSlow != store.IsSlow)
-            {
-                store.IsSlow = isSlow;
-                string how = isSlow ? "much slower than others" : "as fast as others again";
-                lead.Log($"store {store.Id}: its disk is {how}");
-            }
-        }
-    }
 }

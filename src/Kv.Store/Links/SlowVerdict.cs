@@ -5,8 +5,9 @@ using Kv.Protocol.V1;
 
 namespace Kv.Store.Links;
 
-internal sealed class SlowVerdict(SlownessCause cause)
+internal sealed class SlowVerdict(SlownessCause cause, bool isSevere = false)
 {
+    private const long SevereMicrosecondsMin = 300_000;
     private const int SlowSeconds = 5;
     private const int RecoverySecondsMin = 15;
     private const int RecoverySecondsMax = 960;
@@ -26,7 +27,8 @@ internal sealed class SlowVerdict(SlownessCause cause)
     public void Judge(long own, long usual)
     {
         // A slow store has to fall below half the threshold.
-        bool isSlow = usual > 0 && SlownessRule.IsSlow(Current is null ? own : 2 * own, usual);
+        long judged = Current is null ? own : 2 * own;
+        bool isSlow = usual > 0 && SlownessRule.IsSlow(judged, usual) && (!isSevere || judged >= SevereMicrosecondsMin);
         _slowSeconds = isSlow ? _slowSeconds + 1 : 0;
         _wellSeconds = isSlow ? 0 : _wellSeconds + 1;
         if (Current is null && _slowSeconds < SlowSeconds)
@@ -44,7 +46,7 @@ internal sealed class SlowVerdict(SlownessCause cause)
 
         if (isSlow)
         {
-            Current = new Slowness { Cause = cause, DelayMs = ToMs(own), UsualMs = ToMs(usual) };
+            Current = new Slowness { Cause = cause, DelayMs = ToMs(own), UsualMs = ToMs(usual), IsSevere = isSevere };
         }
         else if (_wellSeconds >= _recoverySeconds)
         {

@@ -19,27 +19,32 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     /// <summary>If a lower rate fills a line, the line is at fault, and not the load.</summary>
     private const int BusyBytesPerSecondMin = 64 * 1024;
 
+    private readonly SlowVerdict _stutter = new(SlownessCause.Disk, isSevere: true);
     private readonly SlowVerdict _disk = new(SlownessCause.Disk);
     private readonly SlowVerdict _distance = new(SlownessCause.Distance);
     private readonly List<long> _syncs = [];
+    private readonly LongestSyncs _longestSyncs = new();
     private Instant _due;
     private long _syncTime;
     private long _quorumTime;
 
     /// <summary>Null = it is not slow.</summary>
-    public Slowness? Current => _disk.Current ?? _distance.Current;
+    public Slowness? Current => _stutter.Current ?? _disk.Current ?? _distance.Current;
 
     public void OnSync(Instant began, Instant now)
     {
+        long time = Math.Max(1, Link.Microseconds(now) - Link.Microseconds(began));
+        _longestSyncs.Add(time);
         if (_syncs.Count < SyncSamplesMax)
         {
-            _syncs.Add(Math.Max(1, Link.Microseconds(now) - Link.Microseconds(began)));
+            _syncs.Add(time);
         }
     }
 
     public void AddTo(LinkNews news)
     {
         news.SyncTime = _syncTime;
+        news.LongestSyncTime = _longestSyncs.Mean;
         news.QuorumTime = _quorumTime;
     }
 
@@ -55,9 +60,12 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
         heard.ForEach(static link => link.EndSecond());
         _syncTime = _syncs.Count > 0 ? Median(Known(_syncs)) : _syncTime;
         _syncs.Clear();
+        _longestSyncs.EndSecond();
         _quorumTime = QuorumTime(static link => link.Delay.RoundTrip);
 
         SlownessCause? before = Current?.Cause;
+        long[] longestSyncs = Known(heard.Select(static link => link.News.LongestSyncTime));
+        _stutter.Judge(_longestSyncs.Mean, UsualSyncTime(longestSyncs));
         _disk.Judge(_syncTime, UsualSyncTime(Known(heard.Select(static link => link.News.SyncTime))));
         long[] distances = Known(heard.Select(static link => link.News.QuorumTime));
         _distance.Judge(OwnDistance(heard), distances.Length < 2 ? 0 : Median(distances));
