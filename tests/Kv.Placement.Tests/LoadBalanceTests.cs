@@ -70,7 +70,7 @@ public class LoadBalanceTests
     }
 
     private static LoadDecision Decide(IClusterView view) =>
-        LoadBalance.Decide(view, new PeerBalance(view, votersWanted: 3), excessMin: 500, percentMax: 115);
+        LoadBalance.Decide(view, new PeerBalance(new PeerPlan(view)), excessMin: 500, percentMax: 115);
 
     /// <summary>Every region has a peer on every store.</summary>
     private static ClusterView View(long[] load, int[] leader, int settles = -1) => new(

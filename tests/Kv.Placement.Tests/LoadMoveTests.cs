@@ -202,7 +202,7 @@ public class LoadMoveTests
         public LoadDecision Decide()
         {
             ClusterView view = View();
-            return LoadBalance.Decide(view, new PeerBalance(view, votersWanted: 3), excessMin: 500, percentMax: 115);
+            return LoadBalance.Decide(view, new PeerBalance(new PeerPlan(view)), excessMin: 500, percentMax: 115);
         }
 
         public void Apply(IEnumerable<LeaderTransfer> transfers)

@@ -100,12 +100,14 @@ internal sealed class ObedientWorld
         return this;
     }
 
-    public void Run(int seconds)
+    /// <summary>Each second: a round of placement, the stores obey, then they report.</summary>
+    public void Run(int seconds, Action? afterOrders = null)
     {
         for (int i = 0; i < seconds; i++)
         {
             World.AdvanceMs(1_000);
             Obey();
+            afterOrders?.Invoke();
             Tell();
         }
     }
@@ -194,7 +196,8 @@ internal sealed class ObedientWorld
 
     private void Obey()
     {
-        PlacementOrders[] orders = [.. World.Sent.Select(static sent => sent.Orders)];
+        PlacementOrders[] orders =
+            [.. World.Sent.Where(sent => _stores[sent.Store.Value].IsUp).Select(static sent => sent.Orders)];
         World.Sent.Clear();
         foreach (PlacementOrders order in orders)
         {
@@ -208,8 +211,11 @@ internal sealed class ObedientWorld
             foreach (TransferOrder transfer in LeadersStay ? [] : order.Transfers)
             {
                 RegionReport region = _regions[transfer.RegionId];
-                region.LeaderPeerId = transfer.ToPeerId;
-                region.Term++;
+                if (region.Region.Peers.Any(peer => peer.Id == transfer.ToPeerId && _stores[peer.StoreId].IsUp))
+                {
+                    region.LeaderPeerId = transfer.ToPeerId;
+                    region.Term++;
+                }
             }
 
             foreach (ChangePeersOrder change in order.PeerChanges)

@@ -138,14 +138,14 @@ public class PeerBalanceTests
                     }),
                 ],
                 [.. Regions.Select((stores, i) => View((ulong)i + 10, stores))]);
-            var balance = new PeerBalance(view, VotersWanted);
-            foreach (RegionView region in view.Regions.TakeWhile(_ => balance.Decided.Count < movesMax))
+            var plan = new PeerPlan(view);
+            foreach (RegionView region in view.Regions.TakeWhile(_ => plan.Decided.Count < movesMax))
             {
-                balance.Check(region);
+                new PeerRepair(plan, VotersWanted).Check(region);
             }
 
-            balance.Even(movesMax - balance.Decided.Count);
-            return balance.Decided;
+            new PeerBalance(plan).Even(movesMax - plan.Decided.Count);
+            return plan.Decided;
         }
 
         /// <summary>Until nothing is decided any more; how many moves that took.</summary>

@@ -34,6 +34,9 @@ public class ReasonTests
         [Reason.LabelMissing] = static () => Require(Even(4), "disk", "ssd", 1, 2, 3),
         [Reason.TooFewVoters] = static () => Of(4, world => world.Add(1, 2)),
         [Reason.TooManyVoters] = static () => Of(4, world => world.Add(1, 2, 3, 4)),
+        [Reason.QuorumFull] = static () => Fill(Fill(Even(3), 1), 2),
+        [Reason.SpaceUneven] = static () => Fill(Even(4), 1),
+        [Reason.NoEmptierStore] = static () => Fill(Even(3), 1),
         [Reason.PlaceShared] = static () => InRacks("a", "a", "b", "c"),
         [Reason.PeersUneven] = static () => Of(4, world => AddMany(world, 8, 1, 2, 3)),
         [Reason.BytesUneven] = static () => Of(4, static world =>
@@ -289,6 +292,9 @@ public class ReasonTests
         world[store].Change = change;
         return After(world, seconds);
     }
+
+    private static ObedientWorld Fill(ObedientWorld world, ulong store) =>
+        Tells(world, store, static report => (report.DiskFull, report.SpareBytes) = (true, -1));
 
     private static ObedientWorld Wish(ObedientWorld world, DrainStoreRequest wish, int seconds = 0)
     {

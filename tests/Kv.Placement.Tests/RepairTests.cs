@@ -366,7 +366,7 @@ public class RepairTests
         Assert.Null(world.Ask<PauseSchedulerResponse>((driver, done) => driver.Ask(pause, done)).Refusal);
         world.World.ProposalsHang = true;
         world.World.Driver.Ask(new RemoveStoreRequest { StoreId = 4 }, static answer => Assert.Null(answer.Refusal));
-        world[1].IsUp = false;
+        world.Kill(1);
         world.Run(20);
         Assert.Empty(world.World.Operators());
         ChangePeersResult? asked = null;

@@ -90,15 +90,15 @@ public sealed class StoreGroupTests
         for (int created = 0; ;)
         {
             RegionView[] regions = [.. _regions.Select(ViewOf)];
-            var balance = new PeerBalance(new ClusterView(stores, regions), 3) { Groups = groups };
-            Array.ForEach(regions, region => balance.Check(region));
-            balance.Even(100);
-            if (balance.Decided.Count == 0)
+            var plan = new PeerPlan(new ClusterView(stores, regions)) { Groups = groups };
+            Array.ForEach(regions, region => new PeerRepair(plan, 3).Check(region));
+            new PeerBalance(plan).Even(100);
+            if (plan.Decided.Count == 0)
             {
                 return created;
             }
 
-            foreach (PeerMove step in balance.Decided.SelectMany(move => move.Further.Prepend(move)))
+            foreach (PeerMove step in plan.Decided.SelectMany(move => move.Further.Prepend(move)))
             {
                 List<StoreId> region = _regions[(int)step.Region.Value - 2];
                 region.Remove(step.From);

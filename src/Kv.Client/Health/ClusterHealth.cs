@@ -88,6 +88,10 @@ internal sealed class ClusterHealth
         return isConsistent && !_survey.HasQuorum(region, peer => Runs(region, peer) && !region.LacksEntries(peer));
     }
 
+    /// <summary>The system region takes writes on a full disk too.</summary>
+    private bool LacksSpace(SurveyedRegion region) => !region.Descriptor.IsSystem
+        && !_survey.HasQuorum(region, peer => Runs(region, peer) && !_survey.HealthOf(peer.Store.Value).IsFull);
+
     private IEnumerable<Finding> OfCorruption()
     {
         if (_survey.Regions.Where(static region => region.IsAllCorrupt).ToArray() is { Length: > 0 } stopped)
@@ -166,6 +170,16 @@ internal sealed class ClusterHealth
                 $"{Named(waiting)} cannot commit writes until a lagging replica catches up",
                 "bring the other stores or their links back, or follow the progress with "
                     + $"'kvctl region show {waiting[0].Descriptor.Id}'");
+        }
+
+        if (alive.Where(LacksSpace).ToArray() is { Length: > 0 } full)
+        {
+            yield return new Finding(
+                Severity.Critical,
+                "quorum-full",
+                $"{Have(full)} no quorum with free disk space for writes",
+                $"delete keys, free space, or add a store; 'kvctl explain region {full[0].Descriptor.Id}' says whether "
+                    + "placement can move a replica");
         }
 
         int votersMin = _survey.Answers.Select(static answer => (int)answer.VotersMin).DefaultIfEmpty().Max();

@@ -186,7 +186,7 @@ internal sealed class Drains(Leadership lead)
             return null;
         }
 
-        int able = lead.Stores.All.Count(store => store != leaving && lead.Views.Of(store).MayHold);
+        int able = lead.Stores.All.Count(store => store != leaving && lead.Views.Of(store).IsEligible);
         int least = held.Min(CountPeersSoon);
         if (able < least)
         {

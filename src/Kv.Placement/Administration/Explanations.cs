@@ -219,6 +219,11 @@ internal sealed class Explanations(Leadership lead)
                 new Why(Reason.StoreCrowded) { Count = (long)(store.Load?.FreeBytes ?? 0) }, Blocks: true));
         }
 
+        if (lead.Liveness.CheckComplete() && lead.Schedulers.BalancePeers.Explain(view) is { } keepsPeers)
+        {
+            reasons.Add(keepsPeers);
+        }
+
         if (view.Draining)
         {
             reasons.Add(lead.Drains.Explain(store));

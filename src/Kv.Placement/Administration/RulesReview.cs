@@ -19,10 +19,11 @@ internal sealed class RulesReview(Leadership lead)
         Dictionary<StoreId, StoreView> stores = lead.Stores.All.ToDictionary(
             static store => store.Id, store => Place(store, rules));
         var check = new RulesCheck();
-        var balance = new PeerBalance(new ClusterView([.. stores.Values], []), lead.Options.VotersPerRegion);
+        var plan = new PeerPlan(new ClusterView([.. stores.Values], []));
+        var repair = new PeerRepair(plan, lead.Options.VotersPerRegion);
         foreach (RegionEntry region in lead.Regions.All.Take(RegionsMax))
         {
-            Count(region, balance, stores, check);
+            Count(region, repair, stores, check);
         }
 
         check.Warnings.AddRange(Warn(rules, stores.Values));
@@ -42,7 +43,7 @@ internal sealed class RulesReview(Leadership lead)
     }
 
     private void Count(
-        RegionEntry region, PeerBalance balance, Dictionary<StoreId, StoreView> stores, RulesCheck check)
+        RegionEntry region, PeerRepair repair, Dictionary<StoreId, StoreView> stores, RulesCheck check)
     {
         check.Regions++;
         RegionView view = lead.Views.Of(region);
@@ -52,7 +53,7 @@ internal sealed class RulesReview(Leadership lead)
             view = view with { Peers = [.. view.Peers.Where(static peer => peer.Voter)] };
         }
 
-        PeerFinding finding = balance.Check(view);
+        PeerFinding finding = repair.Check(view);
         check.SharedPlace += finding.Why.Reason == Reason.PlaceShared ? 1u : 0;
         check.Unavoidable += finding.Blocked?.Reason == Reason.NoPlaceApart ? 1u : 0;
         check.Misplaced += finding.Why.Reason == Reason.LabelMissing ? 1u : 0;

@@ -15,15 +15,15 @@ public sealed partial class PeerBalance
     /// </summary>
     public IReadOnlyList<PeerMove> Exchange(RegionView region, StoreId store, Why why)
     {
-        if (!_places.TryGetValue(store, out Candidate? to) || !to.Takes || to.Room <= 0 || !MayMove(region, to))
+        if (plan.Find(store) is not { Takes: true, Room: > 0 } to)
         {
             return [];
         }
 
-        foreach (PeerView peer in region.Peers.OrderByDescending(peer => _view.ShareOf(peer.Store).Requests))
+        foreach (PeerView peer in region.Peers.OrderByDescending(peer => plan.View.ShareOf(peer.Store).Requests))
         {
-            if (peer.Id == region.Leader || !peer.Voter || !_places.TryGetValue(peer.Store, out Candidate? from)
-                || from.Room <= 0 || !StaysApart(region, from, to))
+            if (peer.Id == region.Leader || !peer.Voter || plan.FindEligible(peer.Store) is not { Room: > 0 } from
+                || !MayMove(region, from, to) || !StaysApart(region, from, to))
             {
                 continue;
             }

@@ -21,6 +21,9 @@ public static class ReasonText
         Reason.LabelMissing => $"store {why.Store} lacks the label {why.Name}, which peers need",
         Reason.TooFewVoters => $"it has {why.Count} of {why.Of} voters",
         Reason.TooManyVoters => $"it has {why.Count} voters, {why.Of} are wanted",
+        Reason.QuorumFull => $"it rejects writes, with {why.Count} of its {why.Of} voters on full disks",
+        Reason.SpaceUneven =>
+            $"store {why.Store} has filled {why.Count} % of its space for data, store {why.Other} {why.Of} %",
         Reason.PlaceShared => $"its peers on stores {why.Store} and {why.Other} share a place: {why.Name}",
         Reason.PeersUneven => $"store {why.Store} holds {why.Count} peers, store {why.Other} {why.Of}",
         Reason.BytesUneven => $"store {why.Store} holds {why.Count} bytes, store {why.Other} {why.Of}",
@@ -52,9 +55,9 @@ public static class ReasonText
         Reason.Asked => "asked for by an administrator",
         Reason.AskedMerge => $"it is being merged into region {why.Region}",
         Reason.Resumed => $"it was begun before placement moved here: {why.Name}",
-        Reason.NoStoreForPeer => why.Name is { } label
-            ? $"no other store can take a peer of it now: store {why.Store} could if it had the label {label}"
-            : $"no other store can take a peer of it now: its {why.Count} peers need a store each, with free space",
+        Reason.NoStoreForPeer => $"no other store can take a peer of it now: {DescribeLack(why)}",
+        Reason.NoEmptierStore =>
+            $"store {why.Store} is running out of space, and no emptier store can take one of its peers",
         Reason.NoPlaceApart => "no store in another place can take one of them",
         Reason.MovesFull => "the stores that would take or give a peer of it are moving as many as they may",
         Reason.NotSplitNow => $"region {why.Region} is not split for now: {why.Name}",
@@ -73,7 +76,7 @@ public static class ReasonText
         Reason.Resting => $"an operator on it failed recently, so placement waits: {why.Name}",
         Reason.StoreWell => $"it is up and well; peers: {why.Count}, led: {why.Of}",
         Reason.StoreUnheard => "placement has not heard it since it took over",
-        Reason.StoreCrowded => $"its disk is low on space, so it gets no more peers: {why.Count} bytes are free",
+        Reason.StoreCrowded => $"its disk is low on space, so it gives peers away: {why.Count} bytes are free",
         Reason.DrainDone => "it holds no peers, and can be removed",
         Reason.DrainGoes => $"peers left of the drain: {why.Count}, with {why.Of} bytes",
         Reason.DrainBlocked => $"peers left of the drain: {why.Count}; they cannot go: {why.Name}",
@@ -138,7 +141,9 @@ public static class ReasonText
         Reason.StoreUnheard => "check that the store runs and can reach the others",
         Reason.StoreFull =>
             $"delete keys, free disk space on store {why.Store}, or add a store; writes then resume",
-        Reason.StoreCrowded => "add disk space, or add a store: start one more kvserver with --join",
+        Reason.QuorumFull => "wait until placement has moved a peer; otherwise delete keys, or add a store",
+        Reason.StoreCrowded or Reason.NoEmptierStore =>
+            "add disk space, or add a store: start one more kvserver with --join",
         Reason.DrainDone => $"stop it, then kvctl store remove --store {why.Store}",
         Reason.SchedulerPaused => $"kvctl scheduler resume {why.Name}",
         Reason.SchedulerOff => $"kvctl config set {why.Name} {BuiltIn(why.Name!)}",
@@ -148,9 +153,14 @@ public static class ReasonText
             or Reason.LoadStuck or Reason.LeaderInTheWay or Reason.TooLarge or Reason.TooManyKeys or Reason.TooBusy
             or Reason.TooHot or Reason.TooSmall or Reason.Asked or Reason.AskedMerge or Reason.Resumed
             or Reason.NotMergedNow or Reason.NoLeader or Reason.StoreWell or Reason.DrainGoes
-            or Reason.RepairGoes or Reason.PictureIncomplete or Reason.SchedulerRests => "",
+            or Reason.SpaceUneven or Reason.RepairGoes or Reason.PictureIncomplete or Reason.SchedulerRests => "",
     };
 #pragma warning restore CS8524
+
+    private static string DescribeLack(Why why) =>
+        why.Name is { } label ? $"store {why.Store} could if it had the label {label}"
+        : why.Store.IsNone ? $"its {why.Count} peers need a store each, with free space"
+        : $"store {why.Store} could if it had more free space; the region has {why.Of} bytes";
 
     /// <summary>The built-in value of a setting.</summary>
     private static long BuiltIn(string setting) => PlacementSetting.Find(setting)!.Get(PlacementOptions.Default);

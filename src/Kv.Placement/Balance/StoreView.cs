@@ -28,6 +28,8 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     /// <summary>Room on its disk.</summary>
     public long FreeBytes { get; init; } = long.MaxValue;
 
+    public StoreSpace Space { get; init; } = StoreSpace.Unlimited;
+
     /// <summary>
     /// Why it is much slower as a leader than others; null = it is not. Unless its disk is very slow, this yields to
     /// placement rules, and keeps no peer away.

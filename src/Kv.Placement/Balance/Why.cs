@@ -15,7 +15,9 @@ public enum Reason
     LabelMissing,
     TooFewVoters,
     TooManyVoters,
+    QuorumFull,
     PlaceShared,
+    SpaceUneven,
     PeersUneven,
     BytesUneven,
     MoveGivenUp,
@@ -52,6 +54,7 @@ public enum Reason
     // Why nothing is done with it now.
     NoStoreForPeer,
     NoPlaceApart,
+    NoEmptierStore,
     MovesFull,
     NotSplitNow,
     TakesMostRequests,

@@ -3,6 +3,7 @@ using Kv.Placement.Balance;
 using Kv.Placement.Driver;
 using Kv.Placement.Operators;
 using Kv.Protocol;
+using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Cluster;
@@ -57,6 +58,7 @@ internal sealed class ClusterViews(Leadership lead)
             FreeBytes = store.Load is { FreeBytes: > 0 } load
                 ? (long)Math.Min(load.FreeBytes, long.MaxValue)
                 : long.MaxValue,
+            Space = SpaceOf(store),
             LeadersEvicted = store.Record.LeadersEvicted,
             Lacks = store.Place.Lacks,
             LeadersPreferred = store.Place.LeadersPreferred,
@@ -98,6 +100,45 @@ internal sealed class ClusterViews(Leadership lead)
             Planned = open?.StoresAfter(descriptor),
         };
     }
+
+    private StoreSpace SpaceOf(StoreEntry store)
+    {
+        long held = lead.Regions.HoldingOf(store.Id).Bytes;
+        long arriving = 0;
+        long leaving = 0;
+        foreach (Operator open in lead.Operators.MovesOf(store.Id))
+        {
+            if (lead.Regions.Find(open.Region) is not { } region)
+            {
+                continue;
+            }
+
+            // A new peer is in the region at once, but takes space only when its store reports it.
+            long bytes = (long)region.Bytes;
+            bool isPeer = region.Descriptor.PeerOn(store.Id) is not null;
+            if (open.StoresAfter(region.Descriptor)?.Contains(store.Id) != true)
+            {
+                leaving += isPeer ? bytes : 0;
+            }
+            else if (region.AppliedOn(store.Id) is null)
+            {
+                arriving += bytes;
+                held -= isPeer ? bytes : 0;
+            }
+        }
+
+        long spare = SpareBytesOf(store.Load);
+        return new StoreSpace(held, held + spare, spare).Receive(arriving).Give(leaving);
+    }
+
+    /// <summary>A store before 0.7.0 says only whether it is low on space, and how much is free.</summary>
+    private static long SpareBytesOf(StoreReport? report) => report switch
+    {
+        { HasSpareBytes: true } => Math.Clamp(report.SpareBytes, -StoreSpace.UnlimitedBytes, StoreSpace.UnlimitedBytes),
+        { Crowded: true } or { DiskFull: true } => 0,
+        { FreeBytes: > 0 } => (long)Math.Min(report.FreeBytes, StoreSpace.UnlimitedBytes),
+        _ => StoreSpace.UnlimitedBytes,
+    };
 
     private Picture Draw(IReadOnlyList<StoreView> stores)
     {

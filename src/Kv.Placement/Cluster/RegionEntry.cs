@@ -54,6 +54,9 @@ internal sealed class RegionEntry(RegionDescriptor descriptor, Instant now)
     /// <summary>Until then its peers are not moved for load again.</summary>
     public Instant PeersSettleUntil { get; private set; }
 
+    /// <summary>The learner of a move that has failed, until its removal begins.</summary>
+    public PeerId Abandoned { get; private set; }
+
     public StoreId LeaderStore => Descriptor.PeerOf(Leader)?.Store ?? default;
 
     /// <summary>Newest applied index that the store reported of its own peer; null = it has reported none.</summary>
@@ -134,6 +137,8 @@ internal sealed class RegionEntry(RegionDescriptor descriptor, Instant now)
     /// <summary>A new peer of it did not catch up on the store in time.</summary>
     public void NoteAvoided(StoreId store, Instant at, Instant until) =>
         _avoided = [.. _avoided.Where(one => at < one.Until), (store, until)];
+
+    public void NoteAbandoned(PeerId learner) => Abandoned = learner;
 
     /// <summary>Its leader was moved for load.</summary>
     public void NoteLoadMoved(Instant until) => LoadSettlesUntil = until;

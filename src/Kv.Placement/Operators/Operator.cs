@@ -89,10 +89,10 @@ internal abstract class Operator(Leadership lead, RegionId region, Why why, int 
 
     protected Leadership Lead { get; } = lead;
 
-    /// <summary>Whether the reason is a region with fewer living voters than it should have.</summary>
+    /// <summary>Whether the reason is a region with fewer living voters than it should have, or no writes.</summary>
     public static bool IsUrgent(Why why) =>
         why.Reason is Reason.StoreDown or Reason.StoreReplaced or Reason.StoreLost or Reason.PeerStopped
-            or Reason.TooFewVoters;
+            or Reason.TooFewVoters or Reason.QuorumFull;
 
     /// <summary>Whether it adds or removes a peer on the store.</summary>
     public virtual bool Touches(StoreId store) => false;

@@ -26,7 +26,7 @@ internal sealed class OperatorTable(Leadership lead)
     /// <summary>Regions that are left alone for a while after an operator failed.</summary>
     private readonly RestingRegions _resting = new();
 
-    private readonly Dictionary<StoreId, int> _moves = [];
+    private readonly Dictionary<StoreId, List<Operator>> _moves = [];
     private readonly Dictionary<string, ulong> _begun = [];
     private readonly List<(RegionId Region, Action Again)> _waiting = [];
     private List<OperatorRecord> _toResume = [];
@@ -53,7 +53,10 @@ internal sealed class OperatorTable(Leadership lead)
     public ulong CountBegun(Scheduler? by) => _begun.GetValueOrDefault(by?.Name ?? Asked);
 
     /// <summary>Peers that placement itself is moving to or from the store.</summary>
-    public int CountMoves(StoreId store) => _moves.GetValueOrDefault(store);
+    public int CountMoves(StoreId store) => MovesOf(store).Count(static open => !open.IsAsked);
+
+    /// <summary>The open operators that add or remove a peer on the store.</summary>
+    public IReadOnlyList<Operator> MovesOf(StoreId store) => _moves.GetValueOrDefault(store) ?? [];
 
     public bool IsResting(RegionId region) => _resting.Contains(region);
 
@@ -124,7 +127,11 @@ internal sealed class OperatorTable(Leadership lead)
             _wide.Add(begun);
         }
 
-        NoteMoves(begun, 1);
+        foreach (StoreId store in begun.StoresTouched())
+        {
+            _moves[store] = [.. MovesOf(store), begun];
+        }
+
         _begun[begun.By?.Name ?? Asked] = CountBegun(begun.By) + 1;
         lead.Log($"operator {begun.Id}: region {begun.Region} {begun.Kind}: {begun.What}, because {begun.Why}");
         begun.Begin();
@@ -135,7 +142,11 @@ internal sealed class OperatorTable(Leadership lead)
         _open.Remove(open.Region);
         _wide.Remove(open);
         _merges.Remove(open.MergesInto);
-        NoteMoves(open, -1);
+        foreach (StoreId store in open.StoresTouched())
+        {
+            _moves[store].Remove(open);
+        }
+
         lead.Log($"operator {open.Id}: {failure ?? "done"}");
         History.Add(open, failure);
         open.OnEnded(failure);
@@ -248,14 +259,6 @@ internal sealed class OperatorTable(Leadership lead)
             {
                 open.Advance();
             }
-        }
-    }
-
-    private void NoteMoves(Operator open, int sign)
-    {
-        foreach (StoreId store in open.IsAsked ? [] : open.StoresTouched())
-        {
-            _moves[store] = CountMoves(store) + sign;
         }
     }
 }

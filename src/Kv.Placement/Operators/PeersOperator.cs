@@ -192,7 +192,7 @@ internal sealed class PeersOperator(
         if (failure is not null && !IsAsked)
         {
             Lead.Operators.Rest(Region, failure);
-            RemoveLearner();
+            AbandonLearner();
         }
     }
 
@@ -370,23 +370,14 @@ internal sealed class PeersOperator(
             new Why(Reason.LeaderInTheWay)));
     }
 
-    /// <summary>
-    /// Removes the learner that a failed replacement has left: nobody else would know that it is unwanted.
-    /// </summary>
-    private void RemoveLearner()
+    /// <summary>Nobody else would know that the learner of a failed replacement is unwanted.</summary>
+    private void AbandonLearner()
     {
-        if (_next < Changes.Count && Changes[_next] is { Kind: PeerChangeKind.AddVoter } adding
-            && Lead.Regions.Find(Region) is { LeaderStore.IsNone: false } region
-            && region.Descriptor.PeerOn(new StoreId(adding.StoreId)) is { Role: PeerRole.Learner } left
-            && left.Id == _newPeer)
+        if (_next < Changes.Count && Changes[_next].Kind == PeerChangeKind.AddVoter
+            && Lead.Regions.Find(Region) is { } region)
         {
-            PeerChange removal = new() { Kind = PeerChangeKind.Remove, StoreId = adding.StoreId };
-            Lead.Operators.Start(
-                new PeersOperator(Lead, Region, [removal], new Why(Reason.MoveGivenUp) { Store = left.Store })
-                {
-                    By = By,
-                    LearnersOnly = true,
-                });
+            region.NoteAbandoned(_newPeer);
+            By!.RemoveAbandonedLearner(region);
         }
     }
 }

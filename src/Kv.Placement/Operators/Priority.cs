@@ -12,6 +12,6 @@ internal enum Priority
     /// <summary>What an administrator asked for.</summary>
     High,
 
-    /// <summary>A lost or missing peer.</summary>
+    /// <summary>A lost or missing peer, or a region that rejects writes.</summary>
     Urgent,
 }

@@ -94,7 +94,7 @@ internal sealed class BalanceLoadScheduler(Leadership lead) : Scheduler(lead)
         Picture view = Lead.Views.DrawNow();
         return LoadBalance.Decide(
             view,
-            new PeerBalance(view, Lead.Options.VotersPerRegion),
+            new PeerBalance(new PeerPlan(view)),
             Lead.Options.HotRequestsMin,
             Lead.Options.HotPercentMax);
     }

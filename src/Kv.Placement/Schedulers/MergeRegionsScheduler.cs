@@ -114,9 +114,17 @@ internal sealed class MergeRegionsScheduler(Leadership lead) : Scheduler(lead)
                 ? $"{keys} keys, more than half of placement.regionKeysMax"
             : null;
         long afterMs = IsEmptyAt(region, BoundaryOf(region, neighbour)) ? 0 : Lead.Options.MergeAfterMs;
-        return WhyNotQuiet(region, afterMs) ?? WhyNotQuiet(neighbour, afterMs)
+        return WhyNotQuiet(region, afterMs) ?? WhyNotQuiet(neighbour, afterMs) ?? WhyNoSpace(region, neighbour)
             ?? (tooMuch is null ? null : $"with region {neighbour.Descriptor.Id} it would have {tooMuch}");
     }
+
+    /// <summary>The region's peers would first move to the neighbour's stores.</summary>
+    private string? WhyNoSpace(RegionEntry region, RegionEntry neighbour) => neighbour.Descriptor.Peers
+        .Where(peer => region.Descriptor.PeerOn(peer.Store) is null)
+        .Select(peer => Lead.Stores.Find(peer.Store)).OfType<StoreEntry>().Select(Lead.Views.Of)
+        .FirstOrDefault(store => store.Health.IsLowOnSpace || store.Space.SpareBytes < (long)region.Bytes) is { } low
+            ? $"store {low.Id} of region {neighbour.Descriptor.Id} is low on space"
+            : null;
 
     private static byte[] BoundaryOf(RegionEntry region, RegionEntry neighbour) =>
         region.Descriptor.End.AsSpan().SequenceEqual(neighbour.Descriptor.Start)

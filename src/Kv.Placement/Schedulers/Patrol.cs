@@ -46,7 +46,7 @@ internal sealed class Patrol(Leadership lead)
         IReadOnlyList<StoreView> before = lead.Views.StoresSeen;
         List<StoreView> stores = [.. lead.Stores.All.Select(lead.Views.Of)];
         lead.Views.See(stores);
-        if (stores.Select(WithoutRoom).SequenceEqual(before.Select(WithoutRoom)))
+        if (stores.Select(Outline).SequenceEqual(before.Select(Outline)))
         {
             return;
         }
@@ -55,7 +55,8 @@ internal sealed class Patrol(Leadership lead)
         foreach (StoreView store in stores)
         {
             StoreView? old = known.GetValueOrDefault(store.Id);
-            if (store.WhyNoPeers != old?.WhyNoPeers || store.Location != (old?.Location ?? store.Location))
+            if (store.WhyNoPeers != old?.WhyNoPeers || store.Location != (old?.Location ?? store.Location)
+                || (store.Health.IsFull && old?.Health.IsFull != true))
             {
                 foreach (RegionEntry region in lead.Regions.HoldingOf(store.Id).Held)
                 {
@@ -81,5 +82,7 @@ internal sealed class Patrol(Leadership lead)
         }
     }
 
-    private static StoreView WithoutRoom(StoreView store) => store with { Room = 0, FreeBytes = 0 };
+    /// <summary>Leaves out what changes all the time. Space counts in whole percents.</summary>
+    private static (StoreView, int) Outline(StoreView store) =>
+        (store with { Room = 0, FreeBytes = 0, Space = default }, store.Space.Percent);
 }

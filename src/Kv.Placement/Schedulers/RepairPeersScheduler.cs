@@ -57,18 +57,19 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
     }
 
     /// <summary>Adds its moves to the round's decisions, for regions with the fewest living voters first.</summary>
-    public void Decide(PeerBalance balance)
+    public void Decide(PeerPlan plan)
     {
         if (WhyOff is not null)
         {
             return;
         }
 
+        var repair = new PeerRepair(plan, Lead.Options.VotersPerRegion);
         var waiting = new List<(RegionView, PeerFinding)>();
         foreach (RegionView region in TakeDue())
         {
             _blocked.Remove(region.Id);
-            PeerFinding finding = balance.Check(region);
+            PeerFinding finding = repair.Check(region);
             if (finding.Blocked is not { } blocked)
             {
                 continue;
@@ -88,15 +89,21 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
             }
         }
 
-        MakeRoom(balance, waiting);
+        MakeRoom(repair, waiting);
     }
 
     /// <summary>Why the region's peers are moved, or are not.</summary>
     public IEnumerable<CurrentReason> Explain(RegionEntry region)
     {
-        PeerFinding finding = new PeerBalance(Lead.Views.DrawNow(), Lead.Options.VotersPerRegion)
-            .Check(Lead.Views.Of(region));
+        var repair = new PeerRepair(new PeerPlan(Lead.Views.DrawNow()), Lead.Options.VotersPerRegion);
+        RegionView view = Lead.Views.Of(region);
+        PeerFinding finding = repair.Check(view);
         yield return new CurrentReason(finding.Why);
+        if (finding.Why.Reason != Reason.QuorumFull && repair.WhyUnwritable(view) is { } unwritable)
+        {
+            yield return new CurrentReason(unwritable);
+        }
+
         if ((finding.Move is not null || finding.Blocked is { Reason: Reason.MovesFull }) && WhyOff is { } off)
         {
             yield return new CurrentReason(off, Blocks: true);
@@ -120,11 +127,15 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
             RegionId id = _toCheck.Dequeue();
             _isToCheck.Remove(id);
             MaybeEndMove(id);
-            if (Lead.Regions.Find(id) is { LeaderStore.IsNone: false } region
-                && Lead.Views.Of(region) is { Movable: true } view)
+            if (Lead.Regions.Find(id) is not { LeaderStore.IsNone: false } region)
             {
-                due.Add((
-                    view.Peers.Count(peer => peer.Stopped is null && Lead.Stores.Refuse(peer.Store) is null), view));
+                continue;
+            }
+
+            RemoveAbandonedLearner(region);
+            if (Lead.Views.Of(region) is { Movable: true } view)
+            {
+                due.Add((view.Peers.Count(TakesWrites), view));
             }
         }
 
@@ -132,6 +143,9 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
             a.Living != b.Living ? a.Living.CompareTo(b.Living) : a.Region.Id.CompareTo(b.Region.Id));
         return InTurnsOfLeaders(due);
     }
+
+    private bool TakesWrites(PeerView peer) => peer.Stopped is null && Lead.Stores.Refuse(peer.Store) is null
+        && !Lead.Views.HealthOf(Lead.Stores.Find(peer.Store)!).IsFull;
 
     /// <summary>
     /// A region's leader sends the snapshot, at the rate of its store. So among equally urgent regions, the one whose
@@ -175,7 +189,7 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
     /// Ends moves that can wait, those of the lowest priority and the youngest first: one for each region that has lost
     /// a peer and waits for room on the same store, or on one that is as good.
     /// </summary>
-    private void MakeRoom(PeerBalance balance, List<(RegionView Region, PeerFinding Finding)> waiting)
+    private void MakeRoom(PeerRepair repair, List<(RegionView Region, PeerFinding Finding)> waiting)
     {
         PeersOperator[] others = waiting.Count == 0 ? [] :
         [
@@ -185,11 +199,12 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
         foreach (PeersOperator open in others)
         {
             int helped = waiting.FindIndex(one => open.Changes.Any(change => change.Kind != PeerChangeKind.Remove
-                && balance.WouldTake(new StoreId(change.StoreId), one.Region, one.Finding)));
+                && repair.WouldTake(new StoreId(change.StoreId), one.Region, one.Finding)));
             if (helped >= 0)
             {
-                Lead.Operators.End(open,
-                    $"region {waiting[helped].Region.Id} has lost a peer, and its repair takes priority");
+                (RegionView region, PeerFinding finding) = waiting[helped];
+                string trouble = finding.Why.Reason == Reason.QuorumFull ? "rejects writes" : "has lost a peer";
+                Lead.Operators.End(open, $"region {region.Id} {trouble}, and its repair takes priority");
                 waiting.RemoveAt(helped);
             }
         }

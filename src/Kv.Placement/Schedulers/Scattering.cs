@@ -55,10 +55,10 @@ internal sealed class Scattering(Leadership lead)
         {
             Stores = [.. view.Stores.Select(static store => store with { Room = int.MaxValue })],
         };
-        var balance = new PeerBalance(unlimited, lead.Options.VotersPerRegion);
-        balance.Even(int.MaxValue);
+        var plan = new PeerPlan(unlimited);
+        new PeerBalance(plan).Even(int.MaxValue);
         int transfers = LeaderBalance.Decide(view, int.MaxValue).Count;
-        string? off = balance.Decided.Count > 0 && lead.Options.PeerMovesOpenMax == 0 ? "placement.peerMovesMax"
+        string? off = plan.Decided.Count > 0 && lead.Options.PeerMovesOpenMax == 0 ? "placement.peerMovesMax"
             : transfers > 0 && lead.Options.TransfersPerRoundMax == 0 ? "placement.leaderTransfersMax"
             : null;
         if (off is not null)
@@ -76,7 +76,7 @@ internal sealed class Scattering(Leadership lead)
         done(new Answer<ScatterRegionsResponse>(new ScatterRegionsResponse
         {
             RegionCount = (uint)regions.Length,
-            MovesLeft = (uint)(balance.Decided.Count + transfers),
+            MovesLeft = (uint)(plan.Decided.Count + transfers),
         }));
     }
 
@@ -94,10 +94,11 @@ internal sealed class Scattering(Leadership lead)
                 .OrderBy(static region => region.Descriptor.Id),
         ];
         ClusterView view = lead.Views.Draw(regions);
-        var balance = new PeerBalance(view, lead.Options.VotersPerRegion) { Groups = lead.Views.Groups() };
+        var plan = new PeerPlan(view) { Groups = lead.Views.Groups() };
+        var balance = new PeerBalance(plan);
         balance.Even(lead.Options.PeerMovesOpenMax * lead.Stores.All.Count);
         var why = new Why(Reason.Scattered);
-        foreach (PeerMove move in balance.Decided)
+        foreach (PeerMove move in plan.Decided)
         {
             lead.Schedulers.BalancePeers.Begin(move with { Why = why });
         }

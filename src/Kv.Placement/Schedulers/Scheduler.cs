@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
 using Kv.Placement.Driver;
@@ -67,6 +68,23 @@ internal abstract class Scheduler(Leadership lead)
         else
         {
             Lead.Operators.Rest(move.Region, refusal);
+        }
+    }
+
+    /// <summary>
+    /// Removes the learner that a failed replacement has left. It may appear only after the replacement has ended,
+    /// since its order was under way.
+    /// </summary>
+    public void RemoveAbandonedLearner(RegionEntry region)
+    {
+        RegionId id = region.Descriptor.Id;
+        if (region.Descriptor.PeerOf(region.Abandoned) is { Role: PeerRole.Learner } left
+            && !region.LeaderStore.IsNone && Lead.Operators.Find(id) is null)
+        {
+            region.NoteAbandoned(default);
+            PeerChange removal = new() { Kind = PeerChangeKind.Remove, StoreId = left.Store.Value };
+            var why = new Why(Reason.MoveGivenUp) { Store = left.Store };
+            Lead.Operators.Start(new PeersOperator(Lead, id, [removal], why) { By = this, LearnersOnly = true });
         }
     }
 

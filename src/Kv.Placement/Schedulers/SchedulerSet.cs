@@ -57,14 +57,14 @@ internal sealed class SchedulerSet(Leadership lead)
             return;
         }
 
-        var balance = new PeerBalance(lead.Views.Draw(), lead.Options.VotersPerRegion) { Groups = lead.Views.Groups() };
-        RepairPeers.Decide(balance);
-        int repairs = balance.Decided.Count;
-        BalancePeers.Decide(balance);
-        for (int i = 0; i < balance.Decided.Count; i++)
+        var plan = new PeerPlan(lead.Views.Draw()) { Groups = lead.Views.Groups() };
+        RepairPeers.Decide(plan);
+        int repairs = plan.Decided.Count;
+        BalancePeers.Decide(plan);
+        for (int i = 0; i < plan.Decided.Count; i++)
         {
             Scheduler by = i < repairs ? RepairPeers : BalancePeers;
-            by.Begin(balance.Decided[i]);
+            by.Begin(plan.Decided[i]);
         }
     }
 }

@@ -37,6 +37,9 @@ public sealed record DiskPicture
     /// </summary>
     public long NeededBytes { get; init; }
 
+    /// <summary>The data that it can take before it is crowded; negative = it holds so much too much.</summary>
+    public long SpareBytes { get; init; }
+
     /// <summary>Stores whose disks are full, this one included, by rising id.</summary>
     public IReadOnlyList<StoreId> Full { get; init; } = [];
 

@@ -42,14 +42,12 @@ internal sealed class DiskRoom
         long compaction = Math.Min(dataBytes, compactionMax);
         long neededBytes = options.DiskTightBytes + compaction;
 
-        // Half as much again is left to what other leaders still send: else a store that is full a little earlier than
-        // the others would miss the deletes that come behind it.
-        long fullBytes = Math.Max(options.DiskFullBytes, neededBytes + (compaction / 2));
+        long fullBytes = FullBytes(options, compaction);
         bool isShort = freeBytes < (before.State == DiskState.Full ? fullBytes + (fullBytes / MarginPart) : fullBytes);
         NoteShort(isShort, freeBytes - fullBytes >= fullBytes / MarginPart, now);
         bool isFull = isShort
             && (before.State == DiskState.Full || _shortMs >= options.DiskFullAfterMs);
-        long crowdedBytes = Math.Max(options.DiskCrowdedBytes, fullBytes + (fullBytes / MarginPart));
+        long crowdedBytes = CrowdedBytes(options, compaction);
         bool isCrowded = freeBytes < (before.State == DiskState.Roomy
             ? crowdedBytes
             : crowdedBytes + (crowdedBytes / MarginPart));
@@ -61,11 +59,42 @@ internal sealed class DiskRoom
             TightBytes = options.DiskTightBytes,
             IsPaused = isShort && !isFull,
             NeededBytes = neededBytes,
+            SpareBytes = SpareBytes(options, freeBytes, dataBytes, compactionMax),
             Full = isFull ? [.. full.Append(self).Order()] : full,
             Silent = silent,
         };
         Volatile.Write(ref _picture, picture);
         return picture.State != before.State;
+    }
+
+    /// <summary>
+    /// Half a compaction more than is needed is left to what other leaders still send: else a store that is full a
+    /// little earlier than the others would miss the deletes that come behind it.
+    /// </summary>
+    private static long FullBytes(StoreOptions options, long compaction) =>
+        Math.Max(options.DiskFullBytes, options.DiskTightBytes + compaction + (compaction / 2));
+
+    private static long CrowdedBytes(StoreOptions options, long compaction)
+    {
+        long fullBytes = FullBytes(options, compaction);
+        return Math.Max(options.DiskCrowdedBytes, fullBytes + (fullBytes / MarginPart));
+    }
+
+    /// <summary>More data also raises the mark, since a compaction may rewrite it. So this is a search.</summary>
+    private static long SpareBytes(StoreOptions options, long freeBytes, long dataBytes, long compactionMax)
+    {
+        long SpareAfter(long more) =>
+            freeBytes - more - CrowdedBytes(options, Math.Clamp(dataBytes + more, 0, compactionMax));
+
+        long fitting = freeBytes - CrowdedBytes(options, compactionMax);
+        long most = freeBytes - CrowdedBytes(options, 0);
+        while (fitting < most && dataBytes < compactionMax - fitting)
+        {
+            long middle = most - ((most - fitting) / 2);
+            (fitting, most) = SpareAfter(middle) >= 0 ? (middle, most) : (fitting, middle - 1);
+        }
+
+        return fitting;
     }
 
     /// <summary>

@@ -146,7 +146,7 @@ internal sealed class StoreRoom(LoopParts loop)
 
             // Only where it makes a difference: an estimate walks a part of the memory tables.
             _roomEstimatedAt = loop.Now;
-            bool matters = free < 2 * (loop.Options.DiskTightBytes + loop.Options.DiskCompactionBytesMax + level0Bytes);
+            bool matters = free < 3 * (loop.Options.DiskTightBytes + loop.Options.DiskCompactionBytesMax + level0Bytes);
             _dataBytes = matters ? DataSize.Estimate(loop.Context.Engine, [], [], _dataBytes) : 0;
         }
 

@@ -184,7 +184,7 @@ internal sealed class Reports(LoopParts loop)
     private void SendReport(SystemLeader leader)
     {
         NoteLoads();
-        DiskState disk = loop.Context.Room.Picture.State;
+        DiskPicture disk = loop.Context.Room.Picture;
         var report = new StoreReport
         {
             StoreId = loop.Context.Self.Id,
@@ -200,11 +200,16 @@ internal sealed class Reports(LoopParts loop)
             Stalled = loop.Progress.IsStalled,
             LogMs = (uint)loop.Log.TakeSlowestMs(),
             Slowness = loop.Slowness.Current,
-            Crowded = disk != DiskState.Roomy,
-            DiskFull = disk == DiskState.Full,
+            Crowded = disk.State != DiskState.Roomy,
+            DiskFull = disk.State == DiskState.Full,
             NewestProtocol = loop.Context.Protocol.Newest,
             ForgotPeers = loop.Forgotten.IsAsking,
         };
+        if (disk.FreeBytes < long.MaxValue)
+        {
+            report.SpareBytes = disk.SpareBytes;
+        }
+
         AddCondition(report);
         AddSkippingRegions(report);
         foreach ((StoreId store, StoreContact contact) in loop.Contacts.All.Where(one => !loop.Stores.IsLost(one.Key)))

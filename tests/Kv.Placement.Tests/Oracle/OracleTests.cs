@@ -1,0 +1,81 @@
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Tests.Oracle;
+
+/// <summary>Placement against <see cref="PlacementOracle"/>, on generated clusters.</summary>
+public sealed class OracleTests(ITestOutputHelper output)
+{
+    /// <summary>After the last event, placement has this long to come to rest.</summary>
+    private const int SettleSecondsMax = 600;
+
+    /// <summary>Longer than a patrol, the rest after a failed operator, and the wait for a lost store.</summary>
+    private const int RestSeconds = 25;
+
+    private static readonly string[] Lacks = ["no-store-for-peer", "no-place-apart"];
+
+    [Fact]
+    public void Placement_ReachesAGoodStateIfThereIsOne_AndOtherwiseSaysWhatIsMissing() => Run(1, count: 40);
+
+    [Fact]
+    [Sweep]
+    [Seeded]
+    public void ManyMoreClusters_AgreeWithTheOracle() => Run(1_001, count: 600);
+
+    private void Run(ulong firstSeed, int count)
+    {
+        var outcomes = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        int longest = 0;
+        foreach (ulong seed in Watchdog.Steps(TestVariables.Seeds(firstSeed, count)))
+        {
+            var cluster = new GeneratedCluster(seed);
+            string outcome = Check(cluster, seed);
+            outcomes[outcome] = outcomes.GetValueOrDefault(outcome) + 1;
+            longest = Math.Max(longest, cluster.ChangedAt - GeneratedCluster.EventSeconds);
+        }
+
+        output.WriteLine($"{string.Join(", ", outcomes)}; at rest after at most {longest} s");
+        int all = outcomes.Values.Sum();
+        Assert.True(all < count || outcomes["possible, reached"] >= all / 5, "too few clusters have a good state");
+        Assert.True(all < count || outcomes["impossible, explained"] >= all / 10, "too few clusters have none");
+    }
+
+    private static string Check(GeneratedCluster cluster, ulong seed)
+    {
+        while (cluster.Second < GeneratedCluster.EventSeconds)
+        {
+            cluster.RunSecond();
+        }
+
+        var oracle = new PlacementOracle(cluster);
+        string verdict = oracle.FindsGoodState() ? "possible" : oracle.RulesOutGoodState() ? "impossible" : "tight";
+        while (cluster.Second < Math.Max(cluster.ChangedAt, GeneratedCluster.EventSeconds) + RestSeconds)
+        {
+            cluster.RunSecond();
+            Require(cluster.ChangedAt <= GeneratedCluster.EventSeconds + SettleSecondsMax, "it never rests");
+        }
+
+        Require(cluster.World.World.Operators().Count == 0, "an operator makes no progress");
+        Require(cluster.Faults.Count == 0, string.Join("; ", cluster.Faults));
+        RegionReport[] bad = [.. cluster.World.Regions.Where(region => !oracle.IsGood(region))];
+        foreach (RegionReport region in bad)
+        {
+            ulong id = region.Region.Id;
+            IList<Explanation> reasons = cluster.World.Explain(new ExplainRequest { RegionId = id }).Explanations;
+            string said = $"region {id}: {string.Join("; ", reasons.Select(static one => one.Text))}";
+            Require(verdict != "possible", $"a good state exists, but {said}");
+            Require(reasons.Any(static one => one.Blocks && one.Next.Length > 0 && Lacks.Contains(one.Reason)), said);
+            Require(cluster.IsWritable(region) || reasons.Any(static one => one.Reason == "quorum-full"), said);
+        }
+
+        return $"{verdict}, {(bad.Length == 0 ? "reached" : "explained")}";
+
+        void Require(bool holds, string otherwise)
+        {
+            if (!holds)
+            {
+                Assert.Fail($"seed {seed}: {otherwise}\n{cluster}");
+            }
+        }
+    }
+}
