@@ -120,6 +120,7 @@ internal static partial class AdminReports
                 new("peer", "id", IsNumber: true), new("store", "store_id", IsNumber: true), new("role", "role"),
                     new("state", "state"),
                 new("match", "match", IsNumber: true), new("next", "next", IsNumber: true), new("active", "active"),
+                new("bytes left", "bytes_left", IsNumber: true),
             ]);
         foreach (PeerStatus peer in answer.Peers)
         {
@@ -127,7 +128,7 @@ internal static partial class AdminReports
                 [
                     Cell.Id(peer.Peer.Id), Cell.Id(peer.Peer.StoreId), Cell.Of(RoleName(peer.Peer.Role)),
                         Cell.Of(peer.State),
-                    Cell.Id(peer.Match), Cell.Id(peer.Next), Cell.Of(peer.Active),
+                    Cell.Id(peer.Match), Cell.Id(peer.Next), Cell.Of(peer.Active), Cell.Bytes(peer.BytesLeft),
                 ]);
         }
 

@@ -99,7 +99,9 @@ public static class LeaderBalance
             {
                 if (!store.LeadersPreferred && store.MayLead)
                 {
-                    Empty(store, to => to.LeadersPreferred ? new Why(Reason.LeaderPreferred) { Store = to.Id } : null);
+                    Empty(store, to => to is { LeadersPreferred: true, CatchesUp: false }
+                        ? new Why(Reason.LeaderPreferred) { Store = to.Id }
+                        : null);
                 }
             }
         }

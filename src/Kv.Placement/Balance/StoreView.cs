@@ -43,6 +43,9 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
         }
         : null;
 
+    /// <summary>Some of its followers lag, as after a restart.</summary>
+    public bool CatchesUp { get; init; }
+
     /// <summary>An administrator has taken its leaders away.</summary>
     public bool LeadersEvicted { get; init; }
 
@@ -62,16 +65,16 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     public bool MayLead => Up && WhyNoLeaders is null;
 
     /// <summary>
-    /// Whether a leader may come here only for evenness: not to a slow store or one with little room, nor away from
-    /// where leaders are preferred, unless its present store is no better.
+    /// Whether a leader may come here only for evenness: not to a store that catches up. Nor to a slow one or one with
+    /// little room, nor away from where leaders are preferred, unless its present store is no better.
     /// </summary>
-    public bool Welcomes(StoreView from) =>
-        (!Health.IsLowOnSpace || from.Health.IsLowOnSpace) && (LeadersPreferred || !from.LeadersPreferred)
-        && (Slowness is null || from.Slowness is not null);
+    public bool Welcomes(StoreView from) => !CatchesUp
+        && (!Health.IsLowOnSpace || from.Health.IsLowOnSpace) && (LeadersPreferred || !from.LeadersPreferred)
+        && (Health.Slowness is null || from.Health.Slowness is not null);
 
     /// <summary>How fit it is as the next leader of a region; the least is best.</summary>
-    public (bool MayNotLead, bool IsLowOnSpace, bool IsNotPreferred, bool IsSlow) LeaderRank =>
-        (!MayLead, Health.IsLowOnSpace, !LeadersPreferred, Health.Slowness is not null);
+    public (bool MayNotLead, bool CatchesUp, bool IsLowOnSpace, bool IsNotPreferred, bool IsSlow) LeaderRank =>
+        (!MayLead, CatchesUp, Health.IsLowOnSpace, !LeadersPreferred, Health.Slowness is not null);
 
     /// <summary>Whether peers could be moved here if it had space.</summary>
     public bool IsEligible =>

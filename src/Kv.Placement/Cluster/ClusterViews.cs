@@ -59,6 +59,7 @@ internal sealed class ClusterViews(Leadership lead)
                 ? (long)Math.Min(load.FreeBytes, long.MaxValue)
                 : long.MaxValue,
             Space = SpaceOf(store),
+            CatchesUp = store.Load is { CatchesUp: true },
             LeadersEvicted = store.Record.LeadersEvicted,
             Lacks = store.Place.Lacks,
             LeadersPreferred = store.Place.LeadersPreferred,

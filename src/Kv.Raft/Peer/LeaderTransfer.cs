@@ -1,6 +1,7 @@
-// Owns the handing over of leadership (Transfer law): make sure that the target is there, bring it up to date, tell it
-// to campaign at once, and serve no lease read from then to the end of the term, whether the target wins, loses, or
-// never got the message. An order that was not taken may be obeyed as long as the term lasts: so another one gets it.
+// Owns the handing over of leadership (Transfer law): make sure that the target is there and close behind, bring it up
+// to date, tell it to campaign at once, and serve no lease read from then to the end of the term, whether the target
+// wins, loses, or never got the message. An order that was not taken may be obeyed as long as the term lasts: so
+// another one gets it.
 using Kv.Base;
 
 namespace Kv.Raft;
@@ -12,6 +13,12 @@ internal sealed class LeaderTransfer(PeerCore core)
     /// on: one that has stopped a moment ago would hold up every writer until the transfer is given up.
     /// </summary>
     private const int JustHeardMs = 100;
+
+    /// <summary>
+    /// A target is close behind if it needs no longer than this, besides a round trip, for what was committed when it
+    /// was asked. Proposals stop for about as long. For any other target they go on.
+    /// </summary>
+    private const int CatchUpMsMax = 2 * JustHeardMs;
 
     /// <summary>
     /// An answer that comes later is none: the group slept meanwhile, and who wanted the transfer waits no more.
@@ -33,8 +40,9 @@ internal sealed class LeaderTransfer(PeerCore core)
     // Use: the target is only asked to end the term in which another's order may still be obeyed.
     private bool _endsTerm;
 
-    // Use: whom leadership is to be handed to once it has answered something sent after this. Of that term only.
-    private (PeerId Peer, Instant Since, Term Term) _asked;
+    // Use: whom leadership is to be handed to once it has answered something sent after this, and holds what was
+    // committed then. Of that term only.
+    private (PeerId Peer, Instant Since, LogIndex Committed, Term Term) _asked;
 
     // Use: how far a leader that stands back has brought the others, all together, and since how many ticks.
     private (ulong Reached, int Ticks) _brought;
@@ -79,7 +87,8 @@ internal sealed class LeaderTransfer(PeerCore core)
         core.Sleep.WakeLeader(now);
         _endsTerm = false;
         _elapsed = 0;
-        if (progress.AckedSentAt != Instant.Zero && now.MsSince(progress.AckedSentAt) <= JustHeardMs)
+        if (progress.AckedSentAt != Instant.Zero && now.MsSince(progress.AckedSentAt) <= JustHeardMs
+            && progress.Match >= core.Log.Committed)
         {
             BeginWith(progress);
             return;
@@ -87,7 +96,12 @@ internal sealed class LeaderTransfer(PeerCore core)
 
         Target = default;
         _told = default;
-        _asked = (target, now, core.Term);
+        Ask(target, now);
+    }
+
+    private void Ask(PeerId target, Instant now)
+    {
+        _asked = (target, now, core.Log.Committed, core.Term);
         core.Leading.BroadcastHeartbeat(now);
     }
 
@@ -108,24 +122,40 @@ internal sealed class LeaderTransfer(PeerCore core)
         _elapsed = 0;
         _drainTicks = 0;
         core.Leading.AskFlush();
-        MaybeFinish(target);
+        MaybeTell(target);
     }
 
     /// <summary>The peer has answered, or a tick has passed: what waits for its answer may go on.</summary>
-    public void MaybeFinish(Progress peer)
+    public void MaybeFinish(Progress peer, Instant now)
     {
-        if (peer.Id == AskedTarget && peer.AckedSentAt >= _asked.Since)
+        if (peer.Id != AskedTarget)
         {
-            bool isLate = peer.AckedSentAt.MsSince(_asked.Since) > AnswerMsMax;
-            _asked = default;
-            if (!isLate && core.Tracker.Voters.Incoming.Contains(peer.Id))
-            {
-                BeginWith(peer);
-            }
-
+            MaybeTell(peer);
             return;
         }
 
+        long tookMs = peer.AckedSentAt.MsSince(_asked.Since);
+        if (peer.AckedSentAt < _asked.Since || peer.Match < _asked.Committed)
+        {
+            return;
+        }
+
+        if (tookMs > AnswerMsMax || !core.Tracker.Voters.Incoming.Contains(peer.Id))
+        {
+            _asked = default;
+        }
+        else if (tookMs <= CatchUpMsMax || peer.Match >= core.Log.Committed)
+        {
+            BeginWith(peer);
+        }
+        else
+        {
+            Ask(peer.Id, now);
+        }
+    }
+
+    private void MaybeTell(Progress peer)
+    {
         if (peer.Id != Target || peer.Match != core.Log.LastIndex || _told == Target)
         {
             return;
@@ -136,11 +166,11 @@ internal sealed class LeaderTransfer(PeerCore core)
         core.Output.Send(core.NewMessage(MessageKind.TimeoutNow, peer.Id));
     }
 
-    public void Tick()
+    public void Tick(Instant now)
     {
         if (core.Tracker.Find(AskedTarget) is { } asked)
         {
-            MaybeFinish(asked);
+            MaybeFinish(asked, now);
         }
 
         // Further proposals would only wait behind the entries that are not committed yet.

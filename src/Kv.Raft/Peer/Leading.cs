@@ -97,7 +97,7 @@ internal sealed class Leading(PeerCore core)
             }
         }
 
-        core.Transfer.Tick();
+        core.Transfer.Tick(now);
         TickProgress();
         core.Transfer.HandOverIfLeaving(now);
         SendDueHeartbeats(now, heardSince);
@@ -444,7 +444,7 @@ internal sealed class Leading(PeerCore core)
             _flushNeeded = true;
         }
 
-        core.Transfer.MaybeFinish(peer);
+        core.Transfer.MaybeFinish(peer, now);
     }
 
     public void OnHeartbeatResponse(in Message message, Instant now)

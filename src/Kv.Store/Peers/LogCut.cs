@@ -17,13 +17,21 @@ internal sealed class LogCut(LogIndex index)
     /// <summary>What the leader last told its followers of <see cref="Held"/>.</summary>
     public LogIndex Told { get; private set; }
 
+    /// <summary>Up to here the log is not kept for others, since a snapshot is much smaller.</summary>
+    public LogIndex Replaceable { get; private set; }
+
+    /// <summary>The bytes of the log when the region was last compared with it; 0 = not since the last cut.</summary>
+    public long ComparedBytes { get; set; }
+
+    public void NoteReplaceable(LogIndex index) => Replaceable = LogIndex.Greater(Replaceable, index);
+
     public void NoteDurable(LogIndex index) => Durable = LogIndex.Greater(Durable, index);
 
     public void NoteHeld(LogIndex index) => Held = LogIndex.Greater(Held, index);
 
     public void NoteTold(LogIndex index) => (Told, Held) = (index, index);
 
-    public void NoteCut(LogIndex index) => Index = index;
+    public void NoteCut(LogIndex index) => (Index, ComparedBytes) = (index, 0);
 
     /// <summary>Somebody may not have heard it.</summary>
     public void TellAgain() => Told = LogIndex.Zero;

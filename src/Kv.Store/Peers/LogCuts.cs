@@ -9,6 +9,7 @@ namespace Kv.Store.Peers;
 /// Cutting the raft log (Cut law). Never beyond what the engine holds durably here, nor under a snapshot that is made
 /// or travels; and as long as there is room, not under one that its receiver does not take, nor beyond what every peer
 /// of the region holds durably in its log, which the leader tells. Whoever is left behind gets a snapshot.
+/// So does a peer on a silent store, once the log that it has missed is much larger than the region.
 /// </summary>
 internal sealed class LogCuts(LoopParts loop)
 {
@@ -19,6 +20,12 @@ internal sealed class LogCuts(LoopParts loop)
     private const ulong CutEntriesMin = 64;
 
     private const int CutNoticeMs = 1_000;
+
+    /// <summary>A log is given up for a snapshot when it is so many times the size of its region.</summary>
+    private const int SnapshotGain = 4;
+
+    /// <summary>A shorter log costs less than making and installing any snapshot.</summary>
+    private const long ReplacedBytesMin = 8 << 20;
 
     private Instant _cutNoticesAt;
 
@@ -80,6 +87,40 @@ internal sealed class LogCuts(LoopParts loop)
                 MaybeCut(peer);
             }
         }
+
+        if (loop.Context.Log.SizeBytes >= ReplacedBytesMin && loop.Context.Room.Picture.Silent.Count > 0)
+        {
+            foreach (StorePeer peer in loop.Peers.Awake)
+            {
+                MaybePreferSnapshot(peer);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Only for a silent store: one that answers might fall behind again while each snapshot travels. The region is
+    /// measured, since its estimate counts overwritten values, and again only when its log has doubled.
+    /// </summary>
+    private void MaybePreferSnapshot(StorePeer peer)
+    {
+        long logBytes = loop.Context.Log.Find(peer.Handle.Id.Value)?.Bytes ?? 0;
+        RegionDescriptor region = peer.Handle.Descriptor;
+        if (logBytes < Math.Max(ReplacedBytesMin, 2 * peer.Cut.ComparedBytes)
+            || region.Peers.All(other => loop.Contacts.IsAlive(other.Store)))
+        {
+            return;
+        }
+
+        peer.Cut.ComparedBytes = logBytes;
+        LogIndex applied = peer.Handle.Applied;
+        loop.Surveys.IfSmaller(region, logBytes / SnapshotGain, () => loop.Post(_ =>
+        {
+            if (loop.Peers.Find(region.Id) == peer)
+            {
+                peer.Cut.NoteReplaceable(applied);
+                MaybeCut(peer);
+            }
+        }));
     }
 
     private bool IsWorthACut(StorePeer peer, LogIndex cut, LogIndex before)
@@ -147,7 +188,8 @@ internal sealed class LogCuts(LoopParts loop)
 
     public void MaybeCut(StorePeer peer)
     {
-        LogIndex cut = HasRoomForOthers(peer) ? LogIndex.Min(peer.Cut.Durable, peer.Cut.Held) : peer.Cut.Durable;
+        LogIndex unneeded = LogIndex.Greater(peer.Cut.Held, peer.Cut.Replaceable);
+        LogIndex cut = HasRoomForOthers(peer) ? LogIndex.Min(peer.Cut.Durable, unneeded) : peer.Cut.Durable;
         if (loop.Snapshots!.PinnedIndex(peer.Handle.Id, loop.Context.Log.SizeBytes > CrowdedBytes) is { } pinned)
         {
             cut = LogIndex.Min(cut, pinned);

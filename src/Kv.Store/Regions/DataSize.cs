@@ -1,4 +1,5 @@
 using Kv.Engine;
+using Kv.Protocol;
 
 namespace Kv.Store.Regions;
 
@@ -18,5 +19,17 @@ internal static class DataSize
         {
             return before;
         }
+    }
+
+    /// <summary>Whether the region's rows have fewer bytes, without overwritten values.</summary>
+    public static bool IsBelow(IEngine engine, RegionDescriptor region, long bytes)
+    {
+        using IEngineIterator rows = engine.Walk(ColumnFamily.Data, region.Start, region.End);
+        for (rows.SeekToFirst(); rows.Valid && bytes > 0; rows.Next())
+        {
+            bytes -= rows.Key.Length + rows.Value.Length;
+        }
+
+        return bytes > 0;
     }
 }

@@ -21,7 +21,7 @@ internal sealed class SurveyPump : Pump
         _sizes = sizes;
         _sized = sized;
 
-        // One per order of placement, and those are few; and one for the sizes.
+        // One per order of placement or long log, and those are few; and one for the sizes.
         _mailbox = new(this, int.MaxValue);
     }
 
@@ -32,6 +32,15 @@ internal sealed class SurveyPump : Pump
     /// </summary>
     public void FindSplitKeys(RegionDescriptor region, int count, Action<IReadOnlyList<byte[]>> done) =>
         _mailbox.Post(() => done(Unless<IReadOnlyList<byte[]>>(() => SplitKeyFinder.Find(_engine, region, count), [])));
+
+    /// <summary>Calls back if the region's rows have fewer bytes. It reads no more than that.</summary>
+    public void IfSmaller(RegionDescriptor region, long bytes, Action then) => _mailbox.Post(() =>
+    {
+        if (Unless(() => DataSize.IsBelow(_engine, region, bytes), damaged: false))
+        {
+            then();
+        }
+    });
 
     /// <summary>Estimates the sizes of the next regions. Calls that come before that has begun count as one.</summary>
     public void EstimateSizes()

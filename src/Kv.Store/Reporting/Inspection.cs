@@ -72,9 +72,30 @@ internal sealed class Inspection(LoopParts loop)
                 result.Match = progress.Match.Value;
                 result.Next = progress.Next.Value;
                 result.Active = loop.Contacts.IsAlive(other.Store) && peer.Core.IsAnswering(other.Id);
+                result.BytesLeft = BytesLeft(peer, progress);
             }
         }
 
         return result;
     }
+
+    private ulong BytesLeft(StorePeer peer, PeerProgress progress)
+    {
+        if (loop.Context.Log.Find(peer.Handle.Id.Value) is not { } log)
+        {
+            return 0;
+        }
+
+        // A leader knows no match before a peer's first answer, but sends from where it expects it.
+        ulong held = progress.Match == LogIndex.Zero ? progress.Next.Value - 1 : progress.Match.Value;
+        bool needsSnapshot = progress.State == ProgressState.Snapshot || held < log.TruncatedIndex;
+        ulong entries = log.LastIndex - log.TruncatedIndex;
+        ulong missing = log.LastIndex - Math.Clamp(
+            Math.Max(held, progress.PendingSnapshot.Value), log.TruncatedIndex, log.LastIndex);
+        ulong logBytes = missing == 0 ? 0 : (ulong)((double)log.Bytes * missing / entries);
+        return logBytes + (needsSnapshot ? SnapshotBytesLeft(peer, progress) : 0);
+    }
+
+    private ulong SnapshotBytesLeft(StorePeer peer, PeerProgress progress) =>
+        (ulong?)loop.Snapshots!.BytesLeftToSend(peer.Handle.Id, progress.Peer) ?? peer.Handle.EstimatedBytes;
 }

@@ -32,6 +32,9 @@ internal sealed class ReadinessCheck(
     /// <summary>Null = the store is ready, or does not check.</summary>
     public string? WhyNot => context.OnReadiness is null ? null : _whyNot;
 
+    /// <summary>Whether some followers lacked committed entries at the last check.</summary>
+    public bool CatchesUp { get; private set; } = context.OnReadiness is not null;
+
     /// <param name="count">Null = placement runs on 0.3.0, and does not count.</param>
     public void OnUnreplaced(uint? count)
     {
@@ -75,12 +78,13 @@ internal sealed class ReadinessCheck(
     private string? WhyNotInCluster(Instant now, int stoppedCount)
     {
         StoreId[] others = [.. stores.Others().Select(static one => new StoreId(one.Id)).Where(IsCurrent)];
+        int behind = others.Length == 0 ? 0 : ProbeFollowers(now);
+        CatchesUp = behind > 0;
         if (others.Length == 0)
         {
             return null;
         }
 
-        int behind = ProbeFollowers(now);
         StoreId[] unheard = [.. others.Where(store => !contacts.Hears(store))];
         int cutOff = unheard.Length == 0 ? 0 : peers.All.Count(peer => !ReachesQuorum(peer.Handle.Descriptor));
         string names = string.Join(", ", unheard);

@@ -203,6 +203,7 @@ internal sealed class Reports(LoopParts loop)
             Crowded = disk.State != DiskState.Roomy,
             DiskFull = disk.State == DiskState.Full,
             NewestProtocol = loop.Context.Protocol.Newest,
+            CatchesUp = loop.Readiness.CatchesUp,
             ForgotPeers = loop.Forgotten.IsAsking,
         };
         if (disk.FreeBytes < long.MaxValue)

@@ -62,6 +62,9 @@ internal sealed class SnapshotLoop : Pump, IDisposable
     /// </summary>
     public LogIndex? PinnedIndex(RegionId region, bool isCrowded = false) => _sends.Pins.Find(region, isCrowded);
 
+    /// <inheritdoc cref="SnapshotSends.BytesLeft"/>
+    public long? BytesLeftToSend(RegionId region, PeerId to) => _sends.BytesLeft(region, to);
+
     /// <summary>Drops the chunk when too much waits already: it will be sent again (Queue law).</summary>
     public void OnChunk(StoreId from, SnapshotChunk chunk)
     {

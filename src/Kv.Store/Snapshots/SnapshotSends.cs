@@ -46,6 +46,9 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
     private Instant _creditAt;
     private long _credit;
 
+    // Written by the snapshot loop, read by any thread.
+    private volatile (RegionId Region, PeerId To, long Bytes)[] _left = [];
+
     /// <summary>
     /// Like the credit to send: reading and writing costs others too. Small ones need not wait.
     /// </summary>
@@ -62,6 +65,10 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
     public long SentCount { get; private set; }
 
     public long SentBytes { get; private set; }
+
+    /// <summary>What the receiver lacks of a snapshot; null = none is being sent to it. Any thread.</summary>
+    public long? BytesLeft(RegionId region, PeerId to) =>
+        _left.Where(one => one.Region == region && one.To == to).Select(static one => (long?)one.Bytes).Min();
 
     public void Wish(SnapshotSend wish)
     {
@@ -90,6 +97,11 @@ internal sealed class SnapshotSends(SnapshotTurn turn) : IDisposable
             }
         }
 
+        _left =
+        [
+            .. _outgoing.Where(static one => one.Content is not null)
+                .Select(static one => (one.Wish.Region.Id, one.Wish.To.Id, one.Content!.Bytes - one.Received)),
+        ];
         if (IsIdle)
         {
             // The lines may be different by the next time.
