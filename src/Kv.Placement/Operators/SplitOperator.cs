@@ -16,8 +16,8 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
     : Operator(lead, before.Id, why, lead.Options.SplitTimeoutMs)
 {
     /// <summary>
-    /// After a failed split by load a region rests so many times longer: requests that all go to one key will not
-    /// spread soon.
+    /// After a failed split by load the next one waits so many times longer: requests that go to one key, or to
+    /// ascending keys, will not spread soon.
     /// </summary>
     private const long LoadRestFactor = 20;
 
@@ -122,9 +122,13 @@ internal sealed class SplitOperator(Leadership lead, RegionDescriptor before, Wh
 
     public override void OnEnded(string? failure)
     {
-        if (failure is not null)
+        if (failure is not null && ByLoad)
         {
-            Rest(Region, Lead.Options.SplitRestMs * (ByLoad ? LoadRestFactor : 1), failure);
+            Lead.Schedulers.SplitRegions.RestFromLoadSplits(Region, Lead.Options.SplitRestMs * LoadRestFactor, failure);
+        }
+        else if (failure is not null)
+        {
+            Rest(Region, Lead.Options.SplitRestMs, failure);
         }
     }
 

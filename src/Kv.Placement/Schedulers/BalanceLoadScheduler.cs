@@ -57,7 +57,7 @@ internal sealed class BalanceLoadScheduler(Leadership lead) : Scheduler(lead)
 
         MovePeers(decision.Moves);
         if (decision.Split is { } hot && Lead.Regions.Find(hot.Region) is { } region
-            && Lead.Schedulers.SplitRegions.MaySplit(region) && IsHotForLong())
+            && Lead.Schedulers.SplitRegions.MaySplit(region, forLoad: true) && IsHotForLong())
         {
             BeginSplit(region, newRegions: 1, hot.Why, byLoad: true);
         }
@@ -78,7 +78,7 @@ internal sealed class BalanceLoadScheduler(Leadership lead) : Scheduler(lead)
     {
         LoadDecision decision = FindDecision();
         return decision.Split is { } hot
-                ? Lead.Schedulers.SplitRegions.WhyNotNow(hot.Region) ?? new CurrentReason(hot.Why)
+                ? Lead.Schedulers.SplitRegions.WhyNotNow(hot.Region, forLoad: true) ?? new CurrentReason(hot.Why)
             : decision.Transfers.Count > 0 ? new CurrentReason(decision.Transfers[0].Why)
             : decision.Moves.Count > 0 ? new CurrentReason(decision.Moves[0].Why)
             : null;

@@ -18,6 +18,9 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
     /// <summary>Regions that are not split by themselves for a while.</summary>
     private readonly RestingRegions _resting = new();
 
+    /// <summary>Regions whose load no split would spread. They are still split when they grow too large.</summary>
+    private readonly RestingRegions _restingFromLoad = new();
+
     public override string Name => "split-regions";
 
     public override string Does => "splits regions that are too large or too busy";
@@ -51,6 +54,7 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
     public void Decide()
     {
         _ = _resting.Expire(Lead.Now);
+        _ = _restingFromLoad.Expire(Lead.Now);
         SplitLarge();
         SplitBusy();
     }
@@ -58,11 +62,14 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
     /// <summary>Leaves the region as it is for a while.</summary>
     public void Rest(RegionId region, long ms, string why) => _resting.Add(region, Lead.Now.PlusMs(ms), why);
 
+    public void RestFromLoadSplits(RegionId region, long ms, string why) =>
+        _restingFromLoad.Add(region, Lead.Now.PlusMs(ms), why);
+
     /// <summary>Whether placement may split the region by itself now.</summary>
-    public bool MaySplit(RegionEntry region) =>
+    public bool MaySplit(RegionEntry region, bool forLoad = false) =>
         !region.Descriptor.IsSystem
         && !region.Descriptor.IsJoint
-        && WhyNotNow(region.Descriptor.Id) is null
+        && WhyNotNow(region.Descriptor.Id, forLoad) is null
         && Lead.Operators.Refuse(region) is null;
 
     /// <summary>Why the region is to be split; empty = it is not.</summary>
@@ -78,7 +85,7 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
             reasons.Add(new CurrentReason(paused, Blocks: true));
         }
 
-        if (WhyNotNow(region.Descriptor.Id) is { } notNow)
+        if (WhyNotNow(region.Descriptor.Id, forLoad: why.Reason is Reason.TooBusy or Reason.TooHot) is { } notNow)
         {
             reasons.Add(notNow);
         }
@@ -87,8 +94,8 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
     }
 
     /// <summary>Why the region is left as it is for a while; null = it is not.</summary>
-    public CurrentReason? WhyNotNow(RegionId region) =>
-        _resting.Find(region) is { } rest && Lead.Now < rest.Until
+    public CurrentReason? WhyNotNow(RegionId region, bool forLoad) =>
+        ((forLoad ? _restingFromLoad.Find(region) : null) ?? _resting.Find(region)) is { } rest && Lead.Now < rest.Until
             ? new CurrentReason(
                 new Why(Reason.NotSplitNow) { Region = region, Name = rest.Why },
                 Blocks: true,
@@ -96,7 +103,8 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
             : null;
 
     protected override CurrentReason? ExplainIdle() =>
-        _large.Union(_busy).Select(WhyNotNow).FirstOrDefault(static one => one is not null);
+        _large.Union(_busy).Select(region => WhyNotNow(region, forLoad: _busy.Contains(region)))
+            .FirstOrDefault(static one => one is not null);
 
     private Why? WhyTooLarge(RegionEntry region) => Sizes.WhyTooLarge(region.Bytes, region.Keys);
 
@@ -145,7 +153,7 @@ internal sealed class SplitRegionsScheduler(Leadership lead) : Scheduler(lead)
             }
 
             region.NoteBusy(isBusy: true, Lead.Now);
-            if (MaySplit(region))
+            if (MaySplit(region, forLoad: true))
             {
                 busy.Add((id, region.RequestsPerSecond, Lead.Now.MsSince(region.BusySince)));
             }

@@ -305,7 +305,7 @@ internal sealed class ReadLoop : Pump
             return;
         }
 
-        read.Region.Load.NoteReadBytes(result.Value.Length);
+        read.Region.Load.NoteReadBytes(key, result.Value.Length);
         read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, Get = result });
     }
 
@@ -365,9 +365,9 @@ internal sealed class ReadLoop : Pump
 
             answer.Results.Add(result);
             bytes += result.Value.Length + ResultOverheadBytes;
+            read.Region.Load.NoteReadBytes(keys[i], result.Value.Length + ResultOverheadBytes);
         }
 
-        read.Region.Load.NoteReadBytes(bytes);
         read.Sink.OnResponse(
             new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, MultiGet = answer });
     }
@@ -432,8 +432,10 @@ internal sealed class ReadLoop : Pump
         }
 
         SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
-        read.Region.Load.NoteRead(rows.Valid ? rows.Key : descriptor.Start);
-        read.Region.Load.NoteReadBytes(bytes);
+        ReadOnlySpan<byte> middle =
+            page.Rows.Count == 0 ? descriptor.Start : KeySpace.ToInternal(page.Rows[page.Rows.Count / 2].Key.Span);
+        read.Region.Load.NoteRead(middle);
+        read.Region.Load.NoteReadBytes(middle, bytes);
         read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, Scan = page });
         return true;
     }

@@ -1,6 +1,6 @@
-// Owns what a region is asked for: counts that every thread adds to, reads and writes apart, and keys of a few
-// requests, from which the raft loop chooses where to split a region that is asked for too much. No lock: a sample that
-// is lost or seen twice does no harm.
+// Owns what a region is asked for: counts that every thread adds to, reads and writes apart, and samples of its
+// keys, from which the raft loop chooses where to split a region that is asked for too much. A key is sampled as often
+// as it counts in the rates, by requests and by bytes. No lock: a sample that is lost or seen twice does no harm.
 using Kv.Base;
 using Kv.Protocol;
 
@@ -20,7 +20,11 @@ internal sealed class RegionLoad
     /// <summary>Of ten samples at most so many may be left on one side of a split.</summary>
     private const int TenthsMax = 8;
 
+    /// <summary>Of ten of the newer samples, at least so many have to lie on each side of a split.</summary>
+    private const int NewerTenthsMin = 1;
+
     private byte[]?[]? _samples;
+    private long _sampleCount;
     private long _reads;
     private long _readBytes;
     private long _writes;
@@ -48,10 +52,13 @@ internal sealed class RegionLoad
     public void NoteWrite(ReadOnlySpan<byte> key) =>
         MaybeSample(key, Interlocked.Increment(ref _writes) + Volatile.Read(ref _reads));
 
-    /// <summary>Bytes that were sent to a reader.</summary>
-    public void NoteReadBytes(long bytes) => Interlocked.Add(ref _readBytes, bytes);
+    /// <summary>Bytes that were sent to a reader of the internal key.</summary>
+    public void NoteReadBytes(ReadOnlySpan<byte> key, long bytes) =>
+        SampleBytes(key, bytes, Interlocked.Add(ref _readBytes, bytes));
 
-    public void NoteWrittenBytes(long bytes) => Interlocked.Add(ref _writtenBytes, bytes);
+    /// <summary>Bytes that were written under the internal key.</summary>
+    public void NoteWrittenBytes(ReadOnlySpan<byte> key, long bytes) =>
+        SampleBytes(key, bytes, Interlocked.Add(ref _writtenBytes, bytes));
 
     /// <summary>In the raft loop only.</summary>
     public void TakeRates(Instant now)
@@ -71,8 +78,7 @@ internal sealed class RegionLoad
     /// <returns>Each with how many of the samples were for it, and how many samples there are.</returns>
     public (IReadOnlyList<(byte[] Key, int Samples)> Keys, int Samples) HotKeys(RegionDescriptor region)
     {
-        byte[][] keys =
-            [.. (_samples ?? []).Where(key => key is not null && region.Contains(key)).Select(static key => key!)];
+        byte[][] keys = SamplesIn(region);
         return (
             [
                 .. keys.GroupBy(Convert.ToHexString)
@@ -82,17 +88,30 @@ internal sealed class RegionLoad
             keys.Length);
     }
 
-    /// <summary>
-    /// The key that halves what the region was asked for lately; null when nearly all of that lies on one key, or too
-    /// little is known.
-    /// </summary>
-    public byte[]? FindSplitKey(RegionDescriptor region)
+    /// <summary>The key that halves what the region was asked for lately, or else why no split would do that.</summary>
+    public (byte[]? Key, string WhyNone) FindSplitKey(RegionDescriptor region)
     {
-        byte[][] keys =
-        [
-            .. (_samples ?? []).Where(key => key is not null && region.Contains(key)).Select(static key => key!)
-                .Order(KeyOrder.Instance),
-        ];
+        byte[][] samples = SamplesIn(region);
+        if (FindMiddle([.. samples.Order(KeyOrder.Instance)], region) is not { } middle)
+        {
+            return (null, $"the requests of region {region.Id} go to too few keys for a split");
+        }
+
+        // A key that the load has passed would leave all of it on one side.
+        byte[][] newer = samples[(samples.Length / 2)..];
+        int before = newer.Count(key => key.AsSpan().SequenceCompareTo(middle) < 0);
+        if (Math.Min(before, newer.Length - before) * 10 < newer.Length * NewerTenthsMin)
+        {
+            string order = before * 2 < newer.Length ? "ascending" : "descending";
+            return (null, $"the requests of region {region.Id} go to {order} keys, so no split would spread them");
+        }
+
+        return (middle, "");
+    }
+
+    /// <summary>Null = nearly all samples are of one key, or there are too few.</summary>
+    private static byte[]? FindMiddle(byte[][] keys, RegionDescriptor region)
+    {
         if (keys.Length < SamplesMin)
         {
             return null;
@@ -111,13 +130,42 @@ internal sealed class RegionLoad
                 : null;
     }
 
+    /// <summary>The oldest first.</summary>
+    private byte[][] SamplesIn(RegionDescriptor region)
+    {
+        byte[]?[] samples = _samples ?? [];
+        int oldest = (int)(Volatile.Read(ref _sampleCount) % SamplesMax);
+        IEnumerable<byte[]?> byAge = samples.Skip(oldest).Concat(samples.Take(oldest));
+        return [.. byAge.OfType<byte[]>().Where(key => region.Contains(key))];
+    }
+
     private void MaybeSample(ReadOnlySpan<byte> key, long number)
     {
         // The first request too, so that the keys of a region that has just come to be asked are known at once.
         if (number % SampleEvery == 1)
         {
-            byte[]?[] samples = _samples ??= new byte[]?[SamplesMax];
-            Volatile.Write(ref samples[(int)(number / SampleEvery % SamplesMax)], key.ToArray());
+            Sample(key, times: 1);
+        }
+    }
+
+    private void SampleBytes(ReadOnlySpan<byte> key, long bytes, long total)
+    {
+        const long BytesPerSample = SampleEvery * BytesPerRequest;
+        long times = (total / BytesPerSample) - ((total - bytes) / BytesPerSample);
+        if (times > 0)
+        {
+            Sample(key, (int)Math.Min(times, SamplesMax));
+        }
+    }
+
+    private void Sample(ReadOnlySpan<byte> key, int times)
+    {
+        byte[]?[] samples = _samples ??= new byte[]?[SamplesMax];
+        byte[] copy = key.ToArray();
+        long end = Interlocked.Add(ref _sampleCount, times);
+        for (long number = end - times; number < end; number++)
+        {
+            Volatile.Write(ref samples[(int)(number % SamplesMax)], copy);
         }
     }
 }

@@ -100,9 +100,8 @@ internal sealed class Orders(LoopParts loop)
 
         if (order.ByLoad)
         {
-            Settle(order, peer!.Handle.Load.FindSplitKey(peer.Handle.Descriptor) is { } half
-                ? loop.Splits.Propose(peer, [half], order.NewRegions)
-                : $"the requests of region {order.RegionId} go to too few keys for a split");
+            (byte[]? half, string whyNone) = peer!.Handle.Load.FindSplitKey(peer.Handle.Descriptor);
+            Settle(order, half is null ? whyNone : loop.Splits.Propose(peer, [half], order.NewRegions));
             return;
         }
 

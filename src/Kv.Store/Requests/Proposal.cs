@@ -7,6 +7,9 @@ internal readonly record struct Proposal(
     RegionHandle Region, ulong Version, ArraySegment<byte> Command, ulong RequestId, Instant Deadline,
     IResponseSink Sink)
 {
+    /// <summary>The internal key under which its bytes count as load; null = none.</summary>
+    public byte[]? Key { get; init; }
+
     public Term RequiredTerm { get; init; }
 
     /// <summary>It is the store's own write, not a client's.</summary>

@@ -23,10 +23,11 @@ internal sealed class Proposer(
     /// <summary>Proposes the write once the stored values that it touches are measured (Memory law).</summary>
     public RegionError? Submit(Proposal proposal, IReadOnlyList<Mutation> mutations, List<byte[]> keys)
     {
-        if (mutations.Count > 1)
+        proposal = proposal with
         {
-            proposal = proposal with { WorkBytes = proposal.WorkBytes + ((long)mutations.Count * MutationWorkBytes) };
-        }
+            Key = keys.Count == 0 ? null : keys[keys.Count / 2],
+            WorkBytes = proposal.WorkBytes + (mutations.Count > 1 ? (long)mutations.Count * MutationWorkBytes : 0),
+        };
 
         if (!StoredCost.ReadsValues(mutations))
         {
@@ -118,7 +119,7 @@ internal sealed class Proposer(
             return busy;
         }
 
-        region.Load.NoteWrittenBytes(proposal.Command.Count);
+        region.Load.NoteWrittenBytes(proposal.Key, proposal.Command.Count);
         var pending = new PendingWrite(
             proposal.RequestId, proposal.Sink, region, proposal.Version, proposal.Command, proposal.Deadline, credits)
         {

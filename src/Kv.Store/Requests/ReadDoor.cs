@@ -170,7 +170,7 @@ internal sealed class ReadDoor(
         }
 
         Interlocked.Increment(ref _leaseReads);
-        region.Load.NoteReadBytes(result.Value.Length);
+        region.Load.NoteReadBytes(key, result.Value.Length);
         sink.OnResponse(new Response { Id = requestId, RegionTime = region.RegionTime, Get = result });
         return LeaseGet.Answered;
     }

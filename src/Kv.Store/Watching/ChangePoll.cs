@@ -132,7 +132,7 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
         }
 
         Response.Steps.Add(Cursor.ToSteps(Keys));
-        region.Load.NoteReadBytes(Bytes);
+        region.Load.NoteReadBytes(KeySpace.ToInternal(Keys.Start.Span), Bytes);
         sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, Changes = Response });
     }
 

@@ -18,7 +18,7 @@ public sealed class RegionLoadTests
         var random = new DeterministicRandom(1);
         var load = new RegionLoad();
         Note(load, 10_000, () => (byte)random.Next(0x40, 0x80));
-        Assert.InRange(load.FindSplitKey(Region)![0], 0x58, 0x68);
+        Assert.InRange(load.FindSplitKey(Region).Key![0], 0x58, 0x68);
     }
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class RegionLoadTests
         var random = new DeterministicRandom(2);
         var load = new RegionLoad();
         Note(load, 10_000, () => random.Chance(0.5) ? (byte)0x70 : (byte)random.Next(0x20, 0xE0));
-        Assert.InRange(load.FindSplitKey(Region)![0], 0x70, 0x74);
+        Assert.InRange(load.FindSplitKey(Region).Key![0], 0x70, 0x74);
     }
 
     [Theory]
@@ -37,7 +37,7 @@ public sealed class RegionLoadTests
     {
         var load = new RegionLoad();
         Note(load, 10_000, () => key);
-        Assert.Null(load.FindSplitKey(Region));
+        Assert.Null(load.FindSplitKey(Region).Key);
     }
 
     [Fact]
@@ -46,7 +46,59 @@ public sealed class RegionLoadTests
         var random = new DeterministicRandom(3);
         var load = new RegionLoad();
         Note(load, 500, () => (byte)random.Next(0x20, 0xE0));
-        Assert.Null(load.FindSplitKey(Region));
+        Assert.Null(load.FindSplitKey(Region).Key);
+    }
+
+    [Theory]
+    [InlineData(1, "ascending")]
+    [InlineData(-1, "descending")]
+    public void SplitKey_OfKeysThatRunOneWay_IsNone(int direction, string order)
+    {
+        var load = new RegionLoad();
+        var random = new DeterministicRandom(4);
+        int number = 0;
+        Note(load, 10_000, () => (byte)(0x80 + (direction * (number++ + random.Next(100)) / 128)));
+
+        Assert.Equal(
+            (null, $"the requests of region 2 go to {order} keys, so no split would spread them"),
+            load.FindSplitKey(Region));
+    }
+
+    [Fact]
+    public void SplitKey_OfSeveralAscendingWriters_PartsThem()
+    {
+        var load = new RegionLoad();
+        var random = new DeterministicRandom(5);
+        int number = 0;
+        Note(load, 10_000, () => (byte)((0x20 * random.Next(1, 5)) + (number++ / 512)));
+
+        Assert.InRange(load.FindSplitKey(Region).Key![0], 0x40, 0x7F);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void KeyWithLargeValues_IsSampledAsItCountsInTheRate(bool writes)
+    {
+        var load = new RegionLoad();
+        var random = new DeterministicRandom(6);
+        for (int i = 0; i < 200; i++)
+        {
+            Note(load, 24, () => (byte)random.Next(0x20, 0x40));
+            if (writes)
+            {
+                load.NoteWrittenBytes([0xA0], 72 * 16 * 1024);
+            }
+            else
+            {
+                load.NoteReadBytes([0xA0], 72 * 16 * 1024);
+            }
+        }
+
+        (IReadOnlyList<(byte[] Key, int Samples)> keys, int samples) = load.HotKeys(Region);
+        Assert.Equal([0xA0], keys[0].Key);
+        Assert.InRange(100 * keys[0].Samples / samples, 70, 80);
+        Assert.Equal([0xA0], load.FindSplitKey(Region).Key);
     }
 
     [Fact]
@@ -55,11 +107,11 @@ public sealed class RegionLoadTests
         var load = new RegionLoad();
         load.TakeRates(new Instant(1_000_000_000));
         Note(load, 300, () => 0x20);
-        load.NoteReadBytes(6_000);
+        load.NoteReadBytes([0x20], 6_000);
         load.TakeRates(new Instant(3_000_000_000));
         Assert.Equal((150UL, 0UL), (load.ReadsPerSecond, load.WritesPerSecond));
-        load.NoteReadBytes(5 << 20);
-        load.NoteWrittenBytes(1 << 20);
+        load.NoteReadBytes([0x20], 5 << 20);
+        load.NoteWrittenBytes([0x20], 1 << 20);
         load.NoteWrite([0x20]);
         load.TakeRates(new Instant(4_000_000_000));
         Assert.Equal((320UL, 65UL), (load.ReadsPerSecond, load.WritesPerSecond));
