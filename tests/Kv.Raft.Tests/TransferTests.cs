@@ -21,20 +21,42 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void Transfer_TargetBehind_IsCaughtUpFirst_AndProposalsWait()
+    public void Transfer_TargetCloseBehind_IsCaughtUpFirst_AndProposalsWait()
     {
         var group = new TestGroup(3);
         group.Elect(1);
-        group.Isolate(3);
+        group.Tick(2);
         group.Propose(1, 1);
-        group.Settle();
-        group.Heal();
         group[1].Core.TransferLeadership(new PeerId(3), group[1].Now);
         Assert.Equal(ProposeOutcome.Transferring, group.Propose(1, 2).Outcome);
         Assert.DoesNotContain(group.Sent, m => m.Kind == MessageKind.TimeoutNow);
         group.Tick(5);
         Assert.True(group[3].Core.IsLeader);
         Assert.Equal([1UL], TestGroup.ValuesOf(group[3].Applied));
+    }
+
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(20, false)]
+    public void Transfer_TargetThatLags_StopsNoProposal_AndLeadsOnlyIfItCatchesUpInTime(int lagTicks, bool leads)
+    {
+        var group = new TestGroup(3);
+        group.Elect(1);
+        group.Lose = static m => m.Kind == MessageKind.Append && m.To == new PeerId(3);
+        group.Propose(1, 1);
+        group.Tick(2);
+
+        group[1].Core.TransferLeadership(new PeerId(3), group[1].Now);
+        for (int tick = 0; tick < lagTicks; tick++)
+        {
+            Assert.True(group.Propose(1, 2).IsAccepted);
+            group.Tick(1);
+            Assert.True(group[1].LeaseRuns);
+        }
+
+        group.Lose = static _ => false;
+        group.Tick(5);
+        Assert.Equal((!leads, leads), (group[1].Core.IsLeader, group[3].Core.IsLeader));
     }
 
     /// <summary>
@@ -90,8 +112,8 @@ public sealed class TransferTests
         var group = new TestGroup(3);
         group.Elect(1);
         group.Lose = static m => m.Kind == MessageKind.Append && m.To == new PeerId(3);
-        group.Propose(1, 1);
         group.Tick(2);
+        group.Propose(1, 1);
         group[1].Core.TransferLeadership(new PeerId(3), group[1].Now);
         Assert.False(group[1].LeaseRuns);
         group.Tick(12);

@@ -16,7 +16,6 @@ public sealed class DissertationTests
         group.Tick(2);
         group.Lose = m => m.Kind == MessageKind.Append && m.To.Value == 3;
         LogIndex last = group.Propose(1, 1).Index;
-        group.Settle();
         group[1].Core.TransferLeadership(new PeerId(3), group[1].Now);
         Assert.Equal(ProposeOutcome.Transferring, group.Propose(1, 2).Outcome);
         group.Settle();
