@@ -158,15 +158,34 @@ public static class KvAdminExtensions
     private static async Task<RegionStatus> FindOrSplitAsync(
         KvAdmin admin, ByteString first, CancellationToken cancellationToken)
     {
-        var request = new RegionListRequest { StartKey = first, Limit = 1 };
-        RegionListResponse there = await admin.RegionListAsync(request, cancellationToken).ConfigureAwait(false);
-        if (there.Regions.FirstOrDefault(region => region.Region.StartKey.Equals(first)) is { } known)
+        if (await FindAsync(admin, first, cancellationToken).ConfigureAwait(false) is { } known)
         {
             return known;
         }
 
-        SplitRegionResponse split = await admin.SplitRegionAsync(
-            new SplitRegionRequest { SplitKeys = { first } }, cancellationToken).ConfigureAwait(false);
-        return split.Regions.First(region => region.Region.StartKey.Equals(first));
+        try
+        {
+            SplitRegionResponse split = await admin.SplitRegionAsync(
+                new SplitRegionRequest { SplitKeys = { first } }, cancellationToken).ConfigureAwait(false);
+            return split.Regions.First(region => region.Region.StartKey.Equals(first));
+        }
+        catch (KvException e) when (e.InnerException is RpcException { StatusCode: StatusCode.FailedPrecondition })
+        {
+            // Another caller may have had its turn first, with the same key.
+            if (await FindAsync(admin, first, cancellationToken).ConfigureAwait(false) is { } made)
+            {
+                return made;
+            }
+
+            throw;
+        }
+    }
+
+    private static async Task<RegionStatus?> FindAsync(
+        KvAdmin admin, ByteString first, CancellationToken cancellationToken)
+    {
+        var request = new RegionListRequest { StartKey = first, Limit = 1 };
+        RegionListResponse there = await admin.RegionListAsync(request, cancellationToken).ConfigureAwait(false);
+        return there.Regions.FirstOrDefault(region => region.Region.StartKey.Equals(first));
     }
 }

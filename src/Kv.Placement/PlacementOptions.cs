@@ -40,10 +40,8 @@ public sealed record PlacementOptions
     /// <summary>A transfer fails after this time.</summary>
     public int OperatorTimeoutMs { get; init; } = 5_000;
 
-    /// <summary>
-    /// What an administrator asks of an unsettled region waits this long for it: a round less than kvctl does.
-    /// </summary>
-    public int WishWaitMs { get; init; } = 8_000;
+    /// <summary>The timeout of an administrator's call that names none.</summary>
+    public int WishTimeoutMs { get; init; } = 10_000;
 
     /// <summary>A region whose transfer failed is left alone for this long.</summary>
     public int OperatorRestMs { get; init; } = 10_000;

@@ -10,6 +10,8 @@ namespace Kv.Placement.Tests;
 /// <summary>A driver, its replicated state as a map, and stores that report what the test says.</summary>
 internal sealed class DriverWorld : IPlacementState, IPlacementOutbox
 {
+    public static readonly CallerWait NoWait = new(TimeSpan.Zero, CancellationToken.None);
+
     private readonly SortedDictionary<string, byte[]> _records = new(StringComparer.Ordinal);
     private readonly Dictionary<ulong, ulong> _sequences = [];
     private readonly List<Action> _hanging = [];

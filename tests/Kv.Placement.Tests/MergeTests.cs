@@ -104,7 +104,8 @@ public class MergeTests
         DriverWorld world = World();
         Ask(world, 10, 20);
         SplitResult? split = null;
-        world.Driver.SplitRegion(new RegionId(20), [], 2, dryRun: false, answer => split = answer);
+        world.Driver.SplitRegion(
+            new RegionId(20), [], 2, dryRun: false, answer => split = answer, wait: DriverWorld.NoWait);
         world.Run();
         Assert.Equal("region 20 is being merged with region 10 already", split!.Value.Refusal);
     }

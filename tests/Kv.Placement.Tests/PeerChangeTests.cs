@@ -59,7 +59,7 @@ public class PeerChangeTests
     [InlineData("1V", "", "no change is named")]
     public void Changes_ThatCannotBe_AreRefusedByName(string peers, string changes, string? refusal)
     {
-        DriverWorld world = World(peers, new PlacementOptions { WishWaitMs = 0 });
+        DriverWorld world = World(peers, new PlacementOptions { WishTimeoutMs = 0 });
         ChangePeersResult? result = null;
         world.Driver.ChangePeers(new RegionId(10), Changes(changes), dryRun: true, r => result = r);
         world.Run();

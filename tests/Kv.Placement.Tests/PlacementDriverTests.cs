@@ -178,7 +178,8 @@ public class PlacementDriverTests
         TransferResult Ask(ulong id, ulong store)
         {
             TransferResult? answer = null;
-            world.Driver.TransferLeader(new RegionId(id), new StoreId(store), dryRun: false, r => answer = r);
+            world.Driver.TransferLeader(
+                new RegionId(id), new StoreId(store), dryRun: false, r => answer = r, DriverWorld.NoWait);
             world.Run();
             return answer!.Value;
         }

@@ -9,7 +9,7 @@ namespace Kv.Placement.Tests;
 public class SplitTests
 {
     /// <summary>As at the end of the wait that <see cref="WaitingWishTests"/> is about.</summary>
-    private static readonly PlacementOptions NoWaiting = new() { WishWaitMs = 0 };
+    private static readonly PlacementOptions NoWaiting = new() { WishTimeoutMs = 0 };
 
     [Fact]
     public void Split_ThatNamesAnotherVersion_IsRejected()
@@ -109,7 +109,7 @@ public class SplitTests
     [Fact]
     public void RefusalOfTheStore_EndsTheSplit_AndOneOfAnOldDriverDoesNot()
     {
-        DriverWorld world = World(Region(10, "", "", 1));
+        DriverWorld world = World(NoWaiting, Region(10, "", "", 1));
         SplitResult? result = null;
         world.Driver.SplitRegion(new RegionId(10), Keys("m"), 0, dryRun: false, r => result = r);
         world.Run();

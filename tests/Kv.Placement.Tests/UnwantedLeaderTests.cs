@@ -19,6 +19,31 @@ public class UnwantedLeaderTests
         Assert.Equal([3, 3, 3], [world.LedBy(1), world.LedBy(2), world.LedBy(3)]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void StoreThatCatchesUp_GetsLeadersOnlyAfterwards(bool isPreferred)
+    {
+        var world = new ObedientWorld(3);
+        for (int i = 0; i < 9; i++)
+        {
+            world.Add(2, 3, 1);
+        }
+
+        world[1].Change = static report => report.CatchesUp = true;
+        world.Start();
+        var label = new ChangeStoreRequest { StoreId = 1, Labels = { ["zone"] = "a" } };
+        var rules = new SetRulesRequest { Rules = isPreferred ? new() { LeadersPrefer = { ["zone"] = "a" } } : new() };
+        Assert.Null(world.Ask<ChangeStoreResponse>((driver, done) => driver.Ask(label, done)).Refusal);
+        Assert.Null(world.Ask<SetRulesResponse>((driver, done) => driver.Ask(rules, done)).Refusal);
+        world.Run(15);
+        Assert.Equal(0, world.LedBy(1));
+
+        world[1].Change = static _ => { };
+        world.Run(15);
+        Assert.Equal(isPreferred ? 9 : 3, world.LedBy(1));
+    }
+
     [Fact]
     public void FullStore_LeadsNothing_UntilItHasRoom()
     {

@@ -5,7 +5,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;
 
-/// <summary>What an administrator asks for at a bad moment waits for a better one, though not for long.</summary>
+/// <summary>What an administrator asks for at a bad moment waits for its turn, within the caller's timeout.</summary>
 public class WaitingWishTests
 {
     private static readonly RegionId Id = new(10);
@@ -109,6 +109,67 @@ public class WaitingWishTests
         Assert.Equal([null], answers);
     }
 
+    [Theory]
+    [InlineData("split")]
+    [InlineData("merge")]
+    [InlineData("peers")]
+    [InlineData("transfer")]
+    [InlineData("operator")]
+    public void Wish_BehindAnother_WaitsForItsWholeTimeout_AndBeginsAsSoonAsThatEnds(string wish)
+    {
+        DriverWorld world = World(Left());
+        ulong first = Occupy(world);
+        List<string?> answers = Ask(world, wish, new CallerWait(TimeSpan.FromMinutes(1), CancellationToken.None));
+        Pass(world, Left(), seconds: 50);
+        Assert.Empty(answers);
+
+        Cancel(world, first);
+
+        Assert.NotEqual(first, Assert.Single(world.Operators(), static one => one.Asked).Id);
+        Assert.All(answers, Assert.Null);
+    }
+
+    [Fact]
+    public void Wishes_TakeTheirTurnsInOrder_AndOneWhoseCallerHasGoneIsDropped()
+    {
+        DriverWorld world = World(Left());
+        ulong first = Occupy(world);
+        using var gone = new CancellationTokenSource();
+        Ask(world, "peers", new CallerWait(null, gone.Token));
+        Ask(world, "split");
+        Ask(world, "transfer");
+        gone.Cancel();
+
+        Cancel(world, first);
+        OperatorStatus second = Assert.Single(world.Operators());
+        Cancel(world, second.Id);
+
+        Assert.Equal(("split", "transfer-leader"), (second.Kind, Assert.Single(world.Operators()).Kind));
+    }
+
+    [Fact]
+    public void Wish_WhoseTurnDoesNotCome_IsToldWhatIsInItsWay_BeforeItsTimeout()
+    {
+        DriverWorld world = World(Left());
+        Occupy(world);
+        List<string?> answers = Ask(world, "split", new CallerWait(TimeSpan.FromSeconds(4), CancellationToken.None));
+
+        Pass(world, Left(), seconds: 3);
+
+        Assert.Equal(["region 10 is having its peers changed already"], answers);
+    }
+
+    /// <summary>Begins a change of peers that no store carries out, and returns its operator.</summary>
+    private static ulong Occupy(DriverWorld world)
+    {
+        PeerChange removal = new() { Kind = PeerChangeKind.Remove, StoreId = 3 };
+        world.Driver.ChangePeers(Id, [removal], dryRun: false, static _ => { });
+        return Assert.Single(world.Operators()).Id;
+    }
+
+    private static void Cancel(DriverWorld world, ulong id) => Assert.Null(world.Ask<CancelOperatorResponse>(
+        (driver, done) => driver.Ask(new CancelOperatorRequest { OperatorId = id }, done)).Refusal);
+
     private static RegionReport Left(string moment = "", ulong confVersion = 1)
     {
         RegionReport region = DriverWorld.Region(10, "", "m", leaderStore: moment == "electing" ? 0UL : 1);
@@ -135,28 +196,28 @@ public class WaitingWishTests
     }
 
     /// <summary>The refusals that it is answered with, now and later; null = done.</summary>
-    private static List<string?> Ask(DriverWorld world, string wish)
+    private static List<string?> Ask(DriverWorld world, string wish, CallerWait wait = default)
     {
         List<string?> answers = [];
         switch (wish)
         {
             case "split":
                 world.Driver.SplitRegion(
-                    Id, [KeySpace.ToInternal("c"u8)], 0, dryRun: false, told => answers.Add(told.Refusal));
+                    Id, [KeySpace.ToInternal("c"u8)], 0, dryRun: false, told => answers.Add(told.Refusal), wait: wait);
                 break;
             case "merge":
-                world.Driver.MergeRegions(new RegionId(11), Id, dryRun: false, told => answers.Add(told.Refusal));
+                world.Driver.MergeRegions(new RegionId(11), Id, dryRun: false, told => answers.Add(told.Refusal), wait);
                 break;
             case "peers":
                 PeerChange removal = new() { Kind = PeerChangeKind.Remove, StoreId = 2 };
-                world.Driver.ChangePeers(Id, [removal], dryRun: false, told => answers.Add(told.Refusal));
+                world.Driver.ChangePeers(Id, [removal], dryRun: false, told => answers.Add(told.Refusal), wait);
                 break;
             case "transfer":
-                world.Driver.TransferLeader(Id, new StoreId(2), dryRun: false, told => answers.Add(told.Refusal));
+                world.Driver.TransferLeader(Id, new StoreId(2), dryRun: false, told => answers.Add(told.Refusal), wait);
                 break;
             default:
                 var request = new AddOperatorRequest { SplitRegion = new SplitRegionRequest { RegionId = Id.Value } };
-                world.Driver.Ask(request, told => answers.Add(told.Refusal));
+                world.Driver.Ask(request, told => answers.Add(told.Refusal), wait);
                 break;
         }
 

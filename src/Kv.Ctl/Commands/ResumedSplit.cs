@@ -5,7 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Ctl.Commands;
 
 /// <summary>
-/// A split that survives a move of placement. It names the region's version, so sending it again cannot split twice.
+/// A split that survives a move of placement. It names its keys or the region's version, so it cannot split twice.
 /// </summary>
 internal static class ResumedSplit
 {
@@ -41,7 +41,8 @@ internal static class ResumedSplit
                     throw;
                 }
 
-                request.Version = before.Epoch.Version;
+                // A key cannot split twice, and others may have split the region at theirs meanwhile.
+                request.Version = wish.SplitKeys.Count == 0 ? before.Epoch.Version : wish.Version;
             }
         }
     }

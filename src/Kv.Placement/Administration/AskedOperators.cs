@@ -11,17 +11,17 @@ namespace Kv.Placement.Administration;
 /// <summary>
 /// Checks and begins the operators that administrators ask for. Each call is answered once: when the operator is done,
 /// was refused or has failed. A dry run only checks. A call whose region is unsettled waits for it, up to the time
-/// that it names as <c>until</c>.
+/// that it names as <c>limit</c>.
 /// </summary>
 internal sealed class AskedOperators(Leadership lead)
 {
     public static string Unknown(RegionId id) => $"region {id} is not known to placement";
 
-    public void TransferLeader(RegionId id, StoreId to, bool dryRun, Instant until, Action<TransferResult> done)
+    public void TransferLeader(RegionId id, StoreId to, bool dryRun, WishLimit limit, Action<TransferResult> done)
     {
-        void Again() => TransferLeader(id, to, dryRun, until, done);
+        void Again() => TransferLeader(id, to, dryRun, limit, done);
         RegionEntry? region = Find(id);
-        if (WaitsFor(region, until, Again))
+        if (WaitsFor(region, limit, Again))
         {
             return;
         }
@@ -54,17 +54,17 @@ internal sealed class AskedOperators(Leadership lead)
             id, region.Descriptor.Epoch, region.LeaderStore, to, target!.Value.Id, new Why(Reason.Asked));
         lead.Operators.Start(new TransferOperator(lead, transfer)
         {
-            TryAskAgain = () => lead.Wishes.TryWait(until, Again),
+            TryAskAgain = () => lead.Wishes.TryWait(limit, Again),
             Done = failure => End(id, to, failure, done),
         });
     }
 
     public void ChangePeers(
-        RegionId id, IReadOnlyList<PeerChange> changes, bool dryRun, Instant until, Action<ChangePeersResult> done)
+        RegionId id, IReadOnlyList<PeerChange> changes, bool dryRun, WishLimit limit, Action<ChangePeersResult> done)
     {
-        void Again() => ChangePeers(id, changes, dryRun, until, done);
+        void Again() => ChangePeers(id, changes, dryRun, limit, done);
         RegionEntry? region = Find(id);
-        if (WaitsFor(region, until, Again))
+        if (WaitsFor(region, limit, Again))
         {
             return;
         }
@@ -101,17 +101,17 @@ internal sealed class AskedOperators(Leadership lead)
         IReadOnlyList<byte[]> keys,
         int count,
         bool dryRun,
-        Instant until,
+        WishLimit limit,
         Action<SplitResult> done)
     {
-        void Again() => SplitRegion(id, version, keys, count, dryRun, until, done);
+        void Again() => SplitRegion(id, version, keys, count, dryRun, limit, done);
         RegionEntry? region = !id.IsNone ? Find(id)
             : keys.Count > 0 && !lead.IsOver ? lead.Regions.Containing(keys[0])
             : null;
 
         // Every key has a region: the map lacks it between the reports of the parts of a split.
         bool isByKey = id.IsNone && keys.Count > 0;
-        if (region is null && isByKey ? lead.Wishes.TryWait(until, Again) : WaitsFor(region, until, Again))
+        if (region is null && isByKey ? lead.Wishes.TryWait(limit, Again) : WaitsFor(region, limit, Again))
         {
             return;
         }
@@ -145,7 +145,7 @@ internal sealed class AskedOperators(Leadership lead)
         {
             Keys = keys,
             NewRegionCount = newRegions,
-            TryAskAgain = () => lead.Wishes.TryWait(until, Again),
+            TryAskAgain = () => lead.Wishes.TryWait(limit, Again),
             Done = failure => done(new SplitResult(
                 failure is null ? null : $"region {before.Id} was not split: {failure}",
                 [.. lead.Regions.PartsOf(before).Select(lead.Status.Of)])),
@@ -153,12 +153,12 @@ internal sealed class AskedOperators(Leadership lead)
     }
 
     public void MergeRegions(
-        RegionId sourceId, RegionId targetId, bool dryRun, Instant until, Action<MergeResult> done)
+        RegionId sourceId, RegionId targetId, bool dryRun, WishLimit limit, Action<MergeResult> done)
     {
-        void Again() => MergeRegions(sourceId, targetId, dryRun, until, done);
+        void Again() => MergeRegions(sourceId, targetId, dryRun, limit, done);
         RegionEntry? source = Find(sourceId);
         RegionEntry? target = source is null ? null : FindTarget(source, targetId);
-        if (WaitsFor(source, until, Again) || WaitsFor(target, until, Again))
+        if (WaitsFor(source, limit, Again) || WaitsFor(target, limit, Again))
         {
             return;
         }
@@ -194,8 +194,8 @@ internal sealed class AskedOperators(Leadership lead)
 
     private string WhyNone(RegionId id) => lead.IsOver ? Answer.NotHere : Unknown(id);
 
-    private bool WaitsFor(RegionEntry? region, Instant until, Action again) =>
-        lead.Wishes.IsUnsettled(region) && lead.Wishes.TryWait(until, again);
+    private bool WaitsFor(RegionEntry? region, WishLimit limit, Action again) =>
+        lead.Wishes.IsUnsettled(region) && lead.Wishes.TryWait(limit, again);
 
     private RegionStatus? StatusOf(RegionEntry? region) => region is null ? null : lead.Status.Of(region);
 

@@ -44,8 +44,8 @@ internal sealed class OperatorRequests(Leadership lead)
         done(new Answer<CancelOperatorResponse>(new CancelOperatorResponse { Operator = status }));
     }
 
-    public void Ask(AddOperatorRequest request, Action<Answer<AddOperatorResponse>> done) =>
-        Add(request, lead.Wishes.Until, done);
+    public void Ask(AddOperatorRequest request, CallerWait wait, Action<Answer<AddOperatorResponse>> done) =>
+        Add(request, lead.Wishes.LimitOf(wait), done);
 
     private static AddOperatorRequest AsDryRun(AddOperatorRequest request)
     {
@@ -69,11 +69,11 @@ internal sealed class OperatorRequests(Leadership lead)
         return check;
     }
 
-    private void Add(AddOperatorRequest request, Instant until, Action<Answer<AddOperatorResponse>> done)
+    private void Add(AddOperatorRequest request, WishLimit limit, Action<Answer<AddOperatorResponse>> done)
     {
-        void Again() => Add(request, until, done);
+        void Again() => Add(request, limit, done);
         RegionId region = Subject(request);
-        if (lead.Wishes.IsUnsettled(lead.Regions.Find(region)) && lead.Wishes.TryWait(until, Again))
+        if (lead.Wishes.IsUnsettled(lead.Regions.Find(region)) && lead.Wishes.TryWait(limit, Again))
         {
             return;
         }
@@ -134,17 +134,17 @@ internal sealed class OperatorRequests(Leadership lead)
     /// <summary>At once or not at all: who adds an operator is told which one it is.</summary>
     private void Start(AddOperatorRequest request, RegionId region, Action<string?> done)
     {
-        Instant until = lead.Now;
+        var limit = new WishLimit(lead.Now);
         switch (request.WishCase)
         {
             case AddOperatorRequest.WishOneofCase.TransferLeader:
                 TransferLeaderRequest transfer = request.TransferLeader;
                 lead.Asked.TransferLeader(
-                    region, new StoreId(transfer.StoreId), transfer.DryRun, until, result => done(result.Refusal));
+                    region, new StoreId(transfer.StoreId), transfer.DryRun, limit, result => done(result.Refusal));
                 break;
             case AddOperatorRequest.WishOneofCase.ChangePeers:
                 ChangePeersRequest change = request.ChangePeers;
-                lead.Asked.ChangePeers(region, change.Changes, change.DryRun, until, result => done(result.Refusal));
+                lead.Asked.ChangePeers(region, change.Changes, change.DryRun, limit, result => done(result.Refusal));
                 break;
             case AddOperatorRequest.WishOneofCase.SplitRegion:
                 SplitRegionRequest split = request.SplitRegion;
@@ -154,13 +154,13 @@ internal sealed class OperatorRequests(Leadership lead)
                     [.. split.SplitKeys.Select(static key => KeySpace.ToInternal(key.Span))],
                     split.Count == 0 ? 2 : (int)Math.Min(split.Count, int.MaxValue),
                     split.DryRun,
-                    until,
+                    limit,
                     result => done(result.Refusal));
                 break;
             default:
                 MergeRegionsRequest merge = request.MergeRegions;
                 lead.Asked.MergeRegions(
-                    region, new RegionId(merge.IntoRegionId), merge.DryRun, until, result => done(result.Refusal));
+                    region, new RegionId(merge.IntoRegionId), merge.DryRun, limit, result => done(result.Refusal));
                 break;
         }
     }

@@ -40,20 +40,20 @@ internal sealed class StatusAnswers(Leadership lead)
     }
 
     public void Ask(RegionListRequest request, Action<Answer<RegionListResponse>> done) =>
-        WhenRegionsAreKnown(lead.Wishes.Until, done, () => List(request, done));
+        WhenRegionsAreKnown(lead.Wishes.LimitOf(default), done, () => List(request, done));
 
     public void Ask(HotRegionsRequest request, Action<Answer<HotRegionsResponse>> done) =>
-        WhenRegionsAreKnown(lead.Wishes.Until, done, () => ListHot(request, done));
+        WhenRegionsAreKnown(lead.Wishes.LimitOf(default), done, () => ListHot(request, done));
 
     /// <summary>A placement that has just taken over knows only the regions that were reported to it so far.</summary>
-    private void WhenRegionsAreKnown<T>(Instant until, Action<Answer<T>> done, Action answer)
+    private void WhenRegionsAreKnown<T>(WishLimit limit, Action<Answer<T>> done, Action answer)
         where T : class
     {
         if (!lead.IsOver && (lead.Liveness.CheckComplete() || !lead.Regions.HasGap()))
         {
             answer();
         }
-        else if (!lead.Wishes.TryWait(until, () => WhenRegionsAreKnown(until, done, answer)))
+        else if (!lead.Wishes.TryWait(limit, () => WhenRegionsAreKnown(limit, done, answer)))
         {
             done(lead.IsOver ? default : Answer<T>.No("not all stores have reported their regions yet, try again"));
         }

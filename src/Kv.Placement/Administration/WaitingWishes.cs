@@ -1,5 +1,6 @@
 // Owns what administrators have asked of regions that cannot take it at this moment. Invariants: nothing of a waiting
-// wish has taken effect; it is asked again in the next round, or when the leadership ends.
+// wish has taken effect; wishes are asked again in the order in which they came, when an operator has ended, in each
+// round, and when the leadership ends.
 using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
@@ -13,38 +14,55 @@ internal sealed class WaitingWishes(Leadership lead)
     /// <summary>With so many waiting, the next is answered at once.</summary>
     private const int WaitingMax = 1_024;
 
-    private List<Action> _waiting = [];
+    private List<(WishLimit Limit, Action Again)> _waiting = [];
 
-    /// <summary>Until when a wish that comes now may wait.</summary>
-    public Instant Until => lead.Now.PlusMs(lead.Options.WishWaitMs);
+    /// <summary>An operator has ended since the wishes were last asked.</summary>
+    public bool IsDue { get; private set; }
+
+    /// <summary>
+    /// For a wish that comes now. Its time ends early enough that the caller is told what is in its way, rather than
+    /// left in doubt.
+    /// </summary>
+    public WishLimit LimitOf(CallerWait wait)
+    {
+        long timeoutMs = (long?)wait.Timeout?.TotalMilliseconds ?? lead.Options.WishTimeoutMs;
+        long marginMs = Math.Min(2L * lead.Options.ScheduleIntervalMs, timeoutMs / 2);
+        return new WishLimit(lead.Now.PlusMs(timeoutMs - marginMs), wait.Gone);
+    }
 
     /// <summary>True = <paramref name="again"/> is called later; false = the time to wait is over.</summary>
-    public bool TryWait(Instant until, Action again)
+    public bool TryWait(WishLimit limit, Action again)
     {
-        if (lead.IsOver || lead.Now >= until || _waiting.Count >= WaitingMax)
+        if (lead.IsOver || lead.Now >= limit.Until || _waiting.Count >= WaitingMax)
         {
             return false;
         }
 
-        _waiting.Add(again);
+        _waiting.Add((limit, again));
         return true;
     }
 
     /// <summary>
-    /// Whether the region will be otherwise in a moment: it elects, leaves a joint configuration, is split or merged by
-    /// placement itself, or (null) has yet to be reported to a placement that has just taken over.
+    /// Whether the region will be otherwise by itself: it elects, leaves a joint configuration, has an operator that
+    /// does not make way, or (null) has yet to be reported to a placement that has just taken over.
     /// </summary>
     public bool IsUnsettled(RegionEntry? region) => region is null
         ? !lead.Liveness.CheckComplete()
         : lead.Liveness.WhyStuck(region) is not { Reason: Reason.MajorityLost }
-            && (region.Descriptor.IsJoint || !lead.Liveness.HasLeader(region)
-                || lead.Operators.Find(region.Descriptor.Id) is { IsAsked: false, Urgent: false, MakesWay: false }
-                || lead.Operators.FindMergeInto(region.Descriptor.Id) is { IsAsked: false });
+            && (region.Descriptor.IsJoint || lead.Operators.Refuse(region, asked: true) is not null);
+
+    public void NoteOperatorEnded() => IsDue = _waiting.Count > 0;
 
     public void AskAgain()
     {
-        List<Action> waiting = _waiting;
-        _waiting = [];
-        waiting.ForEach(static again => again());
+        List<(WishLimit Limit, Action Again)> waiting = _waiting;
+        (_waiting, IsDue) = ([], false);
+        foreach ((WishLimit limit, Action again) in waiting)
+        {
+            if (!limit.Gone.IsCancellationRequested)
+            {
+                again();
+            }
+        }
     }
 }

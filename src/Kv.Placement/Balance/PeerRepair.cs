@@ -1,6 +1,6 @@
 // Decides what a region's peers need, whatever the other regions have: pure, so that tables test it. In this order: no
-// voter too many, no peer where none should be, no voter too few, a quorum with space for writes, and voters in
-// different places.
+// voter too many, no lost peer, no voter too few, a quorum with space for writes, no peer where none should be, and
+// voters in different places.
 using Kv.Base;
 using Kv.Protocol.V1;
 
@@ -21,9 +21,9 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
             return Decide(new PeerMove(region.Id, default, surplus.Store, why), region);
         }
 
-        if (FindUnfit(region) is (PeerView peer, Why unfit))
+        if (FindPeer(region, plan.IsLost) is { } lost)
         {
-            return Replace(region, peer, unfit);
+            return Replace(region, lost, WhyUnfit(lost)!.Value);
         }
 
         if (voters < votersWanted)
@@ -31,8 +31,19 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
             return Complete(region, new Why(Reason.TooFewVoters) { Count = voters, Of = votersWanted });
         }
 
-        return WhyUnwritable(region) is { } unwritable ? LeaveFullStore(region, unwritable) : Spread(region, voters);
+        if (WhyUnwritable(region) is { } unwritable)
+        {
+            return LeaveFullStore(region, unwritable);
+        }
+
+        return FindPeer(region, peer => WhyUnfit(peer) is not null) is { } leaving
+            ? Replace(region, leaving, WhyUnfit(leaving)!.Value)
+            : Spread(region, voters);
     }
+
+    /// <summary>Whether the region's next move would take the room of others.</summary>
+    public bool IsUrgent(RegionView region) => region.Peers.Any(plan.IsLost)
+        || region.Peers.Count(static peer => peer.Voter) < votersWanted || WhyUnwritable(region) is not null;
 
     /// <summary>Why the region rejects writes for lack of space; null = it does not.</summary>
     public Why? WhyUnwritable(RegionView region)
@@ -59,24 +70,17 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
                 && plan.Find(blocked.Store) is { } busy
                 && ScoreOf(region, waiting.Why.Store, place).CompareTo(ScoreOf(region, waiting.Why.Store, busy)) <= 0));
 
-    /// <summary>A peer that should not be where it is: lost peers first, then those that only have to leave.</summary>
-    private (PeerView Peer, Why Why)? FindUnfit(RegionView region)
+    private static PeerView? FindPeer(RegionView region, Func<PeerView, bool> suits)
     {
-        (PeerView Peer, Why Why)? leaving = null;
         foreach (PeerView peer in region.Peers)
         {
-            if (WhyUnfit(peer) is { } why)
+            if (suits(peer))
             {
-                if (plan.IsLost(peer))
-                {
-                    return (peer, why);
-                }
-
-                leaving ??= (peer, why);
+                return peer;
             }
         }
 
-        return leaving;
+        return null;
     }
 
     private Why? WhyUnfit(PeerView peer) =>

@@ -169,9 +169,10 @@ public sealed class PlacementDriver : Pump
     /// was seen, was refused, or has timed out; with <paramref name="dryRun"/> whether it is possible, and who leads
     /// now.
     /// </summary>
-    public void TransferLeader(RegionId region, StoreId to, bool dryRun, Action<TransferResult> done) => Post(
+    public void TransferLeader(
+        RegionId region, StoreId to, bool dryRun, Action<TransferResult> done, CallerWait wait = default) => Post(
         () => done(new TransferResult(Answer.Busy, default, 0)),
-        lead => lead.Asked.TransferLeader(region, to, dryRun, lead.Wishes.Until, done),
+        lead => lead.Asked.TransferLeader(region, to, dryRun, lead.Wishes.LimitOf(wait), done),
         () => done(new TransferResult(Answer.NotHere, default, 0)));
 
     /// <summary>
@@ -179,9 +180,13 @@ public sealed class PlacementDriver : Pump
     /// the result when the last is in force, or one was refused or has timed out; those before it stay.
     /// </summary>
     public void ChangePeers(
-        RegionId region, IReadOnlyList<PeerChange> changes, bool dryRun, Action<ChangePeersResult> done) => Post(
+        RegionId region,
+        IReadOnlyList<PeerChange> changes,
+        bool dryRun,
+        Action<ChangePeersResult> done,
+        CallerWait wait = default) => Post(
             () => done(new ChangePeersResult(Answer.Busy, null)),
-            lead => lead.Asked.ChangePeers(region, changes, dryRun, lead.Wishes.Until, done),
+            lead => lead.Asked.ChangePeers(region, changes, dryRun, lead.Wishes.LimitOf(wait), done),
             () => done(new ChangePeersResult(Answer.NotHere, null)));
 
     /// <summary>
@@ -194,15 +199,17 @@ public sealed class PlacementDriver : Pump
     /// <param name="dryRun">Only check, and answer the region as it is.</param>
     /// <param name="done">Called once.</param>
     /// <param name="version">Split only if the region has this version; 0 = any.</param>
+    /// <param name="wait">For the region's turn.</param>
     public void SplitRegion(
         RegionId region,
         IReadOnlyList<byte[]> keys,
         int count,
         bool dryRun,
         Action<SplitResult> done,
-        ulong version = 0) => Post(
+        ulong version = 0,
+        CallerWait wait = default) => Post(
             () => done(new SplitResult(Answer.Busy, [])),
-            lead => lead.Asked.SplitRegion(region, version, keys, count, dryRun, lead.Wishes.Until, done),
+            lead => lead.Asked.SplitRegion(region, version, keys, count, dryRun, lead.Wishes.LimitOf(wait), done),
             () => done(new SplitResult(Answer.NotHere, [])));
 
     /// <summary>
@@ -214,9 +221,11 @@ public sealed class PlacementDriver : Pump
     /// <param name="target">The neighbour; none = the smaller one.</param>
     /// <param name="dryRun">Only check, and answer the neighbour as it is.</param>
     /// <param name="done">Called once.</param>
-    public void MergeRegions(RegionId source, RegionId target, bool dryRun, Action<MergeResult> done) => Post(
+    /// <param name="wait">For the turn of both regions.</param>
+    public void MergeRegions(
+        RegionId source, RegionId target, bool dryRun, Action<MergeResult> done, CallerWait wait = default) => Post(
         () => done(new MergeResult(Answer.Busy, null)),
-        lead => lead.Asked.MergeRegions(source, target, dryRun, lead.Wishes.Until, done),
+        lead => lead.Asked.MergeRegions(source, target, dryRun, lead.Wishes.LimitOf(wait), done),
         () => done(new MergeResult(Answer.NotHere, null)));
 
     /// <summary>The state of the cluster.</summary>
@@ -240,8 +249,8 @@ public sealed class PlacementDriver : Pump
         Post(done, lead => lead.OperatorRequests.Ask(request, done));
 
     /// <summary>Begins an operator, and answers before it is done.</summary>
-    public void Ask(AddOperatorRequest request, Action<Answer<AddOperatorResponse>> done) =>
-        Post(done, lead => lead.OperatorRequests.Ask(request, done));
+    public void Ask(AddOperatorRequest request, Action<Answer<AddOperatorResponse>> done, CallerWait wait = default) =>
+        Post(done, lead => lead.OperatorRequests.Ask(request, wait, done));
 
     /// <summary>Ends an operator. Steps that are done stay; what a store has begun may still happen.</summary>
     public void Ask(CancelOperatorRequest request, Action<Answer<CancelOperatorResponse>> done) =>

@@ -156,6 +156,7 @@ internal sealed class OperatorTable(Leadership lead)
         if (!open.IsOvertaken || open.TryAskAgain?.Invoke() != true)
         {
             open.Done?.Invoke(failure);
+            lead.Wishes.NoteOperatorEnded();
         }
 
         foreach ((RegionId Region, Action Again) waiting in _waiting.ToArray())

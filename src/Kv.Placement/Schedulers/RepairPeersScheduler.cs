@@ -56,7 +56,10 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
         _blocked.Clear();
     }
 
-    /// <summary>Adds its moves to the round's decisions, for regions with the fewest living voters first.</summary>
+    /// <summary>
+    /// Adds its moves to the round's decisions, for regions with the fewest living voters first. Urgent ones go before
+    /// all others, or the room that was made for them would be taken again.
+    /// </summary>
     public void Decide(PeerPlan plan)
     {
         if (WhyOff is not null)
@@ -66,7 +69,7 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
 
         var repair = new PeerRepair(plan, Lead.Options.VotersPerRegion);
         var waiting = new List<(RegionView, PeerFinding)>();
-        foreach (RegionView region in TakeDue())
+        foreach (RegionView region in TakeDue().OrderByDescending(repair.IsUrgent))
         {
             _blocked.Remove(region.Id);
             PeerFinding finding = repair.Check(region);
@@ -135,7 +138,8 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
             RemoveAbandonedLearner(region);
             if (Lead.Views.Of(region) is { Movable: true } view)
             {
-                due.Add((view.Peers.Count(TakesWrites), view));
+                due.Add((
+                    view.Peers.Count(peer => peer.Stopped is null && Lead.Stores.Refuse(peer.Store) is null), view));
             }
         }
 
@@ -143,9 +147,6 @@ internal sealed class RepairPeersScheduler(Leadership lead) : Scheduler(lead)
             a.Living != b.Living ? a.Living.CompareTo(b.Living) : a.Region.Id.CompareTo(b.Region.Id));
         return InTurnsOfLeaders(due);
     }
-
-    private bool TakesWrites(PeerView peer) => peer.Stopped is null && Lead.Stores.Refuse(peer.Store) is null
-        && !Lead.Views.HealthOf(Lead.Stores.Find(peer.Store)!).IsFull;
 
     /// <summary>
     /// A region's leader sends the snapshot, at the rate of its store. So among equally urgent regions, the one whose

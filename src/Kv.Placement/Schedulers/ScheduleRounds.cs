@@ -29,6 +29,11 @@ internal sealed class ScheduleRounds(Leadership lead)
     /// <summary>Runs a round if one is due.</summary>
     public bool MaybeRun()
     {
+        if (lead.Wishes.IsDue)
+        {
+            lead.Wishes.AskAgain();
+        }
+
         if (lead.Now < Due)
         {
             return false;

@@ -46,7 +46,7 @@ internal sealed class AdminService(
         AskAsync<OperatorListResponse>((placement, done) => placement.Ask(request, done), context);
 
     public override Task<AddOperatorResponse> AddOperator(AddOperatorRequest request, ServerCallContext context) =>
-        AskAsync<AddOperatorResponse>((placement, done) => placement.Ask(request, done), context);
+        AskAsync<AddOperatorResponse>((placement, done) => placement.Ask(request, done, WaitOf(context)), context);
 
     public override Task<CancelOperatorResponse> CancelOperator(
         CancelOperatorRequest request, ServerCallContext context) =>
@@ -194,7 +194,7 @@ internal sealed class AdminService(
         var source = new TaskCompletionSource<TransferResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.TransferLeader(
             new RegionId(request.RegionId), new StoreId(request.StoreId), request.DryRun,
-            result => source.TrySetResult(result));
+            result => source.TrySetResult(result), WaitOf(context));
         TransferResult moved = await source.Task.WaitAsync(context.CancellationToken);
         return moved.Refusal is null
             ? new TransferLeaderResponse { LeaderStoreId = moved.LeaderStore.Value, Term = moved.Term }
@@ -219,7 +219,7 @@ internal sealed class AdminService(
         var source = new TaskCompletionSource<SplitResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.SplitRegion(
             new RegionId(request.RegionId), keys, count, request.DryRun, result => source.TrySetResult(result),
-            request.Version);
+            request.Version, WaitOf(context));
         SplitResult split = await source.Task.WaitAsync(context.CancellationToken);
         if (split.Refusal is not null)
         {
@@ -236,7 +236,8 @@ internal sealed class AdminService(
     {
         var source = new TaskCompletionSource<ChangePeersResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.ChangePeers(
-            new RegionId(request.RegionId), request.Changes, request.DryRun, result => source.TrySetResult(result));
+            new RegionId(request.RegionId), request.Changes, request.DryRun, result => source.TrySetResult(result),
+            WaitOf(context));
         ChangePeersResult changed = await source.Task.WaitAsync(context.CancellationToken);
         return changed.Refusal is null
             ? new ChangePeersResponse { Region = changed.Region }
@@ -250,7 +251,7 @@ internal sealed class AdminService(
         var source = new TaskCompletionSource<MergeResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         Serving().Placement.MergeRegions(
             new RegionId(request.RegionId), new RegionId(request.IntoRegionId), request.DryRun,
-            result => source.TrySetResult(result));
+            result => source.TrySetResult(result), WaitOf(context));
         MergeResult merged = await source.Task.WaitAsync(context.CancellationToken);
         return merged.Refusal is null
             ? new MergeRegionsResponse { Region = merged.Region }
@@ -348,6 +349,10 @@ internal sealed class AdminService(
         (T? value, string? refusal) = await source.Task.WaitAsync(context.CancellationToken);
         return value ?? throw Refused(refusal ?? Answer.NotHere);
     }
+
+    private static CallerWait WaitOf(ServerCallContext context) => new(
+        context.Deadline == DateTime.MaxValue ? null : context.Deadline - TimeProvider.System.GetUtcNow().UtcDateTime,
+        context.CancellationToken);
 
     /// <summary>A change of a region is in doubt if placement has moved meanwhile.</summary>
     private RpcException ChangeFailed(string failure) => failure.EndsWith(Answer.Moved, StringComparison.Ordinal)

@@ -22,6 +22,13 @@ public sealed class OracleTests(ITestOutputHelper output)
     [Seeded]
     public void ManyMoreClusters_AgreeWithTheOracle() => Run(1_001, count: 600);
 
+    /// <summary>A learner was left behind; two stores passed regions to and fro; a repair lost its room.</summary>
+    [Theory]
+    [InlineData(3)]
+    [InlineData(1_265)]
+    [InlineData(4_667)]
+    public void ClusterThatOnceWentWrong_AgreesWithTheOracle(ulong seed) => Check(new GeneratedCluster(seed), seed);
+
     private void Run(ulong firstSeed, int count)
     {
         var outcomes = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -74,7 +81,9 @@ public sealed class OracleTests(ITestOutputHelper output)
         {
             if (!holds)
             {
-                Assert.Fail($"seed {seed}: {otherwise}\n{cluster}");
+                IEnumerable<string> last = cluster.World.World.Operators(ended: true).Take(8)
+                    .Select(static one => $"region {one.RegionId}: {one.What}, because {one.Reason} {one.Failure}");
+                Assert.Fail($"seed {seed}: {otherwise}\n{cluster}\n{string.Join('\n', last)}");
             }
         }
     }

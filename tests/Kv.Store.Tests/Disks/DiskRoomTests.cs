@@ -20,6 +20,20 @@ public sealed class DiskRoomTests
     private readonly DiskRoom _room = new();
     private Instant _now = Instant.FromMs(1_000);
 
+    /// <summary>It is crowded below 100, and below nine eighths of 16 and one and a half compactions.</summary>
+    [Theory]
+    [InlineData(1_000, 0, 874)]
+    [InlineData(120, 10, 20)]
+    [InlineData(150, 40, 24)]
+    [InlineData(130, 50, 10)]
+    [InlineData(60, 0, -40)]
+    [InlineData(100, 500, -26)]
+    public void SpareBytes_AreTheDataThatWouldMakeItCrowded(int free, int data, int spare)
+    {
+        Look(free, data);
+        Assert.Equal(spare, _room.Picture.SpareBytes / Mebi);
+    }
+
     [Theory]
     [InlineData(200, 32, DiskState.Roomy)]
     [InlineData(99, 32, DiskState.Crowded)]
