@@ -34,6 +34,9 @@ public sealed class PeerPlan
 
     public IReadOnlyList<PeerMove> Decided => _decided;
 
+    /// <summary>A repair has a store to go to, and waits only for other moves to end.</summary>
+    internal bool HasWaitingRepair { get; set; }
+
     internal IClusterView View { get; }
 
     internal Locations Locations { get; }

@@ -13,32 +13,9 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
     /// <summary>Checks the region's peers. If a move is needed and possible, this decides it.</summary>
     public PeerFinding Check(RegionView region)
     {
-        int voters = region.Peers.Count(static peer => peer.Voter);
-        if (voters > votersWanted)
-        {
-            PeerView surplus = Surplus(region);
-            Why why = WhyUnfit(surplus) ?? new Why(Reason.TooManyVoters) { Count = voters, Of = votersWanted };
-            return Decide(new PeerMove(region.Id, default, surplus.Store, why), region);
-        }
-
-        if (FindPeer(region, plan.IsLost) is { } lost)
-        {
-            return Replace(region, lost, WhyUnfit(lost)!.Value);
-        }
-
-        if (voters < votersWanted)
-        {
-            return Complete(region, new Why(Reason.TooFewVoters) { Count = voters, Of = votersWanted });
-        }
-
-        if (WhyUnwritable(region) is { } unwritable)
-        {
-            return LeaveFullStore(region, unwritable);
-        }
-
-        return FindPeer(region, peer => WhyUnfit(peer) is not null) is { } leaving
-            ? Replace(region, leaving, WhyUnfit(leaving)!.Value)
-            : Spread(region, voters);
+        PeerFinding finding = Repair(region);
+        plan.HasWaitingRepair |= finding.Blocked?.Reason == Reason.MovesFull;
+        return finding;
     }
 
     /// <summary>Whether the region's next move would take the room of others.</summary>
@@ -69,6 +46,36 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
             || (plan.Find(store) is { Takes: true } place && place.Fits(region)
                 && plan.Find(blocked.Store) is { } busy
                 && ScoreOf(region, waiting.Why.Store, place).CompareTo(ScoreOf(region, waiting.Why.Store, busy)) <= 0));
+
+    private PeerFinding Repair(RegionView region)
+    {
+        int voters = region.Peers.Count(static peer => peer.Voter);
+        if (voters > votersWanted)
+        {
+            PeerView surplus = Surplus(region);
+            Why why = WhyUnfit(surplus) ?? new Why(Reason.TooManyVoters) { Count = voters, Of = votersWanted };
+            return Decide(new PeerMove(region.Id, default, surplus.Store, why), region);
+        }
+
+        if (FindPeer(region, plan.IsLost) is { } lost)
+        {
+            return Replace(region, lost, WhyUnfit(lost)!.Value);
+        }
+
+        if (voters < votersWanted)
+        {
+            return Complete(region, new Why(Reason.TooFewVoters) { Count = voters, Of = votersWanted });
+        }
+
+        if (WhyUnwritable(region) is { } unwritable)
+        {
+            return LeaveFullStore(region, unwritable);
+        }
+
+        return FindPeer(region, peer => WhyUnfit(peer) is not null) is { } leaving
+            ? Replace(region, leaving, WhyUnfit(leaving)!.Value)
+            : Spread(region, voters);
+    }
 
     private static PeerView? FindPeer(RegionView region, Func<PeerView, bool> suits)
     {

@@ -46,12 +46,15 @@ public sealed class SpaceBalance(PeerPlan plan)
             : null;
     }
 
-    /// <summary>The peers of a store that may have none are left to the repair.</summary>
-    private static bool Gives(PlannedStore store) =>
-        store.Space.Fill > StoreSpace.HighFill && store.Peers > 0 && store.View is { Up: true, WhyNoPeers: null };
-
     /// <summary>The fill that a target may have after the move.</summary>
     private static double FillMax(PlannedStore from) => Math.Min(from.Space.Fill, 1) - StoreSpace.FillMargin;
+
+    /// <summary>
+    /// The peers of a store that may have none are left to the repair. Those of a full store wait for all repairs: they
+    /// take space elsewhere and free none that could be used, so the repairs might find too little.
+    /// </summary>
+    private bool Gives(PlannedStore store) => store.Space.Fill > StoreSpace.HighFill && store.Peers > 0
+        && store.View is { Up: true, WhyNoPeers: null } && !(store.View.Health.IsFull && plan.HasWaitingRepair);
 
     private bool TryMove(PlannedStore from, ref int looksLeft)
     {

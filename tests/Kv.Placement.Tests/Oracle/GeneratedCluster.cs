@@ -11,6 +11,7 @@ namespace Kv.Placement.Tests.Oracle;
 internal sealed class GeneratedCluster
 {
     public const int EventSeconds = 30;
+    public const int StoreDownSeconds = 12;
     public const int Voters = 3;
 
     private const long MiB = 1 << 20;
@@ -27,7 +28,7 @@ internal sealed class GeneratedCluster
         {
             RegionBytesMax = 0,
             RegionBytesMin = 0,
-            StoreDownMs = 12_000,
+            StoreDownMs = StoreDownSeconds * 1_000,
             PatrolMs = 10_000,
             PeerMovesOpenMax = _random.Next(1, 9),
         });

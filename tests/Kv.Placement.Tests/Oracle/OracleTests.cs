@@ -22,10 +22,13 @@ public sealed class OracleTests(ITestOutputHelper output)
     [Seeded]
     public void ManyMoreClusters_AgreeWithTheOracle() => Run(1_001, count: 600);
 
-    /// <summary>A learner was left behind; two stores passed regions to and fro; a repair lost its room.</summary>
+    /// <summary>
+    /// A learner was left behind; two stores passed regions to and fro; a drain lost its space; a repair lost its room.
+    /// </summary>
     [Theory]
     [InlineData(3)]
     [InlineData(1_265)]
+    [InlineData(1_811)]
     [InlineData(4_667)]
     public void ClusterThatOnceWentWrong_AgreesWithTheOracle(ulong seed) => Check(new GeneratedCluster(seed), seed);
 
@@ -49,7 +52,8 @@ public sealed class OracleTests(ITestOutputHelper output)
 
     private static string Check(GeneratedCluster cluster, ulong seed)
     {
-        while (cluster.Second < GeneratedCluster.EventSeconds)
+        // Until placement knows of every event, it may spend space that only hindsight would have saved.
+        while (cluster.Second <= GeneratedCluster.EventSeconds + GeneratedCluster.StoreDownSeconds)
         {
             cluster.RunSecond();
         }
