@@ -22,6 +22,9 @@ public interface ITransport
     /// <summary>Whether the link to the store has lost many packets recently. Safe from any thread.</summary>
     bool IsLossy(StoreId store) => false;
 
+    /// <summary>Whether the store has said that it stops on purpose, and is not back. Safe from any thread.</summary>
+    bool HasStopped(StoreId store) => false;
+
     /// <summary>The bytes that wait in the store's append lane. Safe from any thread.</summary>
     long UnsentAppendBytes(StoreId store) => 0;
 }

@@ -12,6 +12,9 @@ internal static partial class StoreLog
         "store {Store} has missed heartbeats for {SilenceMs} ms: the regions it led elect new leaders")]
     public static partial void StoreSilent(ILogger logger, ulong store, int silenceMs);
 
+    [LoggerMessage(2054, LogLevel.Information, "store {Store} has stopped, as it was asked to")]
+    public static partial void StoreStopped(ILogger logger, ulong store);
+
     [LoggerMessage(2003, LogLevel.Information, "store {Store} is heard, incarnation {Incarnation}")]
     public static partial void StoreHeard(ILogger logger, ulong store, ulong incarnation);
 

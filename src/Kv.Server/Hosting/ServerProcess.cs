@@ -412,7 +412,7 @@ internal sealed class ServerProcess : IDisposable
         {
             OnStopStep?.Invoke("ending calls");
             _door.Close("the store is stopping");
-            _exchange.Close();
+            _exchange.Close(isPlanned: isClean);
             await _client.DisposeAsync();
             OnStopStep?.Invoke("ending loops and connections, and syncing");
             await store.CloseAsync(syncs: isClean);

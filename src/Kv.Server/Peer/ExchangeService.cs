@@ -22,6 +22,7 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
     private StoreIdentity? _identity;
     private IEnvelopeReceiver? _receiver;
     private Action<StoreId, Incarnation>? _onCalled;
+    private volatile bool _isStopPlanned;
 
     public GrpcService Bind() => new(
         RaftReflection.Descriptor.Services[0], binder => Protocol.Raft.V1.Raft.BindService(binder, this))
@@ -44,8 +45,9 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
         }
     }
 
-    public void Close()
+    public void Close(bool isPlanned)
     {
+        _isStopPlanned = isPlanned;
         Current[] open;
         lock (_lock)
         {
@@ -106,7 +108,9 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            throw Refusal.Of(StatusCode.Aborted, "a newer stream took the place of this one, or the store stops");
+            throw Refusal.Of(
+                StatusCode.Aborted,
+                _isStopPlanned ? PlannedStop.Notice : "a newer stream took the place of this one, or the store stops");
         }
         catch (IOException e)
         {

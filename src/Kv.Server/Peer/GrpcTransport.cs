@@ -37,6 +37,8 @@ internal sealed class GrpcTransport(
 
     public bool IsLossy(StoreId store) => _links.TryGetValue(store, out Link? link) && link.Loss.IsLossy;
 
+    public bool HasStopped(StoreId store) => _links.TryGetValue(store, out Link? link) && link.Stop.IsOn;
+
     public long UnsentAppendBytes(StoreId store) =>
         _links.TryGetValue(store, out Link? link) ? link.Lanes[(int)Lane.Append].UnsentBytes : 0;
 
@@ -64,7 +66,8 @@ internal sealed class GrpcTransport(
             }
 
             var loss = new PacketLoss(BootTimeProvider.Instance);
-            PeerLane NewLane(Lane lane) => new(identity, store, lane, log, backOffMsMin, OnWelcome, tls, loss)
+            var stop = new PlannedStop();
+            PeerLane NewLane(Lane lane) => new(identity, store, lane, log, backOffMsMin, OnWelcome, tls, loss, stop)
             {
                 PrefersFraming = PrefersFraming,
             };
@@ -72,7 +75,7 @@ internal sealed class GrpcTransport(
 
             // The heartbeats are the first to notice what has probably ended all connections.
             lanes[(int)Lane.Control].OnLost = lanes[(int)Lane.Append].Reconnect;
-            _links[id] = new Link(store, lanes, loss);
+            _links[id] = new Link(store, lanes, loss, stop);
             if (known is not null)
             {
                 _closing.RemoveAll(static task => task.IsCompleted);
@@ -124,7 +127,7 @@ internal sealed class GrpcTransport(
         }
     }
 
-    private sealed record Link(StoreInfo Store, PeerLane[] Lanes, PacketLoss Loss)
+    private sealed record Link(StoreInfo Store, PeerLane[] Lanes, PacketLoss Loss, PlannedStop Stop)
     {
         private ulong _incarnation = Store.Incarnation;
 

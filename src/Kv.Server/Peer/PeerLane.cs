@@ -35,6 +35,7 @@ internal sealed class PeerLane : IAsyncDisposable
     private readonly Lane _lane;
     private readonly ILogger _log;
     private readonly int _backOffMsMin;
+    private readonly PlannedStop _stop;
 
     // The raft loop itself hands a message to the connection, which takes it and returns: one thread switch less on the
     // way of every append. Nothing it runs there waits.
@@ -62,8 +63,10 @@ internal sealed class PeerLane : IAsyncDisposable
         int backOffMsMin = BackOffMsMin,
         Action<Welcome>? onWelcome = null,
         GrpcChannelTls? tls = null,
-        PacketLoss? loss = null)
+        PacketLoss? loss = null,
+        PlannedStop? stop = null)
     {
+        _stop = stop ?? new PlannedStop();
         _onWelcome = onWelcome;
         _backOffMsMin = backOffMsMin;
         _identity = identity;
@@ -207,6 +210,7 @@ internal sealed class PeerLane : IAsyncDisposable
                     PeerMethods.Exchange, PrefersFraming && _lane == Lane.Append, broken.Token);
                 await OpenAsync(call);
                 wasOpen = true;
+                _stop.OnStreamOpened();
                 _open = broken;
                 backOff = _backOffMsMin;
                 await PumpAsync(call, broken);
@@ -218,6 +222,7 @@ internal sealed class PeerLane : IAsyncDisposable
             catch (RpcException e)
             {
                 backOff = e.StatusCode == StatusCode.FailedPrecondition ? Math.Max(backOff, BackOffMsMax) : backOff;
+                _stop.OnStreamEnded(e.Detail);
                 Say(e.StatusCode, e.Detail, wasOpen);
             }
             catch (Exception e)
@@ -365,7 +370,7 @@ internal sealed class PeerLane : IAsyncDisposable
             bool isFault = status is StatusCode.FailedPrecondition or StatusCode.Internal
                 && !detail.Contains(StoreIdentity.CalledAsAnother, StringComparison.Ordinal);
             _log.Log(
-                isFault ? LogLevel.Error : LogLevel.Warning,
+                isFault ? LogLevel.Error : _stop.IsOn ? LogLevel.Information : LogLevel.Warning,
                 "{What} store {Store} at {Address} ({Lane}): {Why}",
                 wasOpen ? "lost" : "cannot reach",
                 _to.Id,

@@ -22,5 +22,7 @@ internal sealed class StampedTransport(ITransport inner, ISharedLog log, ulong l
 
     public bool IsLossy(StoreId store) => inner.IsLossy(store);
 
+    public bool HasStopped(StoreId store) => inner.HasStopped(store);
+
     public long UnsentAppendBytes(StoreId store) => inner.UnsentAppendBytes(store);
 }

@@ -209,7 +209,11 @@ internal sealed class StoreContacts(LoopParts loop)
 
     private void OnStoreSilent(StoreId store)
     {
-        if (!loop.Stores.IsLost(store))
+        if (loop.Context.Transport.HasStopped(store))
+        {
+            StoreLog.StoreStopped(loop.Context.Logger, store.Value);
+        }
+        else if (!loop.Stores.IsLost(store))
         {
             StoreLog.StoreSilent(loop.Context.Logger, store.Value, loop.Options.StoreSilenceMs);
         }
