@@ -345,6 +345,7 @@ public sealed partial class SimCluster
     {
         _preempter.Stop();
         _churn!.Stop();
+        _stores.ForEach(static store => store.Volume?.Enlarge());
         _watchers.ForEach(static watcher => watcher.IsSettling = true);
         _clients.LastOrDefault()?.Token = "app";
         int leavers = _options.RegionChangeMs > 0 && _options.Stores > 3 ? 1 : 0;

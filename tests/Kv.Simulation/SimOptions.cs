@@ -103,6 +103,9 @@ public sealed record SimOptions
     /// <summary>Stores check their readiness, and must be ready after the healing.</summary>
     public bool ChecksReadiness { get; init; }
 
+    /// <summary>While faults strike, each store has a <see cref="SimVolume"/> of its own size.</summary>
+    public bool HasUnequalDisks { get; init; }
+
     /// <summary>Requests pass the guard, and the access policy changes.</summary>
     public bool ChangesPolicy { get; init; }
 
@@ -190,7 +193,11 @@ public sealed record SimOptions
 
         world = DrawRaces(DrawSickness(DrawScans(DrawWatchers(DrawLast(world, random)))));
         world = world.Load.TransactionShare > 0 && world.Seed % 2 == 0 ? world.WithParallelCommits() : world;
-        world = world with { ChangesPolicy = world.Seed % 3 == 0 };
+        world = world with
+        {
+            ChangesPolicy = world.Seed % 3 == 0,
+            HasUnequalDisks = new DeterministicRandom(seed ^ 0x564f_4c55_4d45_5321).Chance(0.25),
+        };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
         world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
         if (world is { Load.RangeShare: 0, UpdatedWithinMs: 0 } && world.Seed % 5 < 2)

@@ -104,6 +104,9 @@ public sealed class SimStore
             : options.RolledBackWithinMs > 0 ? ProtocolVersion.Newest - 1
             : ProtocolVersion.Newest;
         Clock = new StoreClock(world);
+        Volume = options.HasUnequalDisks
+            ? new SimVolume(new DeterministicRandom(options.Seed ^ (info.Id << 48)), world, options.FaultSeconds)
+            : null;
         Promises = new SimPromises(options.Store.LeaseMs, this, checker);
         _engineDisk = new SimEngineDisk(_files) { UncachedEvery = UncachedEvery };
     }
@@ -113,6 +116,9 @@ public sealed class SimStore
     public StoreId Id => new(Info.Id);
 
     public StoreClock Clock { get; }
+
+    /// <summary>Null = its space has no limit.</summary>
+    public SimVolume? Volume { get; }
 
     public SimMachine Machine { get; } = new();
 
@@ -265,6 +271,7 @@ public sealed class SimStore
             SystemListener = listener,
             OnReadiness = _options.ChecksReadiness ? why => WhyNotReady = why : null,
             WaitsForPlacement = true,
+            FreeBytes = Volume is null ? null : () => Volume.FreeBytes(engine),
             TransactionLeft = ender.Pump.EndTransaction,
         };
         if (context.Protocol.Current > Program)
@@ -319,7 +326,7 @@ public sealed class SimStore
     private long SendBytesMax => _options.Seed % 4 == 3 ? 512 : _options.Store.SendBytesMax;
 
     /// <summary>The writes of a simulation are small and few, so flow control has a low rate.</summary>
-    private StoreOptions Options => _options.Store with
+    private StoreOptions Options => (Volume is null ? _options.Store : SimVolume.Fit(_options.Store)) with
     {
         ApplyBytesMax = ApplyBytesMax,
         SendBytesMax = SendBytesMax,
