@@ -54,6 +54,7 @@ undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*       
 standby     | KV_TEST_PROMOTIONS   | 30      | *.ManyPromotions_*                      | promotions of a standby under faults
 switchover  | KV_TEST_SWITCHOVERS  | 30      | *.ManySwitchovers_*                     | switchovers under faults, with writers at both sites
 replay      | KV_TEST_STEPS        | 20000   | *.ManyWaitingSteps_*                    | waiting steps, promoted by this build and by 0.5.0
+unequal     | KV_TEST_VOLUME_MB    | 512     | *.UnequalDisks_Take*                    | MiB of the smallest of six unequal volumes
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
 watch       | KV_TEST_WATCH        | 300     | *.Copies_UnderKills*                    | seconds of ten watchers under faults

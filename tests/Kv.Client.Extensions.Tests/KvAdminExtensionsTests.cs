@@ -15,6 +15,19 @@ public sealed class KvAdminExtensionsTests
 
     [Fact]
     [Sweep]
+    public async Task ConcurrentSplits_AllHaveTheirTurn_AlsoAtTheSameKey()
+    {
+        await using KvTestCluster cluster = await KvTestCluster.StartAsync(3, cancellationToken: Ct);
+        await using var admin = new KvAdmin(cluster.Addresses, TimeSpan.FromMinutes(2));
+        string[] keys = [.. Enumerable.Range(0, 32).Select(static i => $"tenant/{i % 16:D2}")];
+
+        RegionStatus[] made = await Task.WhenAll(keys.Select(key => admin.SplitAsync(key, Ct)));
+
+        Assert.Equal(keys, made.Select(static one => one.Region.StartKey.ToStringUtf8()));
+    }
+
+    [Fact]
+    [Sweep]
     public async Task Cluster_IsWaitedFor_Split_AndEmptiedOfAStore()
     {
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(5, cancellationToken: Ct);

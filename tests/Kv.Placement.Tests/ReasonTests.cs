@@ -35,8 +35,8 @@ public class ReasonTests
         [Reason.TooFewVoters] = static () => Of(4, world => world.Add(1, 2)),
         [Reason.TooManyVoters] = static () => Of(4, world => world.Add(1, 2, 3, 4)),
         [Reason.QuorumFull] = static () => Fill(Fill(Even(3), 1), 2),
-        [Reason.SpaceUneven] = static () => Fill(Even(4), 1),
-        [Reason.NoEmptierStore] = static () => Fill(Even(3), 1),
+        [Reason.SpaceUneven] = static () => After(Fill(Even(4), 1), seconds: 125),
+        [Reason.NoEmptierStore] = static () => After(Fill(Even(3), 1), seconds: 125),
         [Reason.PlaceShared] = static () => InRacks("a", "a", "b", "c"),
         [Reason.PeersUneven] = static () => Of(4, world => AddMany(world, 8, 1, 2, 3)),
         [Reason.BytesUneven] = static () => Of(4, static world =>

@@ -2,6 +2,7 @@ using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
 using static Kv.Placement.Tests.DriverWorld;
 
 namespace Kv.Placement.Tests;
@@ -104,6 +105,35 @@ public class SplitTests
         world.Driver.AllocateIds(1, id => next = id);
         world.Run();
         Assert.True(next > highest);
+    }
+
+    [Fact]
+    public void SplitForLoad_ThatTheStoreRejects_IsExplained_AndDelaysNoSplitForSize()
+    {
+        RegionReport region = Region(10, "", "", 1);
+        region.RequestsPerSecond = 50_000;
+        DriverWorld world = World(region);
+        void Pass(int seconds)
+        {
+            for (int i = 0; i < seconds; i++)
+            {
+                world.ReportAll(region);
+                world.AdvanceMs(1_000);
+            }
+        }
+
+        Pass(13);
+        world.Refuse(1, Assert.Single(world.TakeSplits()).Order.OperatorId, "its keys ascend");
+        Pass(60);
+        Assert.Empty(world.TakeSplits());
+        Assert.Contains(
+            world.Ask<ExplainResponse>((driver, done) => driver.Ask(new ExplainRequest { RegionId = 10 }, done))
+                .Value!.Explanations,
+            static one => one.Text == "region 10 is not split for now: store 1 rejected: its keys ascend");
+
+        region.Bytes = world.Options.RegionBytesMax + 1;
+        Pass(2);
+        Assert.False(Assert.Single(world.TakeSplits()).Order.ByLoad);
     }
 
     [Fact]

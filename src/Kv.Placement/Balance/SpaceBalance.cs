@@ -1,6 +1,7 @@
 // Decides which peers leave the stores that run out of space: pure, so that tables test it. A move goes from a store
 // above the high fill to one that is then still emptier than the first was. So the fullest of the two gets emptier, and
 // no sequence of decisions can come back to where it started.
+using Kv.Base;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Balance;
@@ -99,7 +100,8 @@ public sealed class SpaceBalance(PeerPlan plan)
                 break;
             }
 
-            int target = region.Bytes >= bytesMin && plan.MayBalance(region)
+            // The system region takes writes on a full disk, and placement would have to move with it.
+            int target = region.Bytes >= bytesMin && region.Id != RegionId.System && plan.MayBalance(region)
                 ? Array.FindIndex(targets, to => MayMove(region, from, to))
                 : -1;
             looksLeft -= target < 0 ? targets.Length : target + 1;

@@ -22,18 +22,26 @@ public readonly record struct StoreSpace(long UsedBytes, long CapacityBytes, lon
 
     public static readonly StoreSpace Unlimited = new(0, UnlimitedBytes, UnlimitedBytes);
 
-    /// <summary>0 = empty; from 1 on it is low on space.</summary>
-    public double Fill => FillOf(UsedBytes);
+    /// <summary>
+    /// Its greatest capacity lately. Compactions and snapshots borrow space, and a removed peer frees its space late. A
+    /// store that gave peers away for that would give far too many.
+    /// </summary>
+    public long PeakCapacityBytes { get; init; } = long.MinValue;
+
+    /// <summary>Once it has settled: 0 = empty, and from 1 on it is low on space.</summary>
+    public double Fill => FillOf(UsedBytes, Math.Max(CapacityBytes, PeakCapacityBytes));
 
     /// <summary>The fill for people, at most 100.</summary>
     public int Percent => (int)(100 * Math.Clamp(Fill, 0, 1));
 
     /// <summary>Its highest fill on the way, if it receives so much more before the leaving peers are gone.</summary>
-    public double FillWith(long moreBytes) => FillOf(CapacityBytes - SpareBytes + moreBytes);
+    public double FillWith(long moreBytes) => FillOf(CapacityBytes - SpareBytes + moreBytes, CapacityBytes);
 
-    public StoreSpace Receive(long bytes) => new(UsedBytes + bytes, CapacityBytes, SpareBytes - bytes);
+    public StoreSpace Receive(long bytes) =>
+        this with { UsedBytes = UsedBytes + bytes, SpareBytes = SpareBytes - bytes };
 
     public StoreSpace Give(long bytes) => this with { UsedBytes = UsedBytes - bytes };
 
-    private double FillOf(long bytes) => CapacityBytes <= 0 ? double.PositiveInfinity : (double)bytes / CapacityBytes;
+    private static double FillOf(long bytes, long capacity) =>
+        capacity <= 0 ? double.PositiveInfinity : (double)bytes / capacity;
 }

@@ -129,7 +129,8 @@ internal sealed class ClusterViews(Leadership lead)
         }
 
         long spare = SpareBytesOf(store.Load);
-        return new StoreSpace(held, held + spare, spare).Receive(arriving).Give(leaving);
+        var space = new StoreSpace(held, held + spare, spare) { PeakCapacityBytes = store.Capacity.Value };
+        return space.Receive(arriving).Give(leaving);
     }
 
     /// <summary>A store before 0.7.0 says only whether it is low on space, and how much is free.</summary>

@@ -49,6 +49,9 @@ internal sealed class StoreEntry(StoreRecord record)
     /// <summary>The newest wish for it is its removal.</summary>
     public bool RemovalAsked { get; set; }
 
+    /// <summary>Of the bytes of peers that it could hold.</summary>
+    public RecentPeak Capacity { get; } = new();
+
     /// <summary>As the last scheduling round counted them.</summary>
     public LinkCounts Links { get; set; }
 

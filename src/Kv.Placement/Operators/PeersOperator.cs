@@ -138,7 +138,7 @@ internal sealed class PeersOperator(
                     _newPeer = _newPeer.IsNone && need != PeerNeed.Patience && change.Kind != PeerChangeKind.Remove
                         ? region.Descriptor.PeerOn(new StoreId(change.StoreId))!.Value.Id
                         : _newPeer;
-                    if (CheckNewPeer(region, change) && CheckStores())
+                    if (CheckNewPeer(region, change) && CheckSpace(region, change) && CheckStores())
                     {
                         MaybeOrder(region, change, need);
                     }
@@ -229,6 +229,30 @@ internal sealed class PeersOperator(
 
         End($"its new peer on store {store} has stopped: {stopped}");
         return false;
+    }
+
+    /// <summary>
+    /// Whether the new peer's store still has the space that placement saw when it chose it. Otherwise the move would
+    /// crowd that store, or wait there until its timeout.
+    /// </summary>
+    private bool CheckSpace(RegionEntry region, PeerChange change)
+    {
+        var id = new StoreId(change.StoreId);
+        if (IsAsked || change.Kind is PeerChangeKind.Remove or PeerChangeKind.Promote
+            || region.AppliedOn(id) is not null || !Lead.Stores.TryFind(id, out StoreEntry? store))
+        {
+            return true;
+        }
+
+        // A snapshot on its way is not given up lightly: it counts twice until it is installed.
+        StoreView view = Lead.Views.Of(store);
+        bool isBegun = region.Descriptor.PeerOn(id) is not null;
+        if (isBegun ? view.Health.IsFull : view.Space.SpareBytes < 0)
+        {
+            End($"store {id} is low on space now");
+        }
+
+        return IsOpen;
     }
 
     /// <summary>

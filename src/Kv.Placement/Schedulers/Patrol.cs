@@ -46,6 +46,11 @@ internal sealed class Patrol(Leadership lead)
         IReadOnlyList<StoreView> before = lead.Views.StoresSeen;
         List<StoreView> stores = [.. lead.Stores.All.Select(lead.Views.Of)];
         lead.Views.See(stores);
+        foreach ((StoreEntry store, StoreView view) in lead.Stores.All.Zip(stores).Where(static one => one.Second.Up))
+        {
+            store.Capacity.Note(view.Space.CapacityBytes, lead.Now, lead.Options.PatrolMs);
+        }
+
         if (stores.Select(Outline).SequenceEqual(before.Select(Outline)))
         {
             return;

@@ -95,6 +95,8 @@ internal sealed class ServerMetrics
         Disk("kv.disk.crowded", static disk => disk.State == DiskState.Roomy ? 0 : 1,
             "1 while the disk is too low on space for new replicas.");
         Disk("kv.disk.needed", static disk => disk.FullBytes, "Free space below which the store is full.", "By");
+        Disk("kv.disk.spare", static disk => disk.SpareBytes,
+            "The data that the store can take before it is low on space; negative beyond that.", "By");
     }
 
     public async Task RefreshAsync()

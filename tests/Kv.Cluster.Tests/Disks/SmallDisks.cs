@@ -17,9 +17,11 @@ internal sealed class SmallDisks : IAsyncDisposable
     /// <summary>One for each store, in their order.</summary>
     public IReadOnlyList<Tmpfs> Volumes { get; }
 
-    public static async Task<SmallDisks> StartAsync(params int[] mebi)
+    public static Task<SmallDisks> StartAsync(params int[] mebi) => StartAsync(mebi, regions: 4, []);
+
+    public static async Task<SmallDisks> StartAsync(int[] mebi, int regions, string[] arguments)
     {
-        TestCluster cluster = TestCluster.Prepare(mebi.Length);
+        TestCluster cluster = TestCluster.Prepare(mebi.Length, arguments);
         var volumes = new List<Tmpfs>();
         var disks = new SmallDisks(cluster, volumes);
         try
@@ -29,7 +31,7 @@ internal sealed class SmallDisks : IAsyncDisposable
                 volumes.Add(await Tmpfs.MountAsync(cluster.Stores[i].DataFolder, mebi[i]));
             }
 
-            await cluster.FoundAsync(regions: 4);
+            await cluster.FoundAsync(regions);
             return disks;
         }
         catch

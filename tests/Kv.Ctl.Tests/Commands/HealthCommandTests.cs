@@ -110,6 +110,28 @@ public sealed class HealthCommandTests
         Assert.Equal((state, kind), (shown, kinds));
     }
 
+    [Theory]
+    [InlineData(1, false, "degraded")]
+    [InlineData(2, false, "unavailable")]
+    [InlineData(1, true, "unavailable")]
+    public async Task FullDisks_MakeTheClusterUnavailable_OnceARegionRejectsWrites(int full, bool isDown, string state)
+    {
+        for (ulong store = 1; store <= (ulong)full; store++)
+        {
+            _stores[store].DiskFull = _stores[store].DiskCrowded = true;
+        }
+
+        if (isDown)
+        {
+            Down(3);
+        }
+
+        (_, string shown, string kinds) = await CheckAsync();
+
+        Assert.Equal(state, shown);
+        Assert.Equal(state == "unavailable", kinds.Contains("quorum-full", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task SlowLinkAndBlockedLink_AreNamed()
     {

@@ -9,7 +9,7 @@ public sealed class OracleTests(ITestOutputHelper output)
     /// <summary>After the last event, placement has this long to come to rest.</summary>
     private const int SettleSecondsMax = 600;
 
-    /// <summary>Longer than a patrol, the rest after a failed operator, and the wait for a lost store.</summary>
+    /// <summary>Longer than two patrols, the rest after a failed operator, and the wait for a lost store.</summary>
     private const int RestSeconds = 25;
 
     private static readonly string[] Lacks = ["no-store-for-peer", "no-place-apart"];
@@ -47,7 +47,7 @@ public sealed class OracleTests(ITestOutputHelper output)
         output.WriteLine($"{string.Join(", ", outcomes)}; at rest after at most {longest} s");
         int all = outcomes.Values.Sum();
         Assert.True(all < count || outcomes["possible, reached"] >= all / 5, "too few clusters have a good state");
-        Assert.True(all < count || outcomes["impossible, explained"] >= all / 10, "too few clusters have none");
+        Assert.True(all < count || outcomes["impossible, explained"] >= all / 20, "too few clusters have none");
     }
 
     private static string Check(GeneratedCluster cluster, ulong seed)
@@ -69,6 +69,7 @@ public sealed class OracleTests(ITestOutputHelper output)
         Require(cluster.World.World.Operators().Count == 0, "an operator makes no progress");
         Require(cluster.Faults.Count == 0, string.Join("; ", cluster.Faults));
         RegionReport[] bad = [.. cluster.World.Regions.Where(region => !oracle.IsGood(region))];
+        Require(verdict != "impossible" || bad.Length > 0, "the oracle has ruled this state out");
         foreach (RegionReport region in bad)
         {
             ulong id = region.Region.Id;

@@ -25,11 +25,14 @@ internal sealed class PlacementOracle(GeneratedCluster cluster)
     public bool FindsGoodState()
     {
         long largest = cluster.World.Regions.Max(static region => (long)region.Bytes);
-        return Fits(store => store.CapacityBytes - (store.CapacityBytes / 10) - (2 * largest));
+        return Fits(
+            store => store.CapacityBytes - (store.CapacityBytes / 10) - (2 * largest),
+            mayBeFull: static store => store.CapacityBytes < 0);
     }
 
-    /// <summary>Whether the regions do not fit even if every store is filled to the last byte.</summary>
-    public bool RulesOutGoodState() => !Fits(static store => store.CapacityBytes + ModelStore.FullMarginBytes);
+    /// <summary>Whether the regions do not fit even if every store is filled to the last byte, or beyond.</summary>
+    public bool RulesOutGoodState() =>
+        !Fits(static store => store.CapacityBytes + ModelStore.FullMarginBytes, mayBeFull: static _ => true);
 
     public bool IsGood(RegionReport region) => cluster.IsWritable(region) && ObeysRules(region);
 
@@ -85,7 +88,7 @@ internal sealed class PlacementOracle(GeneratedCluster cluster)
         return path;
     }
 
-    private bool Fits(Func<ModelStore, long> capacityOf)
+    private bool Fits(Func<ModelStore, long> capacityOf, Func<ModelStore, bool> mayBeFull)
     {
         var edges = new Dictionary<string, Dictionary<string, long>>();
         void Join(string from, string to, long capacity)
@@ -114,7 +117,7 @@ internal sealed class PlacementOracle(GeneratedCluster cluster)
                 Join(name, zone, (GeneratedCluster.Voters + 1 - _zones) * bytes);
                 Join(zone, replica, isThere || !store.IsSlow ? bytes : 0);
                 Join(replica, $"store {store.Id}", bytes);
-                Join(replica, $"{name} without space", isThere && store.CapacityBytes < 0 ? bytes : 0);
+                Join(replica, $"{name} without space", isThere && mayBeFull(store) ? bytes : 0);
                 Join($"store {store.Id}", Sink, Math.Max(0, capacityOf(store)));
             }
         }

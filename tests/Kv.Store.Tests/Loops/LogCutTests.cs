@@ -93,6 +93,36 @@ public sealed class LogCutTests
         });
     }
 
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(100, false)]
+    public void StoreThatWasAway_GetsASnapshot_OnlyIfThatIsMuchSmallerThanTheLog(int keys, bool getsSnapshot)
+    {
+        const int Writes = 200;
+        const int ValueBytes = 64 * 1024;
+        using var group = new StoreGroup(3);
+        group.Pass(3_000);
+        group[3].Crash(new DeterministicRandom(1));
+        group.Pass(3_000);
+        for (int i = 0; i < Writes; i++)
+        {
+            group.Write($"key{i % keys}", new string('k', ValueBytes));
+            group.Pass(20);
+        }
+
+        group.Pass(3_000);
+        ulong leader = group[1].Show().Status.LeaderStoreId;
+        double missed = (double)BytesLeft(leader) / (Writes * ValueBytes);
+        group[3].Start();
+        group.Pass(10_000);
+
+        Assert.Equal(0UL, BytesLeft(leader));
+        Assert.InRange(missed, getsSnapshot ? 0.01 : 0.99, getsSnapshot ? 0.5 : 1.01);
+        Assert.Equal(getsSnapshot, SnapshotRowTests.NumbersOf(group, leader).SentCount > 0);
+
+        ulong BytesLeft(ulong from) => group[from].Show().Peers.Single(static one => one.Peer.StoreId == 3).BytesLeft;
+    }
+
     /// <summary>
     /// Who wants a large log gets no more of it than is kept for others: above that, nobody would be waited for.
     /// </summary>

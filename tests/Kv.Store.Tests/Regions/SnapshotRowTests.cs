@@ -150,7 +150,7 @@ public sealed class SnapshotRowTests
         group.Pass(5_000);
     }
 
-    private static SnapshotNumbers NumbersOf(StoreGroup group, ulong store)
+    internal static SnapshotNumbers NumbersOf(StoreGroup group, ulong store)
     {
         SnapshotNumbers? numbers = null;
         group[store].Store!.Describe(status => numbers = status.Snapshots);

@@ -1,0 +1,87 @@
+using Kv.Protocol.Placement.V1;
+
+namespace Kv.Placement.Tests;
+
+/// <summary>Store 1 has a small disk, and holds all 40 regions with stores 2 and 3. Store 4 is empty.</summary>
+public sealed class SpaceTests
+{
+    private const long MiB = 1 << 20;
+    private const long RegionBytes = 10 * MiB;
+
+    private readonly ObedientWorld _world = new(4);
+
+    public SpaceTests()
+    {
+        for (int i = 0; i < 40; i++)
+        {
+            _world.Add(2, 3, 1).Bytes = RegionBytes;
+        }
+    }
+
+    [Fact]
+    public void SmallStore_GivesPeersAwayWellBeforeItIsFull_AndTheCountDoesNotBringThemBack()
+    {
+        _world[1].Change = report => report.SpareBytes = (200 * MiB) - (_world.PeersOn(1) * RegionBytes);
+
+        _world.Start().Run(300);
+
+        Assert.InRange(_world.PeersOn(1), 12, 14);
+        Assert.Empty(_world.World.Operators());
+    }
+
+    [Fact]
+    public void SpaceThatIsFreedLate_MakesNoFurtherPeerLeave()
+    {
+        _world[1].Change = static report => report.SpareBytes = 10 * MiB;
+
+        _world.Start().Run(55);
+
+        Assert.Equal(28, _world.PeersOn(1));
+    }
+
+    [Fact]
+    public void MovesInFlight_CountAgainstTheirTarget()
+    {
+        _world[4].TakesSnapshots = false;
+        _world[4].Change = static report =>
+        {
+            report.SpareBytes = 55 * MiB;
+            report.Regions.Clear();
+        };
+
+        _world.Start().Run(30);
+
+        Assert.Equal(3, _world.PeersOn(4));
+    }
+
+    [Fact]
+    public void TargetThatGetsFull_EndsTheMovesToIt()
+    {
+        bool isFull = false;
+        _world[4].TakesSnapshots = false;
+        _world[4].Change = report =>
+        {
+            report.DiskFull = isFull;
+            report.Regions.Clear();
+        };
+        _world.Start().Run(5);
+        Assert.Equal(8, _world.PeersOn(4));
+
+        isFull = true;
+        _world.Run(5);
+
+        Assert.Equal(0, _world.PeersOn(4));
+    }
+
+    /// <summary>It reports no spare bytes.</summary>
+    [Fact]
+    public void StoreOfAnEarlierRelease_GivesPeersAwayWhileItIsLowOnSpace()
+    {
+        void Report(StoreReport report) => (report.Crowded, report.FreeBytes) = (_world.PeersOn(1) > 10, 100 * MiB);
+        _world[1].Change = Report;
+
+        _world.Start().Run(600);
+
+        Assert.InRange(_world.PeersOn(1), 1, 14);
+    }
+}
