@@ -46,8 +46,8 @@ public sealed class OracleTests(ITestOutputHelper output)
 
         output.WriteLine($"{string.Join(", ", outcomes)}; at rest after at most {longest} s");
         int all = outcomes.Values.Sum();
-        Assert.True(all < count || outcomes["possible, reached"] >= all / 5, "too few clusters have a good state");
-        Assert.True(all < count || outcomes["impossible, explained"] >= all / 20, "too few clusters have none");
+        Assert.True(all < count || outcomes["Possible, reached"] >= all / 5, "too few clusters have a good state");
+        Assert.True(all < count || outcomes["Overfull, explained"] >= all / 20, "too few clusters lack space");
     }
 
     private static string Check(GeneratedCluster cluster, ulong seed)
@@ -59,7 +59,7 @@ public sealed class OracleTests(ITestOutputHelper output)
         }
 
         var oracle = new PlacementOracle(cluster);
-        string verdict = oracle.FindsGoodState() ? "possible" : oracle.RulesOutGoodState() ? "impossible" : "tight";
+        OracleVerdict verdict = oracle.Judge();
         while (cluster.Second < Math.Max(cluster.ChangedAt, GeneratedCluster.EventSeconds) + RestSeconds)
         {
             cluster.RunSecond();
@@ -69,13 +69,13 @@ public sealed class OracleTests(ITestOutputHelper output)
         Require(cluster.World.World.Operators().Count == 0, "an operator makes no progress");
         Require(cluster.Faults.Count == 0, string.Join("; ", cluster.Faults));
         RegionReport[] bad = [.. cluster.World.Regions.Where(region => !oracle.IsGood(region))];
-        Require(verdict != "impossible" || bad.Length > 0, "the oracle has ruled this state out");
+        Require(verdict != OracleVerdict.Impossible || bad.Length > 0, "the oracle has ruled this state out");
         foreach (RegionReport region in bad)
         {
             ulong id = region.Region.Id;
             IList<Explanation> reasons = cluster.World.Explain(new ExplainRequest { RegionId = id }).Explanations;
             string said = $"region {id}: {string.Join("; ", reasons.Select(static one => one.Text))}";
-            Require(verdict != "possible", $"a good state exists, but {said}");
+            Require(verdict != OracleVerdict.Possible, $"a good state exists, but {said}");
             Require(reasons.Any(static one => one.Blocks && one.Next.Length > 0 && Lacks.Contains(one.Reason)), said);
             Require(cluster.IsWritable(region) || reasons.Any(static one => one.Reason == "quorum-full"), said);
         }

@@ -18,21 +18,18 @@ internal sealed class PlacementOracle(GeneratedCluster cluster)
         1,
         GeneratedCluster.Voters);
 
-    /// <summary>
-    /// Whether the regions fit with some space to spare on each store: two of the largest regions, since whole replicas
-    /// need more than divided ones, and a tenth, since placement takes small differences for errors of its estimates.
-    /// </summary>
-    public bool FindsGoodState()
+    public OracleVerdict Judge()
     {
         long largest = cluster.World.Regions.Max(static region => (long)region.Bytes);
-        return Fits(
-            store => store.CapacityBytes - (store.CapacityBytes / 10) - (2 * largest),
-            mayBeFull: static store => store.CapacityBytes < 0);
-    }
+        long WithSpare(ModelStore store) => store.CapacityBytes - (store.CapacityBytes / 10) - (2 * largest);
+        static long ToTheLastByte(ModelStore store) => store.CapacityBytes + ModelStore.FullMarginBytes;
+        static bool IsFullAnyway(ModelStore store) => store.CapacityBytes < 0;
 
-    /// <summary>Whether the regions do not fit even if every store is filled to the last byte, or beyond.</summary>
-    public bool RulesOutGoodState() =>
-        !Fits(static store => store.CapacityBytes + ModelStore.FullMarginBytes, mayBeFull: static _ => true);
+        return Fits(WithSpare, mayBeFull: IsFullAnyway) ? OracleVerdict.Possible
+            : Fits(ToTheLastByte, mayBeFull: IsFullAnyway) ? OracleVerdict.Tight
+            : Fits(ToTheLastByte, mayBeFull: static _ => true) ? OracleVerdict.Overfull
+            : OracleVerdict.Impossible;
+    }
 
     public bool IsGood(RegionReport region) => cluster.IsWritable(region) && ObeysRules(region);
 
