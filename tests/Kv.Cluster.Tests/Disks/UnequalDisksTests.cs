@@ -1,6 +1,7 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Cluster.Tests.Faults;
 
 namespace Kv.Cluster.Tests.Disks;
 
@@ -58,16 +59,19 @@ public sealed class UnequalDisksTests(ITestOutputHelper output)
             ideal = await FillAsync(equal, unit) * 14 / 3;
         }
 
-        int[] volumes = [unit, unit, 2 * unit, 2 * unit, 4 * unit, 4 * unit];
+        // A cluster is bootstrapped with an odd number of stores.
+        using var folder = new TemporaryFolder();
+        int[] volumes = [unit, unit, 2 * unit, 2 * unit, 4 * unit];
         await using SmallDisks disks = await SmallDisks.StartAsync(volumes, Regions, settings);
+        await using Tmpfs volume = await Tmpfs.MountAsync(folder["6"], 4 * unit);
+        await using KvServerRun sixth = Join(disks.Cluster, folder["6"], settings);
         long taken = await FillAsync(disks, unit);
         output.WriteLine($"{taken >> 20} MiB of an ideal {ideal >> 20} MiB: {100 * taken / ideal} %");
 
         await using KvClient client = await disks.Cluster.ConnectAsync();
-        using var folder = new TemporaryFolder();
         long began = Environment.TickCount64;
-        await using KvServerRun seventh = Join(disks.Cluster, folder["7"]);
-        await using KvServerRun eighth = Join(disks.Cluster, folder["8"]);
+        await using KvServerRun seventh = Join(disks.Cluster, folder["7"], settings);
+        await using KvServerRun eighth = Join(disks.Cluster, folder["8"], settings);
         await Wait.UntilAsync(() => WhatIsRejectedAsync(client));
         output.WriteLine($"writes resumed {(Environment.TickCount64 - began) / 1_000} s after two stores started");
 
@@ -75,8 +79,9 @@ public sealed class UnequalDisksTests(ITestOutputHelper output)
         Assert.InRange(taken, ideal * 8 / 10, long.MaxValue);
     }
 
-    private static KvServerRun Join(TestCluster cluster, string folder) => KvServerRun.Start(KvServerRun.Arguments(
-        folder, KvServerRun.FreeAddresses(), "--join", cluster.Stores[0].Addresses.Peer));
+    private static KvServerRun Join(TestCluster cluster, string folder, string[] settings) =>
+        KvServerRun.Start(KvServerRun.Arguments(
+            folder, KvServerRun.FreeAddresses(), ["--join", cluster.Stores[0].Addresses.Peer, .. settings]));
 
     /// <summary>Writes random rows at a steady rate until one is rejected. Returns the bytes that were taken.</summary>
     private static async Task<long> FillAsync(SmallDisks disks, int unit)
