@@ -193,11 +193,8 @@ public sealed record SimOptions
 
         world = DrawRaces(DrawSickness(DrawScans(DrawWatchers(DrawLast(world, random)))));
         world = world.Load.TransactionShare > 0 && world.Seed % 2 == 0 ? world.WithParallelCommits() : world;
-        world = world with
-        {
-            ChangesPolicy = world.Seed % 3 == 0,
-            HasUnequalDisks = new DeterministicRandom(seed ^ 0x564f_4c55_4d45_5321).Chance(0.25),
-        };
+        bool hasUnequalDisks = new DeterministicRandom(seed ^ 0x564f_4c55_4d45_5321).Chance(0.25);
+        world = world with { ChangesPolicy = world.Seed % 3 == 0, HasUnequalDisks = hasUnequalDisks };
         int applyLoops = Math.Max(1, new DeterministicRandom(seed ^ 0x4150_504c_594c_4f4f).Next(0, 5));
         world = world with { Store = world.Store with { ApplyLoops = applyLoops } };
         if (world is { Load.RangeShare: 0, UpdatedWithinMs: 0 } && world.Seed % 5 < 2)

@@ -29,7 +29,7 @@ internal static partial class DiskLog
             + "rejected until space is freed")]
     private static partial void Full(ILogger logger, long free, long needed);
 
-    [LoggerMessage(2031, LogLevel.Warning, "the disk is low on space, {Free} bytes are free: placement moves peers away")]
+    [LoggerMessage(2031, LogLevel.Warning, "the disk is low on space, {Free} bytes are free: peers are moved away")]
     private static partial void Crowded(ILogger logger, long free);
 
     [LoggerMessage(2032, LogLevel.Information, "the disk has enough space again: {Free} bytes are free")]

@@ -34,7 +34,7 @@ internal sealed class GeneratedCluster
         });
         AddRegions(storeCount);
         AddStores(storeCount);
-        NoteReplicas();
+        NotePeers();
         World.Start();
         AddRules();
         foreach (ModelStore store in Stores.Where(_ => _random.Chance(0.3)))
@@ -75,7 +75,7 @@ internal sealed class GeneratedCluster
         }
 
         Second++;
-        World.Run(1, afterOrders: NoteReplicas);
+        World.Run(1, afterOrders: NotePeers);
         ChangedAt = SumOfVersions() == before ? ChangedAt : Second;
     }
 
@@ -200,7 +200,7 @@ internal sealed class GeneratedCluster
     }
 
     /// <summary>Replicas that were added begin their way, and those that were removed free their space later.</summary>
-    private void NoteReplicas()
+    private void NotePeers()
     {
         HashSet<ulong>[] heldByStore = [.. Stores.Select(static _ => new HashSet<ulong>())];
         foreach (Region region in World.Regions.Select(static one => one.Region))

@@ -110,11 +110,11 @@ internal sealed class PlacementOracle(GeneratedCluster cluster)
             {
                 bool isThere = cluster.StoresOf(region).Contains(store);
                 string zone = $"{name} in {store.Zone}";
-                string replica = $"{name} on {store.Id}";
+                string peer = $"{name} on {store.Id}";
                 Join(name, zone, (GeneratedCluster.Voters + 1 - _zones) * bytes);
-                Join(zone, replica, isThere || !store.IsSlow ? bytes : 0);
-                Join(replica, $"store {store.Id}", bytes);
-                Join(replica, $"{name} without space", isThere && mayBeFull(store) ? bytes : 0);
+                Join(zone, peer, isThere || !store.IsSlow ? bytes : 0);
+                Join(peer, $"store {store.Id}", bytes);
+                Join(peer, $"{name} without space", isThere && mayBeFull(store) ? bytes : 0);
                 Join($"store {store.Id}", Sink, Math.Max(0, capacityOf(store)));
             }
         }

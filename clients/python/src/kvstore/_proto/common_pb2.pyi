@@ -238,14 +238,16 @@ class ServerIsBusy(_message.Message):
     def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ..., response_bytes: _Optional[int] = ..., staged: _Optional[_Iterable[_Union[StagedHold, _Mapping]]] = ...) -> None: ...
 
 class Slowness(_message.Message):
-    __slots__ = ["cause", "delay_ms", "usual_ms"]
+    __slots__ = ["cause", "delay_ms", "is_severe", "usual_ms"]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
     DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    IS_SEVERE_FIELD_NUMBER: _ClassVar[int]
     USUAL_MS_FIELD_NUMBER: _ClassVar[int]
     cause: SlownessCause
     delay_ms: int
+    is_severe: bool
     usual_ms: int
-    def __init__(self, cause: _Optional[_Union[SlownessCause, str]] = ..., delay_ms: _Optional[int] = ..., usual_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, cause: _Optional[_Union[SlownessCause, str]] = ..., delay_ms: _Optional[int] = ..., usual_ms: _Optional[int] = ..., is_severe: bool = ...) -> None: ...
 
 class StageTiming(_message.Message):
     __slots__ = ["name", "nanoseconds"]
