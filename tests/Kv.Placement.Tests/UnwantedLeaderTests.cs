@@ -45,6 +45,18 @@ public class UnwantedLeaderTests
     }
 
     [Fact]
+    public void FarStore_WhoseFollowersAllLag_StillLosesItsLeaders()
+    {
+        ObedientWorld world = Even();
+        world[1].Change = static report => report.Slowness = new() { Cause = SlownessCause.Distance };
+        world[2].Change = world[3].Change = static report => report.CatchesUp = true;
+
+        world.Run(15);
+
+        Assert.Equal(0, world.LedBy(1));
+    }
+
+    [Fact]
     public void FullStore_LeadsNothing_UntilItHasRoom()
     {
         ObedientWorld world = Even();

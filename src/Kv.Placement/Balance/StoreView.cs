@@ -65,12 +65,13 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     public bool MayLead => Up && WhyNoLeaders is null;
 
     /// <summary>
-    /// Whether a leader may come here only for evenness: not to a store that catches up. Nor to a slow one or one with
-    /// little room, nor away from where leaders are preferred, unless its present store is no better.
+    /// Whether a leader may come here only for evenness: not to a slow store or one with little room, nor away from
+    /// where leaders are preferred, unless its present store is no better. Nor to one that catches up, unless its
+    /// present store is slow: that may be why.
     /// </summary>
-    public bool Welcomes(StoreView from) => !CatchesUp
-        && (!Health.IsLowOnSpace || from.Health.IsLowOnSpace) && (LeadersPreferred || !from.LeadersPreferred)
-        && (Health.Slowness is null || from.Health.Slowness is not null);
+    public bool Welcomes(StoreView from) =>
+        (!Health.IsLowOnSpace || from.Health.IsLowOnSpace) && (LeadersPreferred || !from.LeadersPreferred)
+        && ((Health.Slowness is null && !CatchesUp) || from.Health.Slowness is not null);
 
     /// <summary>How fit it is as the next leader of a region; the least is best.</summary>
     public (bool MayNotLead, bool CatchesUp, bool IsLowOnSpace, bool IsNotPreferred, bool IsSlow) LeaderRank =>
