@@ -1,3 +1,5 @@
+using Kv.Protocol;
+
 namespace Kv.Placement;
 
 /// <summary>Settings of the placement driver.</summary>
@@ -6,7 +8,7 @@ public sealed record PlacementOptions
     public static readonly PlacementOptions Default = new();
 
     /// <summary>A store that has not reported for this long counts as silent.</summary>
-    public long StoreLeaseMs { get; init; } = 10_000;
+    public long StoreLeaseMs { get; init; } = 10 * StoreTimes.ReportMs;
 
     /// <summary>The peers of a store that has been silent for this long are re-created on other stores.</summary>
     public long StoreDownMs { get; init; } = 600_000;
@@ -23,7 +25,7 @@ public sealed record PlacementOptions
     public bool UsesStoreGroups { get; init; } = true;
 
     /// <summary>Interval of scheduling rounds.</summary>
-    public int ScheduleIntervalMs { get; init; } = 1_000;
+    public int ScheduleIntervalMs { get; init; } = StoreTimes.ReportMs;
 
     /// <summary>
     /// Most leader transfers decided in one round. The limit grows with the number of regions, see <see
@@ -82,7 +84,7 @@ public sealed record PlacementOptions
     public int HotPercentMax { get; init; } = 115;
 
     /// <summary>Interval of decisions about load: the effect of a transfer has to show first.</summary>
-    public int HotIntervalMs { get; init; } = 3_000;
+    public int HotIntervalMs { get; init; } = 3 * StoreTimes.ReportMs;
 
     /// <summary>
     /// A leader that was moved for load stays for this long. Load varies, so the busiest region would be passed around.
@@ -120,9 +122,9 @@ public sealed record PlacementOptions
     public int SplitTimeoutMs { get; init; } = 30_000;
 
     /// <summary>
-    /// After a split, done or failed, a region is not split by size for this long: stores report new sizes every 15 s.
+    /// After a split, done or failed, a region is not split by size for this long: its new size has to show first.
     /// </summary>
-    public int SplitRestMs { get; init; } = 30_000;
+    public int SplitRestMs { get; init; } = 2 * StoreTimes.RefreshMs;
 
     /// <summary>Most changes of one region's peers in one request.</summary>
     public int PeerChangesMax { get; init; } = 32;

@@ -8,6 +8,8 @@ namespace Kv.Raft;
 /// </summary>
 public sealed record RaftConfig
 {
+    public const int DefaultTransferTicks = 10;
+
     public required PeerId Id { get; init; }
 
     /// <summary>Seeds the randomised election timeouts.</summary>
@@ -59,7 +61,7 @@ public sealed record RaftConfig
     public long EntryBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>Ticks after which an unfinished leadership transfer is given up.</summary>
-    public int TransferTicks { get; init; } = 10;
+    public int TransferTicks { get; init; } = DefaultTransferTicks;
 
     /// <summary>
     /// Ticks after which a snapshot of whose end nothing was heard counts as lost and is sent again.

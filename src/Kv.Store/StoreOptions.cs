@@ -40,7 +40,7 @@ public sealed record StoreOptions
     /// <summary>
     /// Silence after which a store counts as dead for waking what slept under it. Above lease plus drift.
     /// </summary>
-    public int StoreSilenceMs { get; init; } = 1_000;
+    public int StoreSilenceMs { get; init; } = StoreTimes.SilenceMs;
 
     /// <summary>No heartbeat is sent when the newest log sync is older than this (Progress law).</summary>
     public int ProgressMs { get; init; } = 5_000;
@@ -199,7 +199,7 @@ public sealed record StoreOptions
         timeoutMs == 0 ? RequestTimeoutMs : (int)Math.Min(timeoutMs, (uint)RequestTimeoutMs);
 
     /// <summary>Interval of reports to placement when nothing changed.</summary>
-    public int ReportIntervalMs { get; init; } = 1_000;
+    public int ReportIntervalMs { get; init; } = StoreTimes.ReportMs;
 
     /// <summary>Most regions told of in one report; the next one goes on.</summary>
     public int RegionsPerReportMax { get; init; } = 4_096;

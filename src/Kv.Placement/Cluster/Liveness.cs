@@ -14,7 +14,7 @@ namespace Kv.Placement.Cluster;
 internal sealed class Liveness(Leadership lead)
 {
     /// <summary>A store that runs reports several times within this.</summary>
-    private const int StallReportMsMax = 3_000;
+    private const int StallReportMsMax = 3 * StoreTimes.ReportMs;
 
     /// <summary>Peers that have stopped because of damage, on stores that are up, and why.</summary>
     private readonly Dictionary<PeerId, string> _stoppedPeers = [];

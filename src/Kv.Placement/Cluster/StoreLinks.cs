@@ -9,7 +9,7 @@ namespace Kv.Placement.Cluster;
 internal sealed class StoreLinks(StoreTable stores, Liveness liveness, DriverContext driver)
 {
     /// <summary>By then every store has noticed a store that died, and has reported that.</summary>
-    private const int NoticedMs = 2_000;
+    private const int NoticedMs = StoreTimes.SilenceMs + StoreTimes.ReportMs;
 
     /// <summary>Whether placement does not hear the store, but another store does.</summary>
     public bool IsCutFromPlacement(StoreEntry store) => !store.IsGivenUp && !liveness.IsUp(store)

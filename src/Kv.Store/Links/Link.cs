@@ -1,6 +1,7 @@
 // Owns what this store measures of the link to one incarnation of another store (Link law). Invariant: silence counts
 // only between heartbeats that the other store has echoed, so no delay or pause makes a link blocked.
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 
 namespace Kv.Store.Links;
@@ -10,8 +11,8 @@ internal sealed class Link(ulong incarnation, Instant createdAt)
     /// <summary>More than a jumbo frame carries.</summary>
     public const int LargeProbeBytes = 10_000;
 
-    private const int BlockedMs = 2_000;
-    private const int ProbeMs = 500;
+    private const int BlockedMs = 2 * StoreTimes.SilenceMs;
+    private const int ProbeMs = BlockedMs / 4;
     private const int CongestedMs = 500;
 
     /// <summary>A longer gap between two echoes is a silence of the whole link, which is another fault.</summary>

@@ -13,7 +13,7 @@ namespace Kv.Store.Links;
 internal sealed class LinkWatch(StoreContext context, StoreContacts contacts)
 {
     /// <summary>A link that was blocked stays unstable for so long, so that leaders do not return at once.</summary>
-    private const int UnstableMs = 15_000;
+    private const int UnstableMs = StoreTimes.RecoveryMs;
 
     private static readonly byte[] Padding = new byte[Link.LargeProbeBytes];
 

@@ -9,8 +9,8 @@ internal sealed class SlowVerdict(SlownessCause cause, bool isSevere = false)
 {
     private const long SevereMicrosecondsMin = 300_000;
     private const int SlowSeconds = 5;
-    private const int RecoverySecondsMin = 15;
-    private const int RecoverySecondsMax = 960;
+    private const int RecoverySecondsMin = StoreTimes.RecoveryMs / 1_000;
+    private const int RecoverySecondsMax = 64 * RecoverySecondsMin;
 
     private int _slowSeconds;
     private int _wellSeconds;

@@ -20,7 +20,7 @@ internal sealed class StoreContacts(LoopParts loop)
     private const int RideAgainMs = 10;
 
     /// <summary>A link flaps if it returns twice within this time, and stays flapping for as long.</summary>
-    private const int FlapMs = 15_000;
+    private const int FlapMs = StoreTimes.RecoveryMs;
 
     private readonly SortedDictionary<StoreId, StoreContact> _contacts = [];
     private readonly Queue<StorePeer> _toWake = new();

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;
 
@@ -14,7 +15,7 @@ internal sealed class Reports(LoopParts loop)
     /// <summary>
     /// How often peers that are awake, or have grown, are told although nothing else about them changed.
     /// </summary>
-    private const int RefreshMs = 15_000;
+    private const int RefreshMs = StoreTimes.RefreshMs;
 
     /// <summary>
     /// Everything is told again after so long for each peer: many sleeping regions cost next to nothing. Placement sees

@@ -17,10 +17,8 @@ internal sealed class LeaderTransfers(LoopParts loop)
     /// </summary>
     private const int HandOversMax = 64;
 
-    /// <summary>
-    /// For so many ticks a core waits until its order to campaign is taken (RaftConfig.TransferTicks).
-    /// </summary>
-    private const int OrderTicksMax = 10;
+    /// <summary>For so many ticks a core waits until its order to campaign is taken.</summary>
+    private const int OrderTicksMax = RaftConfig.DefaultTransferTicks;
 
     private bool _stopping;
 
