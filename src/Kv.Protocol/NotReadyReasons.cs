@@ -5,4 +5,7 @@ public static class NotReadyReasons
 {
     /// <summary>The store's raft log or its engine does not move (Progress law).</summary>
     public const string DiskStalls = "its disk does not complete writes";
+
+    /// <summary>With this a store ends the open calls when it stops.</summary>
+    public const string Stopping = "the server is stopping";
 }

@@ -159,6 +159,33 @@ public class WaitingWishTests
         Assert.Equal(["region 10 is having its peers changed already"], answers);
     }
 
+    [Fact]
+    public void Wish_WithATimeoutBelowARound_IsAnsweredInTime()
+    {
+        DriverWorld world = World(Left());
+        Occupy(world);
+        List<string?> answers = Ask(world, "transfer", new CallerWait(TimeSpan.FromMilliseconds(400), default));
+
+        world.AdvanceMs(300);
+
+        Assert.Equal(["region 10 is having its peers changed already"], answers);
+    }
+
+    [Fact]
+    public void Wish_AfterPlacementHasMoved_WaitsForTheChangeThatWasUnderWay()
+    {
+        DriverWorld world = World(Left());
+        Occupy(world);
+        world.MoveTo(world.NewDriver(), term: 4);
+        world.ReportAll(Left(), DriverWorld.Region(11, "m", "", leaderStore: 2));
+
+        List<string?> answers = Ask(world, "split");
+        Pass(world, Left(), seconds: 3);
+
+        Assert.Empty(answers);
+        Assert.Equal("change-peers", Assert.Single(world.Operators()).Kind);
+    }
+
     /// <summary>Begins a change of peers that no store carries out, and returns its operator.</summary>
     private static ulong Occupy(DriverWorld world)
     {

@@ -255,7 +255,9 @@ public sealed partial class ClientPump
     {
         if (!lane.IsDown && _closed is null)
         {
-            _log?.LogWarning("store at {Address} does not respond: {Reason}", lane.Address, reason);
+            bool isPlanned = reason.Contains(Protocol.NotReadyReasons.Stopping, StringComparison.Ordinal);
+            LogLevel level = isPlanned ? LogLevel.Information : LogLevel.Warning;
+            _log?.Log(level, "store at {Address} does not respond: {Reason}", lane.Address, reason);
         }
 
         _lastFailure = $"{lane.Address}: {reason}";

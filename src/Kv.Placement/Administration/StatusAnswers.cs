@@ -1,4 +1,3 @@
-using Kv.Base;
 using Kv.Placement.Balance;
 using Kv.Placement.Cluster;
 using Kv.Placement.Driver;

@@ -16,8 +16,8 @@ internal sealed class WaitingWishes(Leadership lead)
 
     private List<(WishLimit Limit, Action Again)> _waiting = [];
 
-    /// <summary>An operator has ended since the wishes were last asked.</summary>
-    public bool IsDue { get; private set; }
+    /// <summary>When the wishes are asked again, if no round comes first.</summary>
+    public Instant Due { get; private set; } = Instant.Never;
 
     /// <summary>
     /// For a wish that comes now. Its time ends early enough that the caller is told what is in its way, rather than
@@ -39,6 +39,7 @@ internal sealed class WaitingWishes(Leadership lead)
         }
 
         _waiting.Add((limit, again));
+        Due = limit.Until < Due ? limit.Until : Due;
         return true;
     }
 
@@ -51,12 +52,12 @@ internal sealed class WaitingWishes(Leadership lead)
         : lead.Liveness.WhyStuck(region) is not { Reason: Reason.MajorityLost }
             && (region.Descriptor.IsJoint || lead.Operators.Refuse(region, asked: true) is not null);
 
-    public void NoteOperatorEnded() => IsDue = _waiting.Count > 0;
+    public void NoteOperatorEnded() => Due = _waiting.Count > 0 ? lead.Now : Due;
 
     public void AskAgain()
     {
         List<(WishLimit Limit, Action Again)> waiting = _waiting;
-        (_waiting, IsDue) = ([], false);
+        (_waiting, Due) = ([], Instant.Never);
         foreach ((WishLimit limit, Action again) in waiting)
         {
             if (!limit.Gone.IsCancellationRequested)

@@ -1,7 +1,6 @@
 using Kv.Base;
 using Kv.Placement.Driver;
 using Kv.Protocol;
-using Kv.Protocol.V1;
 
 namespace Kv.Placement.Cluster;
 

@@ -76,7 +76,7 @@ internal sealed class Leadership
     public Instant Now => Driver.Now;
 
     /// <summary>When the next turn is due though no mail has come.</summary>
-    public Instant NextDue => IsReady ? Rounds.Due : _loader.RetryDue;
+    public Instant NextDue => !IsReady ? _loader.RetryDue : Wishes.Due < Rounds.Due ? Wishes.Due : Rounds.Due;
 
     /// <summary>Identity and lease of the cluster, as founded.</summary>
     public ClusterRecord Cluster { get; private set; } = new();

@@ -29,7 +29,7 @@ internal sealed class OperatorTable(Leadership lead)
     private readonly Dictionary<StoreId, List<Operator>> _moves = [];
     private readonly Dictionary<string, ulong> _begun = [];
     private readonly List<(RegionId Region, Action Again)> _waiting = [];
-    private List<OperatorRecord> _toResume = [];
+    private readonly SortedDictionary<RegionId, OperatorRecord> _toResume = [];
 
     /// <summary>In order of region.</summary>
     public IReadOnlyCollection<Operator> All => _open.Values;
@@ -81,6 +81,7 @@ internal sealed class OperatorTable(Leadership lead)
         return lead.Liveness.WhyStuck(region) is { Reason: Reason.MajorityLost } lost ? $"region {id}: {lost}"
             : !lead.Liveness.HasLeader(region) ? $"region {id} has no known leader"
             : Find(id) is { } open && !(asked && open.MakesWay) ? $"region {id} is {open.Doing} already"
+            : _toResume.ContainsKey(id) ? $"region {id} is having its peers changed already"
             : _merges.TryGetValue(id, out Operator? merge)
                 ? $"region {id} is being merged with region {merge.Region} already"
             : lead.Merges.IsAwaiting(id) ? $"a neighbour is about to be merged into region {id}"
@@ -209,26 +210,24 @@ internal sealed class OperatorTable(Leadership lead)
     }
 
     /// <summary>Takes a record of the replicated state: changes that an earlier driver had begun.</summary>
-    public void Load(OperatorRecord record) => _toResume.Add(record);
+    public void Load(OperatorRecord record) => _toResume[new RegionId(record.RegionId)] = record;
 
     /// <summary>
     /// Continues what an earlier driver had begun: the steps that are left follow from what the regions have become.
     /// </summary>
     public void Resume()
     {
-        List<OperatorRecord> left = _toResume;
-        _toResume = [];
-        foreach (OperatorRecord record in left)
+        foreach ((RegionId id, OperatorRecord record) in _toResume.ToArray())
         {
-            var id = new RegionId(record.RegionId);
+            _toResume.Remove(id);
             if (lead.Regions.Find(id) is not { } region)
             {
                 lead.Records.Write(PlacementRecords.OperatorKey(id), record: null);
             }
             else if (Refuse(region) is not null)
             {
-                // It has no leader at this moment, or another operator was quicker.
-                _toResume.Add(record);
+                // It has no leader at this moment.
+                _toResume.Add(id, record);
             }
             else
             {

@@ -29,7 +29,7 @@ internal sealed class ScheduleRounds(Leadership lead)
     /// <summary>Runs a round if one is due.</summary>
     public bool MaybeRun()
     {
-        if (lead.Wishes.IsDue)
+        if (lead.Now >= lead.Wishes.Due)
         {
             lead.Wishes.AskAgain();
         }

@@ -96,7 +96,7 @@ internal sealed class ServerMetrics
             "1 while the disk is too low on space for new replicas.");
         Disk("kv.disk.needed", static disk => disk.FullBytes, "Free space below which the store is full.", "By");
         Disk("kv.disk.spare", static disk => disk.SpareBytes,
-            "The data that the store can take before it is low on space; negative beyond that.", "By");
+            "The data that placement may still move to the store; negative if it holds too much.", "By");
     }
 
     public async Task RefreshAsync()

@@ -119,7 +119,7 @@ internal sealed class CallBinder(
                 return ReferenceEquals(text, rpc.Status.Detail)
                     ? rpc : new RpcException(new Status(rpc.StatusCode, text), rpc.Trailers);
             case OperationCanceledException when stopping.IsCancellationRequested:
-                return new RpcException(new Status(StatusCode.Unavailable, "the server is stopping"));
+                return new RpcException(new Status(StatusCode.Unavailable, Protocol.NotReadyReasons.Stopping));
             case OperationCanceledException:
                 return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
             case InvalidDataException or IOException:

@@ -37,7 +37,7 @@ public sealed record DiskPicture
     /// </summary>
     public long NeededBytes { get; init; }
 
-    /// <summary>The data that it can take before it is crowded; negative = it holds so much too much.</summary>
+    /// <summary>The data that it can take and stay clear of being crowded; negative = it holds too much.</summary>
     public long SpareBytes { get; init; }
 
     /// <summary>Stores whose disks are full, this one included, by rising id.</summary>

@@ -48,9 +48,7 @@ internal sealed class DiskRoom
         bool isFull = isShort
             && (before.State == DiskState.Full || _shortMs >= options.DiskFullAfterMs);
         long crowdedBytes = CrowdedBytes(options, compaction);
-        bool isCrowded = freeBytes < (before.State == DiskState.Roomy
-            ? crowdedBytes
-            : crowdedBytes + (crowdedBytes / MarginPart));
+        bool isCrowded = freeBytes < (before.State == DiskState.Roomy ? crowdedBytes : RoomyBytes(options, compaction));
         var picture = new DiskPicture
         {
             State = isFull ? DiskState.Full : isCrowded ? DiskState.Crowded : DiskState.Roomy,
@@ -80,14 +78,24 @@ internal sealed class DiskRoom
         return Math.Max(options.DiskCrowdedBytes, fullBytes + (fullBytes / MarginPart));
     }
 
-    /// <summary>More data also raises the mark, since a compaction may rewrite it. So this is a search.</summary>
+    /// <summary>With so much free, a store that was crowded is no longer.</summary>
+    private static long RoomyBytes(StoreOptions options, long compaction)
+    {
+        long crowdedBytes = CrowdedBytes(options, compaction);
+        return crowdedBytes + (crowdedBytes / MarginPart);
+    }
+
+    /// <summary>
+    /// Up to the higher mark, so that a store which a compaction makes crowded for a moment does not stay so. More data
+    /// also raises the mark, since a compaction may rewrite it. So this is a search.
+    /// </summary>
     private static long SpareBytes(StoreOptions options, long freeBytes, long dataBytes, long compactionMax)
     {
         long SpareAfter(long more) =>
-            freeBytes - more - CrowdedBytes(options, Math.Clamp(dataBytes + more, 0, compactionMax));
+            freeBytes - more - RoomyBytes(options, Math.Clamp(dataBytes + more, 0, compactionMax));
 
-        long fitting = freeBytes - CrowdedBytes(options, compactionMax);
-        long most = freeBytes - CrowdedBytes(options, 0);
+        long fitting = freeBytes - RoomyBytes(options, compactionMax);
+        long most = freeBytes - RoomyBytes(options, 0);
         while (fitting < most && dataBytes < compactionMax - fitting)
         {
             long middle = most - ((most - fitting) / 2);

@@ -213,8 +213,9 @@ internal sealed class StoreContacts(LoopParts loop)
         {
             StoreLog.StoreStopped(loop.Context.Logger, store.Value);
         }
-        else if (!loop.Stores.IsLost(store))
+        else if (!loop.Stores.IsLost(store) && ContactOf(store).Incarnation > 0)
         {
+            // One that was not heard since this store started may only be reconnecting. If not, the transport warns.
             StoreLog.StoreSilent(loop.Context.Logger, store.Value, loop.Options.StoreSilenceMs);
         }
 

@@ -1,8 +1,6 @@
 using Kv.Base;
-using Kv.Protocol;
 using Kv.Protocol.Commands;
 using Kv.Protocol.Raft.V1;
-using Kv.Protocol.V1;
 using Kv.Raft;
 
 namespace Kv.Store.Loop;

@@ -20,15 +20,15 @@ public sealed class DiskRoomTests
     private readonly DiskRoom _room = new();
     private Instant _now = Instant.FromMs(1_000);
 
-    /// <summary>It is crowded below 100, and below nine eighths of 16 and one and a half compactions.</summary>
+    /// <summary>The mark is nine eighths of 100, or of nine eighths of 16 and one and a half compactions.</summary>
     [Theory]
-    [InlineData(1_000, 0, 874)]
-    [InlineData(120, 10, 20)]
-    [InlineData(150, 40, 24)]
-    [InlineData(130, 50, 10)]
-    [InlineData(60, 0, -40)]
-    [InlineData(100, 500, -26)]
-    public void SpareBytes_AreTheDataThatWouldMakeItCrowded(int free, int data, int spare)
+    [InlineData(1_000, 0, 858)]
+    [InlineData(120, 10, 7)]
+    [InlineData(150, 40, 18)]
+    [InlineData(130, 50, 5)]
+    [InlineData(60, 0, -52)]
+    [InlineData(100, 500, -41)]
+    public void SpareBytes_AreTheDataWithWhichItWouldNotStayCrowded(int free, int data, int spare)
     {
         Look(free, data);
         Assert.Equal(spare, _room.Picture.SpareBytes / Mebi);
