@@ -106,6 +106,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
             ClusterStatusResponse status = await CallRepeatedlyAsync(
                 AdminMethods.ClusterStatus, new ClusterStatusRequest(), searchLeft, cancellationToken)
                 .ConfigureAwait(false);
+            long sent = clock.GetTimestamp();
             (TResponse? answer, AdminFailure? failure) = await SendAsync(
                 method, request, status.AnsweredBy, start, cancellationToken).ConfigureAwait(false);
             if (answer is not null)
@@ -113,8 +114,10 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 return answer;
             }
 
-            searchLeft = search - clock.GetElapsedTime(start) - RetryWait;
-            if (!failure!.IsNotTaken || searchLeft <= TimeSpan.Zero)
+            // The time that the change has waited for its turn was no search.
+            search += failure!.IsUnsent ? TimeSpan.Zero : clock.GetElapsedTime(sent);
+            searchLeft = (search < callTimeout ? search : callTimeout) - clock.GetElapsedTime(start) - RetryWait;
+            if (!failure.IsNotTaken || searchLeft <= TimeSpan.Zero)
             {
                 throw OnceFailure(method.Descriptor.Name, failure);
             }

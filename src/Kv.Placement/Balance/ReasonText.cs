@@ -57,7 +57,8 @@ public static class ReasonText
         Reason.Resumed => $"it was begun before placement moved here: {why.Name}",
         Reason.NoStoreForPeer => $"no other store can take a peer of it now: {DescribeLack(why)}",
         Reason.NoEmptierStore =>
-            $"store {why.Store} is running out of space, and no emptier store can take one of its peers",
+            $"store {why.Store} is running out of space, and no emptier store can take one of its peers without "
+                + "bringing it closer to the region's other peers",
         Reason.NoPlaceApart => "no store in another place can take one of them",
         Reason.MovesFull => "the stores that would take or give a peer of it are moving as many as they may",
         Reason.NotSplitNow => $"region {why.Region} is not split for now: {why.Name}",
@@ -142,8 +143,8 @@ public static class ReasonText
         Reason.StoreFull =>
             $"delete keys, free disk space on store {why.Store}, or add a store; writes then resume",
         Reason.QuorumFull => "wait until placement has moved a peer; otherwise delete keys, or add a store",
-        Reason.StoreCrowded or Reason.NoEmptierStore =>
-            "add disk space, or add a store: start one more kvserver with --join",
+        Reason.NoEmptierStore => $"add disk space, or add a store with the same labels as store {why.Store}",
+        Reason.StoreCrowded => "add disk space, or add a store: start one more kvserver with --join",
         Reason.DrainDone => $"stop it, then kvctl store remove --store {why.Store}",
         Reason.SchedulerPaused => $"kvctl scheduler resume {why.Name}",
         Reason.SchedulerOff => $"kvctl config set {why.Name} {BuiltIn(why.Name!)}",

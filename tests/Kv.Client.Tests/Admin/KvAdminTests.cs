@@ -261,6 +261,31 @@ public sealed class KvAdminTests
     }
 
     [Fact]
+    public async Task Change_ThatHasWaitedLongWhenPlacementMoves_IsSentAgain()
+    {
+        var clock = new AheadClock();
+        AdminStore? store = null;
+        object Respond(object request)
+        {
+            if (request is ClusterStatusRequest)
+            {
+                return new ClusterStatusResponse { AnsweredBy = store!.Address };
+            }
+
+            bool isFirst = clock.Ahead == TimeSpan.Zero;
+            clock.Ahead = TimeSpan.FromSeconds(20);
+            return isFirst ? throw AdminStore.Unknown() : new SplitRegionResponse { Regions = { new RegionStatus() } };
+        }
+
+        await using (store = await AdminStore.StartAsync((request, _) => new ValueTask<object>(Respond(request))))
+        {
+            await using var admin = new KvAdmin([store.Address], TimeSpan.FromMinutes(2), clock);
+
+            Assert.Single((await admin.SplitRegionAsync(new SplitRegionRequest { RegionId = 10 }, Token)).Regions);
+        }
+    }
+
+    [Fact]
     public async Task Regions_OverPages_AreAll()
     {
         await using AdminStore store = await AdminStore.StartAsync((request, _) =>
@@ -321,4 +346,11 @@ public sealed class KvAdminTests
     [Fact]
     public void Seeds_None_AreRefused() =>
         Assert.Throws<KvInvalidRequestException>(() => new KvAdmin([], Patience));
+
+    private sealed class AheadClock : TimeProvider
+    {
+        public TimeSpan Ahead { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Ahead.TotalSeconds * TimestampFrequency);
+    }
 }

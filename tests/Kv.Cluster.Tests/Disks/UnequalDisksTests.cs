@@ -94,7 +94,8 @@ public sealed class UnequalDisksTests(ITestOutputHelper output)
         {
             byte[] row = new byte[8 + ValueBytes];
             random.Fill(row);
-            return await Record.ExceptionAsync(async () => await client.PutAsync(row[..8], row[8..])) is null;
+            (byte[] key, byte[] value) = (row[..8], row[8..]);
+            return await Record.ExceptionAsync(async () => await client.PutAsync(key, value)) is null;
         }
 
         while (await pace.WaitForNextTickAsync(Token))
