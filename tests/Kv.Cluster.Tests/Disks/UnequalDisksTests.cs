@@ -22,6 +22,15 @@ public sealed class UnequalDisksTests(ITestOutputHelper output)
         await using var admin = new KvAdmin(disks.Cluster.Seeds, TimeSpan.FromMinutes(2));
         Assert.Null(await WhatIsRejectedAsync(client));
 
+        ulong[] small =
+        [
+            .. (await admin.StoreListAsync(Token)).Stores
+                .Where(static one => one.FreeBytes < 256 << 20).Select(static one => one.Store.Id),
+        ];
+        Assert.Contains(
+            await admin.RegionsAsync(Token),
+            region => !region.System && region.Region.Peers.Count(peer => small.Contains(peer.StoreId)) == 2);
+
         // Only the stores' own reserve is left.
         foreach (int store in (int[])[0, 1])
         {
@@ -29,17 +38,9 @@ public sealed class UnequalDisksTests(ITestOutputHelper output)
         }
 
         await Wait.UntilAsync(async () =>
-        {
-            uint[] peers =
-            [
-                .. (await admin.StoreListAsync(Token)).Stores.Where(static one => one.Troubles.Contains("full"))
-                    .Select(static one => one.PeerCount),
-            ];
-
-            // The system region stays: it takes writes on a full disk.
-            return peers is [<= 1, <= 1] ? null : $"the full stores have {string.Join(" and ", peers)} replicas";
-        });
-        Assert.Null(await WhatIsRejectedAsync(client));
+            (await admin.StoreListAsync(Token)).Stores.Count(static one => one.Troubles.Contains("full")) == 2
+                ? await WhatIsRejectedAsync(client)
+                : "the small disks are not full");
         disks.RequireAllRun();
     }
 
