@@ -73,7 +73,7 @@ internal abstract class Scheduler(Leadership lead)
 
     /// <summary>
     /// Removes the learner that a failed replacement has left. It may appear only after the replacement has ended,
-    /// since its order was under way.
+    /// since its order was in flight.
     /// </summary>
     public void RemoveAbandonedLearner(RegionEntry region)
     {
