@@ -1,43 +1,17 @@
 """A side that starts its own members for each run, by the contract in README.md."""
 
-import contextlib
 import json
 import os
-import signal
 import subprocess
 import tempfile
-import time
 from pathlib import Path
 
 from clusters import BenchError, Shape
+from leftovers import ending_leftovers
 from turns import Tally
 
 PREFIX = "command="
 FIELDS = ("Operations", "Seconds", "P50Ms", "P99Ms", "CpuMicrosPerOperation", "ResidentMegabytes")
-STOP_SECONDS = 10
-
-
-def started_in(folder: str) -> list[int]:
-    """Some of a program's processes have left its session, but all have inherited its TMPDIR."""
-    pids = []
-    for environment in Path("/proc").glob("[0-9]*/environ"):
-        with contextlib.suppress(OSError):
-            if f"TMPDIR={folder}".encode() in environment.read_bytes().split(b"\0"):
-                pids.append(int(environment.parent.name))
-    return pids
-
-
-def end_processes(folder: str) -> None:
-    deadline = time.monotonic() + STOP_SECONDS
-    asked: set[int] = set()
-    while pids := started_in(folder):
-        is_late = time.monotonic() > deadline
-        for pid in pids:
-            if is_late or pid not in asked:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGKILL if is_late else signal.SIGTERM)
-        asked.update(pids)
-        time.sleep(0.1)
 
 
 class Program:
@@ -66,11 +40,9 @@ class Program:
             command += ["--via", shape.via] if shape.via else []
             command = shape.on_disk(command)
             environment = os.environ | {"TMPDIR": folder}
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-            try:
+            with ending_leftovers():
+                process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
                 process.wait()
-            finally:
-                end_processes(folder)
             if process.returncode != 0 or not results.exists():
                 log.seek(0)
                 output = log.read()[-2000:].decode(errors="replace")

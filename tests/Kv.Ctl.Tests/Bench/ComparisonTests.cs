@@ -18,7 +18,7 @@ public sealed class ComparisonTests : IDisposable
         string slow = await ProgramAsync("slow", Writing($"{{\"Operations\":500,\"Seconds\":2,{Figures}}}"));
         string fast = await ProgramAsync(
             "fast",
-            $"echo \"$1 $2 $4 $6 $8\" >'{_folder}/arguments'\nsetsid sleep 600 & echo $! >'{_folder}/pid'\n"
+            $"echo \"$1 $2 $4 $6 $8\" >'{_folder}/arguments'\nenv -i setsid sleep 600 & echo $! >'{_folder}/pid'\n"
                 + Writing($"{{\"Operations\":1000,\"Seconds\":2,{Figures}}}"));
 
         (int exitCode, string output) = await CompareAsync(slow, fast);
@@ -26,8 +26,8 @@ public sealed class ComparisonTests : IDisposable
         Assert.True(exitCode == 0, output);
         Assert.Matches(@"500 +2\.000 +0\.000 +50\.0 +70 +2\.00 +9\.00  command=.*fast", output);
         Assert.Equal("--kinds put 64 2 8\n", await File.ReadAllTextAsync($"{_folder}/arguments"));
-        string left = $"/proc/{(await File.ReadAllTextAsync($"{_folder}/pid")).Trim()}/cmdline";
-        await Wait.UntilAsync(() => !File.Exists(left) || File.ReadAllText(left).Length == 0);
+        string left = $"/proc/{(await File.ReadAllTextAsync($"{_folder}/pid")).Trim()}";
+        Assert.False(Directory.Exists(left), $"{left} still exists");
     }
 
     [Theory]
