@@ -120,7 +120,7 @@ internal static partial class AdminReports
                 new("peer", "id", IsNumber: true), new("store", "store_id", IsNumber: true), new("role", "role"),
                     new("state", "state"),
                 new("match", "match", IsNumber: true), new("next", "next", IsNumber: true), new("active", "active"),
-                new("bytes left", "bytes_left", IsNumber: true),
+                new("bytes left", "bytes_left", IsNumber: true, IsPlain: false),
             ]);
         foreach (PeerStatus peer in answer.Peers)
         {

@@ -190,6 +190,21 @@ public sealed class AdminCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task RegionShow_GivesTheBytesLeft_AndKeepsItsPlainColumns()
+    {
+        var peer = new Peer { Id = 9, StoreId = 1 };
+        _ctl.Administration.Answer(AdminMethods.RegionShow, request => new RegionShowResponse
+        {
+            Status = Region(request.RegionId, [], []),
+            Peers = { new PeerStatus { Peer = peer, State = "probe", Match = 5, Next = 6, BytesLeft = 3 << 20 } },
+        });
+
+        Assert.Contains("3.0 MiB", (await _ctl.RunAsync("region", "show", "2", "-o", "table")).Output);
+        Assert.Matches("\"bytes_left\": ?3145728", (await _ctl.RunAsync("region", "show", "2", "-o", "json")).Output);
+        Assert.EndsWith("\n9\t1\tvoter\tprobe\t5\t6\tfalse\n", (await _ctl.RunAsync("region", "show", "2")).Output);
+    }
+
+    [Fact]
     public async Task TransferLeader_SendsBothIds()
     {
         _ctl.Administration.Answer(AdminMethods.TransferLeader, static wish =>
