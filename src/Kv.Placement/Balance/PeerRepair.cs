@@ -3,6 +3,7 @@
 // voters in different places.
 using Kv.Base;
 using Kv.Protocol.V1;
+using Rank = ((bool IsAvoided, long Closeness) Score, bool IsBusy, double Fill);
 
 namespace Kv.Placement.Balance;
 
@@ -232,7 +233,7 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
     private (StoreId Store, Why Blocked) FindPlace(RegionView region, StoreId without)
     {
         PlannedStore? best = null;
-        ((bool, long) Score, bool IsBusy, double Fill) least = default;
+        Rank least = default;
         foreach (PlannedStore place in plan.Eligible)
         {
             if (!place.Takes || !place.Fits(region))
@@ -241,8 +242,8 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
             }
 
             double fill = Math.Max(StoreSpace.LowFill, place.Space.FillWith(region.Bytes));
-            ((bool, long) Score, bool IsBusy, double Fill) rank =
-                (ScoreOf(region, without, place), place.Room <= 0, fill);
+            bool isBusy = place.Room <= 0;
+            Rank rank = (ScoreOf(region, without, place), isBusy, fill);
             int order = rank.CompareTo(least);
             if (best is null || order < 0 || (order == 0 && PlannedStore.ByCount(place, best) < 0))
             {
@@ -250,9 +251,12 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
             }
         }
 
-        return best is null ? (default, WhyNoStore(region))
-            : least.IsBusy ? (default, new Why(Reason.MovesFull) { Store = best.Id })
-            : (best.Id, default);
+        if (best is null)
+        {
+            return (default, WhyNoStore(region));
+        }
+
+        return least.IsBusy ? (default, new Why(Reason.MovesFull) { Store = best.Id }) : (best.Id, default);
     }
 
     /// <summary>The least is best.</summary>

@@ -91,15 +91,21 @@ internal sealed class DiskRoom
     /// </summary>
     private static long SpareBytes(StoreOptions options, long freeBytes, long dataBytes, long compactionMax)
     {
-        long SpareAfter(long more) =>
-            freeBytes - more - RoomyBytes(options, Math.Clamp(dataBytes + more, 0, compactionMax));
-
+        // The mark lies between that for the largest compaction and that for none.
         long fitting = freeBytes - RoomyBytes(options, compactionMax);
         long most = freeBytes - RoomyBytes(options, 0);
         while (fitting < most && dataBytes < compactionMax - fitting)
         {
-            long middle = most - ((most - fitting) / 2);
-            (fitting, most) = SpareAfter(middle) >= 0 ? (middle, most) : (fitting, middle - 1);
+            long more = most - ((most - fitting) / 2);
+            long compaction = Math.Clamp(dataBytes + more, 0, compactionMax);
+            if (freeBytes - more >= RoomyBytes(options, compaction))
+            {
+                fitting = more;
+            }
+            else
+            {
+                most = more - 1;
+            }
         }
 
         return fitting;

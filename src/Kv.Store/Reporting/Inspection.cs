@@ -90,8 +90,8 @@ internal sealed class Inspection(LoopParts loop)
         ulong held = progress.Match == LogIndex.Zero ? progress.Next.Value - 1 : progress.Match.Value;
         bool needsSnapshot = progress.State == ProgressState.Snapshot || held < log.TruncatedIndex;
         ulong entries = log.LastIndex - log.TruncatedIndex;
-        ulong missing = log.LastIndex - Math.Clamp(
-            Math.Max(held, progress.PendingSnapshot.Value), log.TruncatedIndex, log.LastIndex);
+        ulong heldAfterSnapshot = Math.Max(held, progress.PendingSnapshot.Value);
+        ulong missing = log.LastIndex - Math.Clamp(heldAfterSnapshot, log.TruncatedIndex, log.LastIndex);
         ulong logBytes = missing == 0 ? 0 : (ulong)((double)log.Bytes * missing / entries);
         return logBytes + (needsSnapshot ? SnapshotBytesLeft(peer, progress) : 0);
     }

@@ -4,6 +4,7 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
+using Faults = (bool Lags, bool Leaves, bool HasDeclined, bool IsStuck, bool IsFull);
 
 namespace Kv.Store.Changes;
 
@@ -43,11 +44,12 @@ internal static class Successors
         }
 
         ulong most = successors.Max(static one => one.Match);
-        (bool, bool, bool, bool, bool) Faults(Successor one) =>
-            (one.Match + (ulong)lagMax < most, one.Leaves, one.HasDeclined, one.IsStuck, one.IsFull);
-
-        (bool, bool, bool, bool, bool) least = successors.Min(Faults);
-        Successor[] best = [.. successors.Where(one => Faults(one) == least)];
+        Faults least = successors.Min(one => FaultsOf(one, most, lagMax));
+        Successor[] best = [.. successors.Where(one => FaultsOf(one, most, lagMax) == least)];
         return best[region.Value % (ulong)best.Length];
     }
+
+    /// <summary>The worst fault comes first, so the least is best.</summary>
+    private static Faults FaultsOf(Successor one, ulong mostMatch, int lagMax) =>
+        (one.Match + (ulong)lagMax < mostMatch, one.Leaves, one.HasDeclined, one.IsStuck, one.IsFull);
 }
