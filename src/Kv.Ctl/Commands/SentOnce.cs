@@ -15,5 +15,12 @@ internal static class SentOnce
         {
             throw new CtlException(ExitCode.Undetermined, cause.Message, cause);
         }
+        catch (OperationCanceledException cause)
+        {
+            throw new CtlException(
+                ExitCode.Interrupted,
+                "stopped before it was done; the change continues if it has started: see 'kvctl operator list'",
+                cause);
+        }
     }
 }

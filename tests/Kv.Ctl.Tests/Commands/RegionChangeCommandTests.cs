@@ -296,6 +296,15 @@ public sealed class RegionChangeCommandTests
             .FailedWith(4, "check the region");
     }
 
+    [Fact]
+    public async Task InterruptedChange_SaysThatItMayContinue()
+    {
+        _ctl.Administration.Answer(AdminMethods.ChangePeers, _ => throw new OperationCanceledException());
+
+        (await _ctl.RunAsync("region", "promote", "--region", "10", "--store", "2"))
+            .FailedWith(130, "continues if it has started", "kvctl operator list");
+    }
+
     /// <summary>Two of its three voters are gone, and nothing is left of the keys behind it.</summary>
     private void LoseMostOfRegion10()
     {

@@ -16,7 +16,7 @@ internal sealed class MadeUpAdministration : IAdminCalls
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> => _answers[method] = answer;
 
-    public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
+    public async ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
         AdminRoute route,
@@ -24,7 +24,7 @@ internal sealed class MadeUpAdministration : IAdminCalls
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
         _answers.TryGetValue(method, out Delegate? answer)
-            ? ValueTask.FromResult(((Func<TRequest, TResponse>)answer)(request))
+            ? await ValueTask.FromResult(((Func<TRequest, TResponse>)answer)(request))
             : throw new KvUnavailableException("no store is reachable");
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
