@@ -1,4 +1,5 @@
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;
 
@@ -73,6 +74,40 @@ public sealed class SpaceTests
         Assert.Equal(0, _world.PeersOn(4));
     }
 
+    [Fact]
+    public void Explain_NamesTheLabelThatAnEmptierStoreLacks()
+    {
+        _world[1].Change = static report => (report.DiskFull, report.SpareBytes) = (true, -1);
+        _world[4].IsUp = false;
+        _world.Start();
+        for (ulong store = 1; store <= 3; store++)
+        {
+            var label = new ChangeStoreRequest { StoreId = store, Labels = { ["disk"] = "ssd" } };
+            _world.Ask<ChangeStoreResponse>((driver, done) => driver.Ask(label, done));
+        }
+
+        var rules = new SetRulesRequest { Rules = new Rules { Required = { ["disk"] = "ssd" } } };
+        _world.Ask<SetRulesResponse>((driver, done) => driver.Ask(rules, done));
+        _world[4].IsUp = true;
+        _world.Run(30);
+
+        Explanation stuck = Assert.Single(ReasonsOfStore1(), static one => one.Reason == "no-emptier-store");
+        Assert.Contains("store 4 could take its peers if it had the label disk=ssd", stuck.Text);
+        Assert.Equal("kvctl store label --store 4 disk=ssd", stuck.Next);
+    }
+
+    [Fact]
+    public void Explain_AsksForNoStore_WhenOnlyTheSystemRegionIsLeft()
+    {
+        _world[1].Change = static report => (report.DiskFull, report.SpareBytes) = (true, -1_000 * MiB);
+        _world.Cover().Start().Run(300);
+
+        Assert.Equal([1UL], _world.Regions.Where(IsOnStore1).Select(static one => one.Region.Id));
+        Assert.DoesNotContain(ReasonsOfStore1(), static one => one.Reason == "no-emptier-store");
+
+        static bool IsOnStore1(RegionReport one) => one.Region.Peers.Any(static peer => peer.StoreId == 1);
+    }
+
     /// <summary>It reports no spare bytes.</summary>
     [Fact]
     public void StoreOfAnEarlierRelease_GivesPeersAwayWhileItIsLowOnSpace()
@@ -84,4 +119,6 @@ public sealed class SpaceTests
 
         Assert.InRange(_world.PeersOn(1), 1, 14);
     }
+
+    private IList<Explanation> ReasonsOfStore1() => _world.Explain(new ExplainRequest { StoreId = 1 }).Explanations;
 }

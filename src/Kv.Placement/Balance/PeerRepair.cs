@@ -268,8 +268,7 @@ public sealed class PeerRepair(PeerPlan plan, int votersWanted)
     {
         var why = new Why(Reason.NoStoreForPeer) { Count = region.Peers.Count };
         StoreView[] others = [.. plan.View.Stores.Where(store => !region.IsOn(store.Id))];
-        if (Array.Find(others, static store => store.Lacks is not null && (store with { Lacks = null }).MayHold)
-            is { } unlabelled)
+        if (Array.Find(others, static store => store.LacksOnlyALabel) is { } unlabelled)
         {
             return why with { Store = unlabelled.Id, Name = unlabelled.Lacks };
         }

@@ -42,9 +42,19 @@ public sealed class SpaceBalance(PeerPlan plan)
     {
         PlannedStore from = plan.Find(store.Id)!;
         int looksLeft = LooksMax;
-        return Gives(from) && FindMove(from, TargetsOf(from), ref looksLeft) is null
-            ? new Why(Reason.NoEmptierStore) { Store = store.Id }
-            : null;
+        if (!Gives(from) || plan.View.HeldBy(from.Id).All(static region => region.Id == RegionId.System)
+            || FindMove(from, TargetsOf(from), ref looksLeft) is not null)
+        {
+            return null;
+        }
+
+        var why = new Why(Reason.NoEmptierStore) { Store = store.Id };
+        PlannedStore[] unlabelled =
+            [.. plan.View.Stores.Where(static one => one.LacksOnlyALabel).Select(one => plan.Find(one.Id)!)];
+        looksLeft = LooksMax;
+        return FindMove(from, unlabelled, ref looksLeft) is (_, PlannedStore to)
+            ? why with { Other = to.Id, Name = to.View.Lacks }
+            : why;
     }
 
     /// <summary>The fill that a target may have after the move.</summary>

@@ -84,6 +84,9 @@ public sealed record StoreView(StoreId Id, bool Up, bool Stopping)
     /// <summary>Whether peers may be moved here.</summary>
     public bool MayHold => IsEligible && !Health.IsLowOnSpace;
 
+    /// <summary>Whether peers could be moved here if it had the labels that they need.</summary>
+    public bool LacksOnlyALabel => Lacks is not null && (this with { Lacks = null }).MayHold;
+
     /// <summary>Why its leaders have to leave; null = they may stay.</summary>
     public Why? WhyNoLeaders =>
         Draining ? new Why(Reason.StoreDraining) { Store = Id }
