@@ -156,6 +156,23 @@ public class PeerChangeTests
     }
 
     [Fact]
+    public void FailedAddition_NamesTheLearnerThatItLeaves()
+    {
+        var world = new ObedientWorld(4, new PlacementOptions { PeerMovesOpenMax = 0 });
+        ulong region = world.Add(1, 2, 3).Region.Id;
+        world[4].TakesSnapshots = false;
+        world.Start().Run(2);
+        ChangePeersResult? result = null;
+        world.World.Driver.ChangePeers(new RegionId(region), Changes("add 4"), dryRun: false, r => result = r);
+        world.Run(3);
+
+        world[4].IsUp = false;
+        world.Run(30);
+
+        Assert.EndsWith("; its learner on store 4 remains: promote it, or remove it", result!.Value.Refusal);
+    }
+
+    [Fact]
     public void RefusalThatStays_EndsTheChange_AndIsTold()
     {
         DriverWorld world = World("1V 2v 3v");
