@@ -34,7 +34,7 @@ internal static class Program
             IsOutputClosed = ThisSystem.Processes.IsOutputClosed,
             Variable = Environment.GetEnvironmentVariable,
             OpenData = ClientData.OpenAsync,
-            OpenAdministration = settings => new KvAdmin(settings.ToOptions()),
+            OpenAdministration = settings => new KvAdmin(settings.ToOptions(), settings.SearchTimeout),
         };
         return await CtlCommandLine.RunAsync(args, environment);
     }

@@ -38,14 +38,14 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
     /// <summary>Before all seeds are tried again. Elections take about a second.</summary>
     private static readonly TimeSpan RetryWait = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>For finding the store that runs placement, when the call itself may take long.</summary>
-    private static readonly TimeSpan SearchTimeoutMax = TimeSpan.FromSeconds(10);
-
     private readonly ConcurrentDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
     private readonly SeedMachines _machines = new(seeds, clock);
     private volatile bool _isClosed;
 
     public Func<string>? Token { get; init; }
+
+    /// <summary>The part of a change's timeout in which placement has to be found; null = all of it.</summary>
+    public TimeSpan? SearchTimeout { get; init; }
 
     public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
@@ -99,7 +99,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
         where TResponse : class, IMessage<TResponse>
     {
         long start = clock.GetTimestamp();
-        TimeSpan search = callTimeout < SearchTimeoutMax ? callTimeout : SearchTimeoutMax;
+        TimeSpan search = SearchTimeout is { } own && own < callTimeout ? own : callTimeout;
         TimeSpan searchLeft = search;
         while (true)
         {

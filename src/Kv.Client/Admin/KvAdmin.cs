@@ -54,11 +54,18 @@ public sealed partial class KvAdmin : IAsyncDisposable
     /// There is no seed, a seed is invalid, or a TLS file cannot be used.
     /// </exception>
     public KvAdmin(KvClientOptions options)
+        : this(options, searchTimeout: null)
+    {
+    }
+
+    /// <summary>See <see cref="AdminCalls.SearchTimeout"/>.</summary>
+    internal KvAdmin(KvClientOptions options, TimeSpan? searchTimeout)
     {
         options = OptionChecks.Check(options);
         _calls = new AdminCalls([.. options.Seeds], options.OperationTimeout, options.Clock, ClientTls.Open(options))
         {
             Token = ClientToken.Open(options),
+            SearchTimeout = searchTimeout,
         };
     }
 

@@ -44,6 +44,7 @@ internal sealed record CommandContext(
     public void Print(Report report) =>
         ReportPrinter.Print(report, Format, Environment.Output, Environment.IsOutputTerminal);
 
-    private ConnectionSettings WithPatience(TimeSpan patience) =>
-        Connection.IsTimeoutGiven ? Connection : Connection with { Timeout = patience };
+    private ConnectionSettings WithPatience(TimeSpan patience) => Connection.IsTimeoutGiven
+        ? Connection
+        : Connection with { Timeout = patience, SearchTimeout = Connection.Timeout };
 }

@@ -78,6 +78,17 @@ internal static class ResumedSplit
     {
         SplitRegionRequest check = wish.Clone();
         check.DryRun = true;
-        return (await admin.SplitRegionAsync(check, cancellationToken)).Regions is [var only] ? only.Region : null;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                SplitRegionResponse found = await admin.SplitRegionAsync(check, cancellationToken);
+                return found.Regions is [var only] ? only.Region : null;
+            }
+            catch (KvUndeterminedException cause) when (!IsTimeout(cause) && attempt < AttemptsMax)
+            {
+                // The check waits for the region's turn too, and has changed nothing.
+            }
+        }
     }
 }

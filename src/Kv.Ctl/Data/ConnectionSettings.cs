@@ -16,6 +16,9 @@ internal sealed record ConnectionSettings(
     /// <summary>The words of the command line that have named the cluster and the credentials.</summary>
     public IReadOnlyList<string> GivenOptions { get; init; } = [];
 
+    /// <summary>For finding placement, if a command has raised the timeout by itself; null = it has not.</summary>
+    public TimeSpan? SearchTimeout { get; init; }
+
     /// <summary>Its writes pass a read-only cluster.</summary>
     public bool IsStandbyService { get; init; }
 

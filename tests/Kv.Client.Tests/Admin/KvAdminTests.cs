@@ -279,10 +279,27 @@ public sealed class KvAdminTests
 
         await using (store = await AdminStore.StartAsync((request, _) => new ValueTask<object>(Respond(request))))
         {
-            await using var admin = new KvAdmin([store.Address], TimeSpan.FromMinutes(2), clock);
+            var options = new KvClientOptions { Seeds = [store.Address], Clock = clock };
+            await using var admin = new KvAdmin(
+                options with { OperationTimeout = TimeSpan.FromMinutes(2) }, searchTimeout: TimeSpan.FromSeconds(10));
 
             Assert.Single((await admin.SplitRegionAsync(new SplitRegionRequest { RegionId = 10 }, Token)).Regions);
         }
+    }
+
+    [Theory]
+    [InlineData(null, 30)]
+    [InlineData(10, 10)]
+    public async Task Change_LooksForPlacementUntilItsTimeout_UnlessTheSearchHasItsOwn(int? searchSeconds, int seconds)
+    {
+        await using AdminStore store = await AdminStore.StartAsync(static (_, _) => throw AdminStore.Unknown());
+        var options = new KvClientOptions { Seeds = [store.Address], OperationTimeout = Patience, Clock = _clock };
+        await using var admin = new KvAdmin(options, searchSeconds is { } own ? TimeSpan.FromSeconds(own) : null);
+
+        await Assert.ThrowsAsync<KvUnavailableException>(
+            () => admin.SplitRegionAsync(new SplitRegionRequest { RegionId = 10 }, Token).AsTask());
+
+        Assert.InRange(_clock.GetElapsedTime(0).TotalSeconds, seconds - 1, seconds);
     }
 
     [Fact]

@@ -125,6 +125,34 @@ public sealed class ProcedureTests
         Assert.Equal(versionsSent, sent);
     }
 
+    [Fact]
+    public async Task PlacementDiesWhileASplitWaitsForItsTurn_TheSplitResumes()
+    {
+        var dryRuns = new List<bool>();
+        _ctl.Administration.Answer(AdminMethods.SplitRegion, request =>
+        {
+            dryRuns.Add(request.DryRun);
+            return dryRuns.Count == 1
+                ? throw new KvUndeterminedException("the connection failed")
+                : new SplitRegionResponse { Regions = { Region("", "") } };
+        });
+
+        CtlResult result = await _ctl.RunAsync("region", "split", "7", "--count", "2");
+
+        Assert.Equal(ExitCode.Success, result.ExitCode);
+        Assert.Equal([true, true, false], dryRuns);
+    }
+
+    [Fact]
+    public async Task LongChange_LooksForPlacementOnlyAsLongAsOtherCommands_UnlessATimeoutIsGiven()
+    {
+        await _ctl.RunAsync("region", "split", "7", "--count", "2");
+        Assert.Equal(TimeSpan.FromSeconds(10), _ctl.Connection!.SearchTimeout);
+
+        await _ctl.RunAsync("region", "split", "7", "--count", "2", "--timeout", "90s");
+        Assert.Equal((TimeSpan.FromSeconds(90), null), (_ctl.Connection.Timeout, _ctl.Connection.SearchTimeout));
+    }
+
     private static RegionStatus Region(string start, string end) => new()
     {
         LeaderStoreId = 3,
