@@ -92,7 +92,8 @@ public sealed class SpaceTests
         _world.Run(30);
 
         Explanation stuck = Assert.Single(ReasonsOfStore1(), static one => one.Reason == "no-emptier-store");
-        Assert.Contains("store 4 could take its peers if it had the label disk=ssd", stuck.Text);
+        Assert.Equal(
+            "store 1 is running out of space; store 4 could take its peers if it had the label disk=ssd", stuck.Text);
         Assert.Equal("kvctl store label --store 4 disk=ssd", stuck.Next);
     }
 

@@ -57,7 +57,7 @@ public static class ReasonText
         Reason.Resumed => $"it was begun before placement moved here: {why.Name}",
         Reason.NoStoreForPeer => $"no other store can take a peer of it now: {DescribeLack(why)}",
         Reason.NoEmptierStore when why.Name is { } label =>
-            $"store {why.Store} is running out of space; store {why.Other} could take its peers if it had the label "
+            $"store {why.Other} is running out of space; store {why.Store} could take its peers if it had the label "
                 + label,
         Reason.NoEmptierStore =>
             $"store {why.Store} is running out of space, and no emptier store can take one of its peers without "
@@ -146,7 +146,7 @@ public static class ReasonText
         Reason.StoreFull =>
             $"delete keys, free disk space on store {why.Store}, or add a store; writes then resume",
         Reason.QuorumFull => "wait until placement has moved a peer; otherwise delete keys, or add a store",
-        Reason.NoEmptierStore when why.Name is { } label => $"kvctl store label --store {why.Other} {label}",
+        Reason.NoEmptierStore when why.Name is { } label => $"kvctl store label --store {why.Store} {label}",
         Reason.NoEmptierStore => $"add disk space, or add a store with the same labels as store {why.Store}",
         Reason.StoreCrowded => "add disk space, or add a store: start one more kvserver with --join",
         Reason.DrainDone => $"stop it, then kvctl store remove --store {why.Store}",

@@ -53,7 +53,7 @@ public sealed class SpaceBalance(PeerPlan plan)
             [.. plan.View.Stores.Where(static one => one.LacksOnlyALabel).Select(one => plan.Find(one.Id)!)];
         looksLeft = LooksMax;
         return FindMove(from, unlabelled, ref looksLeft) is (_, PlannedStore to)
-            ? why with { Other = to.Id, Name = to.View.Lacks }
+            ? why with { Store = to.Id, Other = store.Id, Name = to.View.Lacks }
             : why;
     }
 

@@ -16,7 +16,6 @@ public sealed class NextStepTests
             string next = ReasonText.Next(new Why(reason)
             {
                 Store = new StoreId(3),
-                Other = new StoreId(4),
                 Region = new RegionId(7),
                 Of = 16,
                 Name = reason switch
