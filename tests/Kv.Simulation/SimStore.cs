@@ -340,7 +340,14 @@ public sealed class SimStore
     {
         _reads = new ReadStateCheck(Id, engine, Problem);
         var published = new PublicationCheck(Id, store.Table, engine, Problem);
-        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = published.Run };
+        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = OnPause };
+
+        void OnPause()
+        {
+            published.Run();
+            RangesWritten?.Invoke(
+                PublicationCheck.RangesAhead(engine.Inspect(), id => store.Table.Find(id)?.Descriptor));
+        }
     }
 
     private void AddPumps(LocalStore store, StoreEnder ender)
@@ -494,6 +501,9 @@ public sealed class SimStore
 
     /// <summary>Told once, when this store sends the first message of a new ReadIndex round.</summary>
     public Action? RoundBegun { get; set; }
+
+    /// <summary>Gets <see cref="PublicationCheck.RangesAhead"/> whenever a thread pauses.</summary>
+    public Action<List<RegionDescriptor>>? RangesWritten { get; set; }
 
     public void HealDisk()
     {

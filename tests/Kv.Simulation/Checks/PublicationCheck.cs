@@ -35,6 +35,20 @@ internal sealed class PublicationCheck(StoreId store, RegionTable table, MemoryE
         return false;
     }
 
+    /// <summary>
+    /// The engine's regions, while it has a split or merge that apply has not published; otherwise none. A snapshot
+    /// comes from the engine, so another store may open one part of that split first.
+    /// </summary>
+    public static List<RegionDescriptor> RangesAhead(IEngineReader view, Func<RegionId, RegionDescriptor?> published)
+    {
+        List<RegionDescriptor> stored =
+        [
+            .. StoreMeta.ReadRegions(view).Where(static record => record.Life == PeerLife.Live)
+                .Select(static record => record.Descriptor),
+        ];
+        return stored.Exists(region => published(region.Id)?.Epoch.Version < region.Epoch.Version) ? stored : [];
+    }
+
     public void Run()
     {
         IEngineReader view = engine.Inspect();

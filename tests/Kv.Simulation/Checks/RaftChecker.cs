@@ -111,6 +111,7 @@ public sealed class RaftChecker(Action<string> problem)
     public IPeerObserver OnStart(SimStore store)
     {
         _stores[store.Id.Value] = store;
+        store.RangesWritten = regions => regions.ForEach(_cover.Note);
         return new Observer(this, store);
     }
 
