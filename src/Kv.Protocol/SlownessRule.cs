@@ -8,6 +8,18 @@ public static class SlownessRule
     private const long DelayMicrosecondsMin = 20_000;
     private const int FactorMin = 5;
 
+    /// <summary>From so many other stores on, a second slow disk does not hide this one.</summary>
+    private const int ManyOthers = 4;
+
+    /// <summary>Not the median: the three stores of a busy region write more than any number of idle ones.</summary>
+    /// <param name="sorted">The times of the other stores.</param>
+    public static long UsualSyncTime(long[] sorted) => sorted.Length switch
+    {
+        < 2 => 0,
+        < ManyOthers => sorted[^1],
+        _ => sorted[^2],
+    };
+
     public static bool IsSlow(long microseconds, long usualMicroseconds) =>
         microseconds >= DelayMicrosecondsMin && microseconds >= FactorMin * usualMicroseconds;
 

@@ -67,10 +67,16 @@ internal sealed class ClusterViews(Leadership lead)
             Room = lead.Stores.PeerMovesMax(store) - lead.Operators.CountMoves(store.Id),
         };
 
-    public StoreHealth HealthOf(StoreEntry store) => store.Load is { } report
-        ? StoreHealth.Judge(
-            report.Crowded, report.DiskFull, lead.Liveness.IsUp(store) ? report.Slowness : null, store.Links)
-        : default;
+    public StoreHealth HealthOf(StoreEntry store)
+    {
+        if (store.Load is not { } report)
+        {
+            return default;
+        }
+
+        Slowness? slowness = lead.Liveness.IsUp(store) ? store.Stutter.Current ?? report.Slowness : null;
+        return StoreHealth.Judge(report.Crowded, report.DiskFull, slowness, store.Links);
+    }
 
     public RegionView Of(RegionEntry region)
     {

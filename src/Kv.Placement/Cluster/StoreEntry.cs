@@ -55,6 +55,8 @@ internal sealed class StoreEntry(StoreRecord record)
     /// <summary>As the last scheduling round counted them.</summary>
     public LinkCounts Links { get; set; }
 
+    public ReportedStutter Stutter { get; } = new();
+
     /// <summary>What the placement rules say of it; a new value when its labels or the rules change.</summary>
     public StorePlace Place { get; set; } = StorePlace.None;
 
@@ -106,6 +108,7 @@ internal sealed class StoreEntry(StoreRecord record)
         Sequence = report.Sequence;
         Reported = true;
         Load = report;
+        Stutter.Add(report.LogMs);
         Stopping = report.Stopping;
         Stalled = report.Stalled;
     }

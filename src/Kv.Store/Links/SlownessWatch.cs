@@ -13,9 +13,6 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
     private const int SyncSamplesMax = 64;
     private const int RegionSamplesMax = 16;
 
-    /// <summary>From so many other stores on, a second slow disk does not hide this one.</summary>
-    private const int ManyOthers = 4;
-
     /// <summary>If a lower rate fills a line, the line is at fault, and not the load.</summary>
     private const int BusyBytesPerSecondMin = 64 * 1024;
 
@@ -65,8 +62,8 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
 
         SlownessCause? before = Current?.Cause;
         long[] longestSyncs = Known(heard.Select(static link => link.News.LongestSyncTime));
-        _stutter.Judge(_longestSyncs.Mean, UsualSyncTime(longestSyncs));
-        _disk.Judge(_syncTime, UsualSyncTime(Known(heard.Select(static link => link.News.SyncTime))));
+        _stutter.Judge(_longestSyncs.Mean, SlownessRule.UsualSyncTime(longestSyncs));
+        _disk.Judge(_syncTime, SlownessRule.UsualSyncTime(Known(heard.Select(static link => link.News.SyncTime))));
         long[] distances = Known(heard.Select(static link => link.News.QuorumTime));
         _distance.Judge(OwnDistance(heard), distances.Length < 2 ? 0 : Median(distances));
         if (Current?.Cause != before)
@@ -74,14 +71,6 @@ internal sealed class SlownessWatch(StoreContext context, LinkWatch links, PeerS
             LogVerdict();
         }
     }
-
-    /// <summary>Not the median: the three stores of a busy region write more than any number of idle ones.</summary>
-    private static long UsualSyncTime(long[] sorted) => sorted.Length switch
-    {
-        < 2 => 0,
-        < ManyOthers => sorted[^1],
-        _ => sorted[^2],
-    };
 
     private static long[] Known(IEnumerable<long> times) => [.. times.Where(static time => time > 0).Order()];
 

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Store.Links;

@@ -1,11 +1,10 @@
 // Owns the verdict on one kind of delay, which is judged once per second. Invariant: a verdict that soon returns lasts
 // twice as long, so that leaders do not move back and forth.
-using Kv.Protocol;
 using Kv.Protocol.V1;
 
-namespace Kv.Store.Links;
+namespace Kv.Protocol;
 
-internal sealed class SlowVerdict(SlownessCause cause, bool isSevere = false)
+public sealed class SlowVerdict(SlownessCause cause, bool isSevere = false)
 {
     private const long SevereMicrosecondsMin = 300_000;
     private const int SlowSeconds = 5;

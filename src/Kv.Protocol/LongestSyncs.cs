@@ -1,8 +1,8 @@
 // Owns the longest write to the raft log in each of the last seconds, in microseconds. A disk that stutters shows here,
 // and not in the median.
-namespace Kv.Store.Links;
+namespace Kv.Protocol;
 
-internal sealed class LongestSyncs
+public sealed class LongestSyncs
 {
     private const int Seconds = 8;
 

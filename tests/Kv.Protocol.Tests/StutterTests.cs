@@ -1,7 +1,6 @@
 using Kv.Protocol.V1;
-using Kv.Store.Links;
 
-namespace Kv.Store.Tests.Links;
+namespace Kv.Protocol.Tests;
 
 /// <summary>A disk whose median sync is quick, and whose longest ones are not.</summary>
 public sealed class StutterTests
