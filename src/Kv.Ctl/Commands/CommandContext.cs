@@ -28,6 +28,9 @@ internal sealed record CommandContext(
     /// <summary>For what takes long: unless the user named a timeout, it is <paramref name="patience"/>.</summary>
     public KvAdmin OpenAdministration(TimeSpan patience) => Environment.OpenAdministration(WithPatience(patience));
 
+    /// <inheritdoc cref="OpenAdministration(TimeSpan)"/>
+    public SharedTimeout ShareTimeout(TimeSpan patience) => new(Environment.OpenAdministration, WithPatience(patience));
+
     /// <summary>For calls that one store serves itself.</summary>
     public KvAdmin OpenStore(string address) =>
         Environment.OpenAdministration(WithPatience(StorePatience) with { Seeds = [address] });

@@ -61,7 +61,7 @@ internal static class OperatorAddCommands
                 { ChangePeers: { DryRun: true } look } =>
                     await RegionPeersCommands.AskAsync(admin, look, cancellationToken),
                 { SplitRegion: { DryRun: true } look } =>
-                    await RegionSplitCommand.AskAsync(admin, look, scatter: false, cancellationToken),
+                    await RegionSplitCommand.AskAsync(context, look, scatter: false, cancellationToken),
                 { MergeRegions: { DryRun: true } look } =>
                     await RegionMergeCommand.AskAsync(admin, look, cancellationToken),
                 _ => await AddAsync(admin, whole, cancellationToken),

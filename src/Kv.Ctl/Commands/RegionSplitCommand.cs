@@ -25,22 +25,23 @@ internal static class RegionSplitCommand
         command.Options.Add(scatter);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            await using KvAdmin admin = context.OpenAdministration(Patience);
             context.Print(await AskAsync(
-                admin, request(context.Parsed), context.Parsed.GetValue(scatter), cancellationToken));
+                context, request(context.Parsed), context.Parsed.GetValue(scatter), cancellationToken));
             return ExitCode.Success;
         });
         return command;
     }
 
-    /// <param name="admin">The cluster.</param>
+    /// <param name="context">Names the cluster.</param>
     /// <param name="wish">The split.</param>
     /// <param name="scatter">Whether to spread what the region has become.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     public static async Task<Report> AskAsync(
-        KvAdmin admin, SplitRegionRequest wish, bool scatter, CancellationToken cancellationToken)
+        CommandContext context, SplitRegionRequest wish, bool scatter, CancellationToken cancellationToken)
     {
-        SplitRegionResponse answer = await SentOnce.AnswerAsync(ResumedSplit.RunAsync(admin, wish, cancellationToken));
+        SharedTimeout calls = context.ShareTimeout(Patience);
+        SplitRegionResponse answer = await SentOnce.AnswerAsync(ResumedSplit.RunAsync(calls, wish, cancellationToken));
+        await using KvAdmin admin = context.OpenAdministration(Patience);
         if (wish is { DryRun: true, SplitKeys.Count: 0 })
         {
             await RequireKeysAsync(admin, wish, cancellationToken);

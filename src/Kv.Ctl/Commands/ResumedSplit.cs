@@ -1,5 +1,4 @@
 using Kv.Client;
-using Kv.Client.Admin;
 using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
@@ -12,12 +11,12 @@ internal static class ResumedSplit
     private const int AttemptsMax = 4;
 
     public static async ValueTask<SplitRegionResponse> RunAsync(
-        KvAdmin admin, SplitRegionRequest wish, CancellationToken cancellationToken)
+        SharedTimeout calls, SplitRegionRequest wish, CancellationToken cancellationToken)
     {
-        Region? before = wish.DryRun ? null : await FindAsync(admin, wish, cancellationToken);
+        Region? before = wish.DryRun ? null : await FindAsync(calls, wish, cancellationToken);
         if (before is null)
         {
-            return await admin.SplitRegionAsync(wish, cancellationToken);
+            return await calls.CallAsync(admin => admin.SplitRegionAsync(wish, cancellationToken));
         }
 
         SplitRegionRequest request = wish.Clone();
@@ -25,11 +24,11 @@ internal static class ResumedSplit
         {
             try
             {
-                return await admin.SplitRegionAsync(request, cancellationToken);
+                return await calls.CallAsync(admin => admin.SplitRegionAsync(request, cancellationToken));
             }
             catch (KvException cause) when (!IsTimeout(cause) && (attempt > 1 || cause is KvUndeterminedException))
             {
-                (RegionStatus[] parts, bool checksVersion) = await LookAsync(admin, before, cause, cancellationToken);
+                (RegionStatus[] parts, bool checksVersion) = await LookAsync(calls, before, cause, cancellationToken);
                 if (parts.Length > 1 && parts.All(static part => part.LeaderStoreId != 0)
                     && wish.SplitKeys.All(key => parts.Any(part => part.Region.StartKey == key)))
                 {
@@ -52,14 +51,14 @@ internal static class ResumedSplit
 
     /// <summary>The regions in the old range. Placement of an earlier release would ignore a version.</summary>
     private static async Task<(RegionStatus[] Parts, bool ChecksVersion)> LookAsync(
-        KvAdmin admin, Region before, KvException interruption, CancellationToken cancellationToken)
+        SharedTimeout calls, Region before, KvException interruption, CancellationToken cancellationToken)
     {
         try
         {
             // A new placement learns of a split a moment after the stores.
             await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-            ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
-            IReadOnlyList<RegionStatus> regions = await admin.RegionsAsync(cancellationToken);
+            ClusterStatusResponse status = await calls.CallAsync(admin => admin.ClusterStatusAsync(cancellationToken));
+            IReadOnlyList<RegionStatus> regions = await calls.CallAsync(admin => admin.RegionsAsync(cancellationToken));
             return ([.. regions.Where(part => IsPartOf(part, before))], status.NewestProtocol > 0);
         }
         catch (KvException)
@@ -74,7 +73,7 @@ internal static class ResumedSplit
 
     /// <summary>The region before the split; null = placement does not name one.</summary>
     private static async Task<Region?> FindAsync(
-        KvAdmin admin, SplitRegionRequest wish, CancellationToken cancellationToken)
+        SharedTimeout calls, SplitRegionRequest wish, CancellationToken cancellationToken)
     {
         SplitRegionRequest check = wish.Clone();
         check.DryRun = true;
@@ -82,7 +81,8 @@ internal static class ResumedSplit
         {
             try
             {
-                SplitRegionResponse found = await admin.SplitRegionAsync(check, cancellationToken);
+                SplitRegionResponse found =
+                    await calls.CallAsync(admin => admin.SplitRegionAsync(check, cancellationToken));
                 return found.Regions is [var only] ? only.Region : null;
             }
             catch (KvUndeterminedException cause) when (!IsTimeout(cause) && attempt < AttemptsMax)

@@ -144,6 +144,22 @@ public sealed class ProcedureTests
     }
 
     [Fact]
+    public async Task Split_GetsOnlyTheTimeThatItsCheckHasLeft()
+    {
+        var timeouts = new List<TimeSpan>();
+        _ctl.Administration.Answer(AdminMethods.SplitRegion, _ =>
+        {
+            timeouts.Add(_ctl.Connection!.Timeout);
+            return new SplitRegionResponse { Regions = { Region("", "") } };
+        });
+
+        await _ctl.RunAsync("region", "split", "7", "--count", "2", "--timeout", "1h");
+
+        Assert.Equal(TimeSpan.FromHours(1), timeouts[0]);
+        Assert.True(timeouts[1] < timeouts[0]);
+    }
+
+    [Fact]
     public async Task LongChange_LooksForPlacementOnlyAsLongAsOtherCommands_UnlessATimeoutIsGiven()
     {
         await _ctl.RunAsync("region", "split", "7", "--count", "2");
