@@ -155,21 +155,24 @@ public class PeerChangeTests
         Assert.Null(result!.Value.Refusal);
     }
 
-    [Fact]
-    public void FailedAddition_NamesTheLearnerThatItLeaves()
+    [Theory]
+    [InlineData("add 4", "promote it, or remove it")]
+    [InlineData("add 4, remove 2", "promote it and remove the peer on store 2, or remove it")]
+    public void FailedAddition_NamesTheLearnerThatItLeaves(string changes, string advice)
     {
         var world = new ObedientWorld(4, new PlacementOptions { PeerMovesOpenMax = 0 });
         ulong region = world.Add(1, 2, 3).Region.Id;
         world[4].TakesSnapshots = false;
         world.Start().Run(2);
         ChangePeersResult? result = null;
-        world.World.Driver.ChangePeers(new RegionId(region), Changes("add 4"), dryRun: false, r => result = r);
+        world.World.Driver.ChangePeers(new RegionId(region), Changes(changes), dryRun: false, r => result = r);
         world.Run(3);
 
         world[4].IsUp = false;
         world.Run(30);
 
-        Assert.EndsWith("; its learner on store 4 remains: promote it, or remove it", result!.Value.Refusal);
+        Assert.EndsWith($"; its learner on store 4 remains: {advice}", result!.Value.Refusal);
+        Assert.EndsWith(advice, Assert.Single(world.World.Operators(ended: true)).Failure);
     }
 
     [Fact]

@@ -56,6 +56,24 @@ public sealed class SpaceTests
     }
 
     [Fact]
+    public void MarginAboveTheLowMark_IsLeftToRepairs_WhichStopAtTheMark()
+    {
+        _world[4].Change = report =>
+        {
+            report.SpareBytes = -_world.PeersOn(4) * RegionBytes;
+            report.MarginBytes = 35 * MiB;
+        };
+        _world.Start().Run(30);
+        Assert.Equal(0, _world.PeersOn(4));
+
+        _world.Kill(1);
+        _world.Run((int)(PlacementOptions.Default.StoreDownMs / 1_000) + 60);
+
+        Assert.Equal(3, _world.PeersOn(4));
+        Assert.Equal(37, _world.PeersOn(1));
+    }
+
+    [Fact]
     public void TargetThatGetsFull_EndsTheMovesToIt()
     {
         bool isFull = false;

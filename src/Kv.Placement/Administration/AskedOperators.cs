@@ -90,7 +90,7 @@ internal sealed class AskedOperators(Leadership lead)
         lead.Operators.Start(new PeersOperator(lead, id, changes, new Why(Reason.Asked))
         {
             Done = failure => done(new ChangePeersResult(
-                failure is null ? null : DescribeFailedChange(id, changes, failure),
+                failure is null ? null : $"the peers of region {id} were not changed as asked: {failure}",
                 StatusOf(lead.Regions.Find(id)))),
         });
     }
@@ -193,22 +193,6 @@ internal sealed class AskedOperators(Leadership lead)
     private RegionEntry? Find(RegionId id) => lead.IsOver ? null : lead.Regions.Find(id);
 
     private string WhyNone(RegionId id) => lead.IsOver ? Answer.NotHere : Unknown(id);
-
-    /// <summary>A new voter begins as a learner. After a failure it stays, with the data that it has.</summary>
-    private string DescribeFailedChange(RegionId id, IReadOnlyList<PeerChange> changes, string failure)
-    {
-        string text = $"the peers of region {id} were not changed as asked: {failure}";
-        RegionDescriptor? region = lead.Regions.Find(id)?.Descriptor;
-        foreach (PeerChange change in changes.Where(static change => change.Kind == PeerChangeKind.AddVoter))
-        {
-            if (region?.PeerOn(new StoreId(change.StoreId)) is { Role: PeerRole.Learner })
-            {
-                text += $"; its learner on store {change.StoreId} remains: promote it, or remove it";
-            }
-        }
-
-        return text;
-    }
 
     private bool WaitsFor(RegionEntry? region, WishLimit limit, Action again) =>
         lead.Wishes.IsUnsettled(region) && lead.Wishes.TryWait(limit, again);

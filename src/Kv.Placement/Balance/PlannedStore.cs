@@ -34,8 +34,8 @@ internal sealed class PlannedStore(StoreView view, StoreShare share)
     /// Whether a peer of the region would leave it with enough space. While it is installed, a snapshot takes twice its
     /// size.
     /// </summary>
-    public bool Fits(RegionView region) =>
-        region.Bytes <= Space.SpareBytes && region.Bytes <= (View.FreeBytes / 2) - _receivedBytes && !region.IsOn(Id);
+    public bool Fits(RegionView region) => region.Bytes <= Space.SpareBytes + Space.MarginBytes
+        && region.Bytes <= (View.FreeBytes / 2) - _receivedBytes && !region.IsOn(Id);
 
     /// <summary>
     /// Whether it accepts so many bytes only for evenness: if it stays well below the fill at which it would give them
@@ -44,7 +44,7 @@ internal sealed class PlannedStore(StoreView view, StoreShare share)
     public bool Welcomes(long bytes, PlannedStore from)
     {
         double fill = Space.FillWith(bytes);
-        return Takes && (fill <= StoreSpace.LowFill || fill < from.Space.Fill);
+        return Takes && (fill <= StoreSpace.LowFill || fill < Math.Min(from.Space.Fill, 1));
     }
 
     public void Receive(long bytes)

@@ -4,7 +4,7 @@ namespace Kv.Placement.Balance;
 /// <param name="UsedBytes">Of its peers, with the moves in flight counted as done.</param>
 /// <param name="CapacityBytes">With so many bytes of peers the store is low on space; may be negative.</param>
 /// <param name="SpareBytes">
-/// What it can receive now without getting low on space. A peer that is leaving has not freed its space yet.
+/// What it can receive now and stay clear of being low on space. A peer that is leaving has not freed its space yet.
 /// </param>
 public readonly record struct StoreSpace(long UsedBytes, long CapacityBytes, long SpareBytes)
 {
@@ -27,6 +27,9 @@ public readonly record struct StoreSpace(long UsedBytes, long CapacityBytes, lon
     /// store that gave peers away for that would give far too many.
     /// </summary>
     public long PeakCapacityBytes { get; init; } = long.MinValue;
+
+    /// <summary>What a repair may bring beyond the spare bytes, up to the low mark itself.</summary>
+    public long MarginBytes { get; init; }
 
     /// <summary>Once it has settled: 0 = empty, and from 1 on it is low on space.</summary>
     public double Fill => FillOf(UsedBytes, Math.Max(CapacityBytes, PeakCapacityBytes));

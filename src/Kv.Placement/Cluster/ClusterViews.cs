@@ -58,7 +58,7 @@ internal sealed class ClusterViews(Leadership lead)
             FreeBytes = store.Load is { FreeBytes: > 0 } load
                 ? (long)Math.Min(load.FreeBytes, long.MaxValue)
                 : long.MaxValue,
-            Space = SpaceOf(store),
+            Space = SpaceOf(store) with { MarginBytes = store.Load?.MarginBytes ?? 0 },
             CatchesUp = store.Load is { CatchesUp: true },
             LeadersEvicted = store.Record.LeadersEvicted,
             Lacks = store.Place.Lacks,

@@ -122,6 +122,9 @@ internal abstract class Operator(Leadership lead, RegionId region, Why why, int 
     {
     }
 
+    /// <summary>Adds to a failure what the operator leaves to the administrator.</summary>
+    public virtual string DescribeFailure(string failure) => failure;
+
     /// <summary>The operator is over, and <see cref="Done"/> is called next.</summary>
     public virtual void OnEnded(string? failure)
     {

@@ -148,6 +148,7 @@ internal sealed class OperatorTable(Leadership lead)
             _moves[store].Remove(open);
         }
 
+        failure = failure is null ? null : open.DescribeFailure(failure);
         lead.Log($"operator {open.Id}: {failure ?? "done"}");
         History.Add(open, failure);
         open.OnEnded(failure);

@@ -181,6 +181,19 @@ internal sealed class PeersOperator(
         }
     }
 
+    /// <summary>A new voter begins as a learner. If an administrator asked for it, it stays with its data.</summary>
+    public override string DescribeFailure(string failure)
+    {
+        if (!IsAsked || Lead.IsOver || Changes.ElementAtOrDefault(_next) is not { Kind: PeerChangeKind.AddVoter } added
+            || Lead.Regions.Find(Region)?.Descriptor.PeerOn(new StoreId(added.StoreId))?.Role != PeerRole.Learner)
+        {
+            return failure;
+        }
+
+        string rest = string.Concat(Changes.Skip(_next + 1).Select(static change => $" and {Describe(change)}"));
+        return $"{failure}; its learner on store {added.StoreId} remains: promote it{rest}, or remove it";
+    }
+
     public override void OnEnded(string? failure)
     {
         if (Lead.IsOver)
@@ -247,7 +260,7 @@ internal sealed class PeersOperator(
         // A snapshot on its way is not given up lightly: it counts twice until it is installed.
         StoreView view = Lead.Views.Of(store);
         bool isBegun = region.Descriptor.PeerOn(id) is not null;
-        if (isBegun ? view.Health.IsFull : view.Space.SpareBytes < 0)
+        if (isBegun ? view.Health.IsFull : view.Space.SpareBytes + view.Space.MarginBytes < 0)
         {
             End($"store {id} is low on space now");
         }

@@ -40,6 +40,9 @@ public sealed record DiskPicture
     /// <summary>The data that it can take and stay clear of being crowded; negative = it holds too much.</summary>
     public long SpareBytes { get; init; }
 
+    /// <summary>The data beyond <see cref="SpareBytes"/> that it can take before it is crowded.</summary>
+    public long MarginBytes { get; init; }
+
     /// <summary>Stores whose disks are full, this one included, by rising id.</summary>
     public IReadOnlyList<StoreId> Full { get; init; } = [];
 

@@ -49,6 +49,9 @@ internal sealed class DiskRoom
             && (before.State == DiskState.Full || _shortMs >= options.DiskFullAfterMs);
         long crowdedBytes = CrowdedBytes(options, compaction);
         bool isCrowded = freeBytes < (before.State == DiskState.Roomy ? crowdedBytes : RoomyBytes(options, compaction));
+
+        // Up to the higher mark, so that a store which a compaction makes crowded for a moment does not stay so.
+        long spareBytes = BytesUntil(RoomyBytes, options, freeBytes, dataBytes, compactionMax);
         var picture = new DiskPicture
         {
             State = isFull ? DiskState.Full : isCrowded ? DiskState.Crowded : DiskState.Roomy,
@@ -57,7 +60,8 @@ internal sealed class DiskRoom
             TightBytes = options.DiskTightBytes,
             IsPaused = isShort && !isFull,
             NeededBytes = neededBytes,
-            SpareBytes = SpareBytes(options, freeBytes, dataBytes, compactionMax),
+            SpareBytes = spareBytes,
+            MarginBytes = BytesUntil(CrowdedBytes, options, freeBytes, dataBytes, compactionMax) - spareBytes,
             Full = isFull ? [.. full.Append(self).Order()] : full,
             Silent = silent,
         };
@@ -86,19 +90,20 @@ internal sealed class DiskRoom
     }
 
     /// <summary>
-    /// Up to the higher mark, so that a store which a compaction makes crowded for a moment does not stay so. More data
-    /// also raises the mark, since a compaction may rewrite it. So this is a search.
+    /// The data that fits above a mark. More data also raises the mark, since a compaction may rewrite it. So this is a
+    /// search.
     /// </summary>
-    private static long SpareBytes(StoreOptions options, long freeBytes, long dataBytes, long compactionMax)
+    private static long BytesUntil(
+        Func<StoreOptions, long, long> mark, StoreOptions options, long freeBytes, long dataBytes, long compactionMax)
     {
         // The mark lies between that for the largest compaction and that for none.
-        long fitting = freeBytes - RoomyBytes(options, compactionMax);
-        long most = freeBytes - RoomyBytes(options, 0);
+        long fitting = freeBytes - mark(options, compactionMax);
+        long most = freeBytes - mark(options, 0);
         while (fitting < most && dataBytes < compactionMax - fitting)
         {
             long more = most - ((most - fitting) / 2);
             long compaction = Math.Clamp(dataBytes + more, 0, compactionMax);
-            if (freeBytes - more >= RoomyBytes(options, compaction))
+            if (freeBytes - more >= mark(options, compaction))
             {
                 fitting = more;
             }

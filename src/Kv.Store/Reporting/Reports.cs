@@ -185,7 +185,6 @@ internal sealed class Reports(LoopParts loop)
     private void SendReport(SystemLeader leader)
     {
         NoteLoads();
-        DiskPicture disk = loop.Context.Room.Picture;
         var report = new StoreReport
         {
             StoreId = loop.Context.Self.Id,
@@ -201,17 +200,11 @@ internal sealed class Reports(LoopParts loop)
             Stalled = loop.Progress.IsStalled,
             LogMs = (uint)loop.Log.TakeSlowestMs(),
             Slowness = loop.Slowness.Current,
-            Crowded = disk.State != DiskState.Roomy,
-            DiskFull = disk.State == DiskState.Full,
             NewestProtocol = loop.Context.Protocol.Newest,
             CatchesUp = loop.Readiness.CatchesUp,
             ForgotPeers = loop.Forgotten.IsAsking,
         };
-        if (disk.FreeBytes < long.MaxValue)
-        {
-            report.SpareBytes = disk.SpareBytes;
-        }
-
+        AddSpace(report, loop.Context.Room.Picture);
         AddCondition(report);
         AddSkippingRegions(report);
         foreach ((StoreId store, StoreContact contact) in loop.Contacts.All.Where(one => !loop.Stores.IsLost(one.Key)))
@@ -352,6 +345,17 @@ internal sealed class Reports(LoopParts loop)
         if (report.StoreId == from.Value)
         {
             loop.Context.SystemListener?.OnReport(report);
+        }
+    }
+
+    private static void AddSpace(StoreReport report, DiskPicture disk)
+    {
+        report.Crowded = disk.State != DiskState.Roomy;
+        report.DiskFull = disk.State == DiskState.Full;
+        if (disk.FreeBytes < long.MaxValue)
+        {
+            report.SpareBytes = disk.SpareBytes;
+            report.MarginBytes = disk.MarginBytes;
         }
     }
 }

@@ -187,9 +187,10 @@ internal sealed class GeneratedCluster
 
     private void Describe(ModelStore store, StoreReport report)
     {
-        report.SpareBytes = store.CapacityBytes - store.UsedBytes;
+        report.SpareBytes = store.CapacityBytes - ModelStore.LowMarginBytes - store.UsedBytes;
         report.FreeBytes = (ulong)Math.Max(1, report.SpareBytes + (2_048 * MiB));
-        report.Crowded = report.SpareBytes < 0;
+        report.MarginBytes = ModelStore.LowMarginBytes;
+        report.Crowded = report.SpareBytes + report.MarginBytes < 0;
         report.DiskFull = store.IsFull;
         report.CatchesUp = Second < store.LagsUntil;
         report.Slowness = store.IsSlow ? new Slowness { Cause = SlownessCause.Disk, IsSevere = true } : null;

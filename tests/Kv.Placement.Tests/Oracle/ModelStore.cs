@@ -6,6 +6,9 @@ internal sealed class ModelStore
     /// <summary>A store is full once it holds so much more than its capacity.</summary>
     public const long FullMarginBytes = 16L << 20;
 
+    /// <summary>The last part of its capacity, which only repairs may use.</summary>
+    public const long LowMarginBytes = 8L << 20;
+
     public required ulong Id { get; init; }
 
     /// <summary>Empty in a cluster without zones.</summary>

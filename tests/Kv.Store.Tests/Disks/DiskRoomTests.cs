@@ -35,6 +35,21 @@ public sealed class DiskRoomTests
     }
 
     [Theory]
+    [InlineData(1_000, 0)]
+    [InlineData(105, 10)]
+    [InlineData(150, 40)]
+    public void MarginBytes_EndAtTheLowMark(int free, int data)
+    {
+        Look(free, data);
+        int most = (int)((_room.Picture.SpareBytes + _room.Picture.MarginBytes) / Mebi);
+
+        Look(free - most, data + most);
+        Assert.Equal(DiskState.Roomy, _room.Picture.State);
+        Look(free - most - 1, data + most + 1);
+        Assert.Equal(DiskState.Crowded, _room.Picture.State);
+    }
+
+    [Theory]
     [InlineData(200, 32, DiskState.Roomy)]
     [InlineData(99, 32, DiskState.Crowded)]
     [InlineData(65, 32, DiskState.Crowded)]
