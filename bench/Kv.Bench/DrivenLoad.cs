@@ -12,9 +12,9 @@ namespace Kv.Bench;
 /// A load on a running cluster, for the scripts in bench/turns. Each line of input gets one line of output:
 /// <c>fill</c> loads the keys, <c>KIND CALLERS [PER_SECOND]</c> replaces the callers, and <c>take</c> returns the
 /// latencies since the last take, as counts by <see cref="BucketsPerDoubling"/> times the binary logarithm of their
-/// microseconds.
+/// microseconds. <see cref="OpenLoop"/> has further commands.
 /// </summary>
-internal sealed class DrivenLoad(Workload workload)
+internal sealed class DrivenLoad(Workload workload, OpenLoop open)
 {
     private const int BucketsPerDoubling = 32;
 
@@ -31,17 +31,19 @@ internal sealed class DrivenLoad(Workload workload)
             : new KvTarget(await KvClient.ConnectAsync(new KvClientOptions
             {
                 Seeds = [options.DrivenSeeds!],
-                OperationTimeout = TimeSpan.FromMinutes(1),
+                OperationTimeout = CallTimeout.Value ?? TimeSpan.FromMinutes(1),
                 TokenFile = Environment.GetEnvironmentVariable("KVCTL_TOKEN_FILE"),
                 Tls = Environment.GetEnvironmentVariable("KVCTL_CA") is { } ca ? new() { CaFile = ca } : null,
             }));
+        KvClient? client = (target as KvTarget)?.Client;
         target = options.Via switch
         {
             "http" => new HttpTarget(target, options.HttpAddresses),
             "grpc" when options.Etcd.Count == 0 => await GatewayTarget.ConnectAsync(target, [options.DrivenSeeds!]),
             _ => target,
         };
-        var load = new DrivenLoad(new Workload(target, new Records(options.Keys, options.ValueBytes)));
+        var loads = new Workload(target, new Records(options.Keys, options.ValueBytes));
+        var load = new DrivenLoad(loads, new OpenLoop(loads, client));
         while (await ReadLineOffThePoolAsync() is { } line)
         {
             Console.WriteLine(JsonSerializer.Serialize(await load.ObeyAsync(line.Split(' '))));
@@ -56,6 +58,11 @@ internal sealed class DrivenLoad(Workload workload)
         if (words is ["take"])
         {
             return [.. _latencies.Select((_, i) => Interlocked.Exchange(ref _latencies[i], 0))];
+        }
+
+        if (words is ["offer" or "saturate", ..])
+        {
+            return await open.RunAsync(words);
         }
 
         // A failed operation ends the program here.

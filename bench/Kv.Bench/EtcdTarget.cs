@@ -15,6 +15,7 @@ internal sealed class EtcdTarget : ITarget
     private readonly GrpcMethod<RangeRequest, RangeResponse> _range;
     private readonly GrpcMethod<PutRequest, PutResponse> _put;
     private readonly GrpcMethod<TxnRequest, TxnResponse> _txn;
+    private readonly CallOptions? _timed = CallTimeout.Value is { } time ? new() { Timeout = time } : null;
     private int _next;
 
     private EtcdTarget(IReadOnlyList<string> endpoints)
@@ -54,7 +55,7 @@ internal sealed class EtcdTarget : ITarget
                 Key = UnsafeByteOperations.UnsafeWrap(key),
                 Value = UnsafeByteOperations.UnsafeWrap(value)
             },
-            null,
+            _timed,
             cancellationToken);
 
     public Task PutBothAsync(
@@ -76,7 +77,7 @@ internal sealed class EtcdTarget : ITarget
             });
         }
 
-        await Channel.CallUnaryAsync(_txn, request, null, cancellationToken);
+        await Channel.CallUnaryAsync(_txn, request, _timed, cancellationToken);
     }
 
     /// <summary>The comparison would miss a delete, but every booking also puts a key.</summary>
@@ -108,10 +109,34 @@ internal sealed class EtcdTarget : ITarget
         }
     }
 
+    public async Task UpdateAsync(byte[] key)
+    {
+        var read = new RangeRequest { Key = ByteString.CopyFrom(key) };
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < (CallTimeout.Value ?? TimeSpan.MaxValue);)
+        {
+            RangeResponse held = await Channel.CallUnaryAsync(_range, read, _timed);
+            var request = new TxnRequest();
+            request.Compare.Add(new Compare
+            {
+                Result = Compare.Types.Relation.Less,
+                Target = Compare.Types.Field.Mod,
+                Key = read.Key,
+                ModRevision = held.Header.Revision + 1,
+            });
+            request.Success.Add(new RequestOp { RequestPut = new() { Key = read.Key, Value = read.Key } });
+            if ((await Channel.CallUnaryAsync(_txn, request, _timed)).Succeeded)
+            {
+                return;
+            }
+        }
+
+        throw new TimeoutException("every attempt has conflicted");
+    }
+
     public async Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken)
     {
         RangeResponse response = await Channel.CallUnaryAsync(
-            _range, new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(key) }, null, cancellationToken);
+            _range, new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(key) }, _timed, cancellationToken);
         return response.Kvs.Count == 0 ? null : response.Kvs[0].Value.Memory;
     }
 
@@ -127,7 +152,7 @@ internal sealed class EtcdTarget : ITarget
                 RangeEnd = UnsafeByteOperations.UnsafeWrap(end),
                 Limit = count,
             },
-            null,
+            _timed,
             cancellationToken);
         foreach (EtcdKeyValue pair in response.Kvs)
         {

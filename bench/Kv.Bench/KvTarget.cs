@@ -16,6 +16,8 @@ internal sealed partial class KvTarget(KvClient client) : ITarget
 
     public string Name => "kvstore";
 
+    public KvClient Client => client;
+
     public ICoordination Coordination { get; } = new KvCoordination(client);
 
     public static async Task<KvTarget> ConnectAsync(IReadOnlyList<string> seeds, string? token) =>
@@ -38,6 +40,8 @@ internal sealed partial class KvTarget(KvClient client) : ITarget
                 transaction.Put(otherKey, otherValue);
             },
             cancellationToken);
+
+    public Task UpdateAsync(byte[] key) => client.IncrementAsync(key).AsTask();
 
     public async Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken) =>
         await client.GetAsync(key, null, cancellationToken);

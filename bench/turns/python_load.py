@@ -3,6 +3,7 @@
 import asyncio
 import json
 import math
+import os
 import random
 import sys
 import time
@@ -10,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import kvstore.aio
 
+from python_open_loop import OpenLoop
 from turns import BUCKETS_PER_DOUBLING
 
 BUCKETS = 32 * BUCKETS_PER_DOUBLING
@@ -27,8 +29,13 @@ class Load:
         self._latencies = [0] * BUCKETS
         self._callers: list[asyncio.Task[None]] = []
         self._stops = False
+        timeout = int(os.environ.get("BENCH_TIMEOUT_MS", "60000")) / 1000
+        self._open_loop = OpenLoop(seeds, timeout, self._keys, self._filler)
 
-    async def obey(self, command: str, callers: str = "0") -> list[int]:
+    async def obey(self, command: str, *words: str) -> list[int]:
+        if command in ("offer", "saturate"):
+            return await self._open_loop.run(command, *words)
+        callers = words[0] if words else "0"
         if command == "take":
             latencies, self._latencies = self._latencies, [0] * BUCKETS
             return latencies

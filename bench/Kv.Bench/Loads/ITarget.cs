@@ -26,6 +26,9 @@ internal interface ITarget : IAsyncDisposable
     Task<int> BookAsync(byte[] start, byte[] end, byte[] seat, int seatsMax) =>
         throw new NotSupportedException($"{Name} has no scans in transactions");
 
+    /// <summary>Changes a value by what it was, in the way that the system offers for that.</summary>
+    Task UpdateAsync(byte[] key) => throw new NotSupportedException($"{Name} has no updates");
+
     /// <summary>The value; null = absent. Linearizable.</summary>
     Task<ReadOnlyMemory<byte>?> GetAsync(byte[] key, CancellationToken cancellationToken);
 

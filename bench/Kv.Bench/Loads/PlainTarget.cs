@@ -12,11 +12,13 @@ internal abstract class PlainTarget(ITarget native) : ITarget
     public Task LoadAsync(IEnumerable<(byte[] Key, byte[] Value)> rows, CancellationToken cancellationToken) =>
         native.LoadAsync(rows, cancellationToken);
 
-    public Task PutBothAsync(
+    public virtual Task UpdateAsync(byte[] key) => throw new NotSupportedException("--via measures puts and gets");
+
+    public virtual Task PutBothAsync(
         byte[] key, byte[] value, byte[] otherKey, byte[] otherValue, CancellationToken cancellationToken) =>
         throw new NotSupportedException("--via measures puts and gets");
 
-    public Task<int> ScanAsync(
+    public virtual Task<int> ScanAsync(
         byte[] start, byte[] end, int count, Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> row,
         CancellationToken cancellationToken) => throw new NotSupportedException("--via measures puts and gets");
 

@@ -20,6 +20,9 @@ internal sealed class Workload(ITarget target, Records records)
     /// <summary>A prime above every count of keys: multiples of it scatter the popular keys over all regions.</summary>
     private const long Scatter = 2_654_435_761;
 
+    /// <summary>After all records, so that no scan meets it.</summary>
+    private static readonly byte[] HotKey = [.. Enumerable.Repeat((byte)0xFF, 9)];
+
     private readonly Zipfian _ranks = new(records.LoadedCount);
 
     // Acknowledged inserts, oldest first. Callers lock the list.
@@ -76,6 +79,7 @@ internal sealed class Workload(ITarget target, Records records)
         LoadKind.Apart => PutBothAsync(random, distance: records.LoadedCount / 2),
         LoadKind.Room => BookAsync(random, rooms: 1),
         LoadKind.Rooms => BookAsync(random, rooms: 1_000),
+        LoadKind.Hot => target.UpdateAsync(HotKey),
         LoadKind.Grow => InsertAsync(random),
         LoadKind.A when random.Chance(0.5) => PutAsync(Popular(random), random.NextUInt64()),
         LoadKind.B when random.Chance(0.05) => PutAsync(Popular(random), random.NextUInt64()),

@@ -37,6 +37,9 @@ internal enum LoadKind
     Fanout,
     Watched,
     Lock,
+
+    /// <summary>Reads one key, and replaces its value if it is unchanged.</summary>
+    Hot,
 }
 
 /// <summary>
