@@ -55,6 +55,10 @@ public static class MutationKinds
 
     public static IReadOnlyList<MutationRow> All => Rows;
 
+    /// <summary>Whether the mutation has the form of a lock's renewal or release.</summary>
+    public static bool KeepsOrEndsLock(Mutation mutation) =>
+        mutation is { Kind: MutationKind.Touch or MutationKind.CompareAndDelete, Expected: not null };
+
     /// <summary>Null = this version does not know the kind.</summary>
     public static MutationRow? Find(MutationKind kind) => (uint)kind < Rows.Length ? Rows[(int)kind] : null;
 

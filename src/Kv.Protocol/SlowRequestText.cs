@@ -11,6 +11,7 @@ public static class SlowRequestText
         + $"took {Ms(request.Timing.Stages.Sum(static stage => stage.Nanoseconds))}: "
         + string.Join(", ", request.Timing.Stages.Select(static stage => $"{stage.Name} {Ms(stage.Nanoseconds)}"))
         + (request.Error.Length == 0 ? "" : $"; failed with {request.Error}")
+        + (request.User.Length == 0 ? "" : $"; user {request.User}")
         + (request.TraceId.Length == 0 ? "" : $"; trace {request.TraceId}");
 
     private static string Ms(long nanoseconds) =>

@@ -36,12 +36,14 @@ class DeadlineExceeded(_message.Message):
     def __init__(self) -> None: ...
 
 class DiskFull(_message.Message):
-    __slots__ = ["free_bytes", "store_ids"]
+    __slots__ = ["free_bytes", "quota_prefix", "store_ids"]
     FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    QUOTA_PREFIX_FIELD_NUMBER: _ClassVar[int]
     STORE_IDS_FIELD_NUMBER: _ClassVar[int]
     free_bytes: int
+    quota_prefix: bytes
     store_ids: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, store_ids: _Optional[_Iterable[int]] = ..., free_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, store_ids: _Optional[_Iterable[int]] = ..., free_bytes: _Optional[int] = ..., quota_prefix: _Optional[bytes] = ...) -> None: ...
 
 class EpochNotMatch(_message.Message):
     __slots__ = ["current_regions"]
