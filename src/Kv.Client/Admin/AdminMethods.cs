@@ -66,6 +66,11 @@ internal static class AdminMethods
     public static readonly GrpcMethod<RecordBackupRequest, RecordBackupResponse> RecordBackup =
         new(Service, "RecordBackup");
 
+    public static readonly GrpcMethod<SetQuotaRequest, SetQuotaResponse> SetQuota = new(Service, "SetQuota");
+
+    public static readonly GrpcMethod<PrefixSizesRequest, PrefixSizesResponse> PrefixSizes =
+        new(Service, "PrefixSizes");
+
     public static readonly GrpcMethod<RecordStandbyRequest, RecordStandbyResponse> RecordStandby =
         new(Service, "RecordStandby");
 

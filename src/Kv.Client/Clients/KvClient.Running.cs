@@ -11,6 +11,8 @@ public sealed partial class KvClient
     /// <summary>The newest time that a region has reported, in microseconds.</summary>
     internal ulong RegionTime => _pump.Session.NewestRegionTime;
 
+    internal KeyTurns Turns => _pump.Turns;
+
     /// <summary>The internal error that has stopped the client; null = none.</summary>
     internal KvException? Fault { get; private set; }
 
@@ -46,7 +48,9 @@ public sealed partial class KvClient
 
         if (cancellationToken.IsCancellationRequested)
         {
-            throw NothingDone(cancellationToken);
+            throw _cancelsAsCanceled
+                ? KvOperationCanceledException.BeforeSending(cancellationToken)
+                : new OperationCanceledException(cancellationToken);
         }
     }
 
@@ -123,9 +127,4 @@ public sealed partial class KvClient
             await registration.DisposeAsync().ConfigureAwait(false);
         }
     }
-
-    private OperationCanceledException NothingDone(CancellationToken cancellationToken) => _cancelsAsCanceled
-        ? new KvOperationCanceledException(
-            "the operation was cancelled before it was sent", maybeApplied: false, null, cancellationToken)
-        : new OperationCanceledException(cancellationToken);
 }

@@ -263,7 +263,7 @@ public sealed partial class ClientPump
         _lastFailure = $"{lane.Address}: {reason}";
         lane.OnFailed(Now, reason, _random);
         lane.EndDelay();
-        while (lane.Ready.First is { } call)
+        while (lane.Ready.Current.First is { } call)
         {
             lane.Ready.Remove(call);
             call.Rotation++;

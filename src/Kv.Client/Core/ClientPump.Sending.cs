@@ -21,20 +21,18 @@ public sealed partial class ClientPump
         }
         else if (!lane.IsDown)
         {
-            lane.Ready.Add(call);
+            lane.Ready.Add(call, Now);
         }
         else if (call is RegionCall { Region: { } region } && FindAnswering(region, call.Rotation) is { } other)
         {
             var probe = new ProbeCall(region.Id, isLarge: lane.WasSilentLately(Now));
             lane.BeginProbe(probe);
-            lane.Ready.Add(probe);
             ReplaceSuspectConnection(other, call);
-            other.Ready.Add(call);
+            other.Ready.Add(call, Now);
         }
         else
         {
             lane.BeginProbe(call);
-            lane.Ready.Add(call);
         }
     }
 

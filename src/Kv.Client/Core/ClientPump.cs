@@ -56,8 +56,9 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         _operationTimeoutMs = (long)options.OperationTimeout.TotalMilliseconds;
         _mailbox = new Mailbox<Mail>(this, options.OperationsMax);
         _stores = new StoreBook(options.Seeds);
-        _window = new SendWindow(options, _stores);
+        _window = new SendWindow(options, _stores, DispatchNow);
         Limits = new ClusterLimits(options.Limits);
+        Turns = new KeyTurns(options.Clock, options.AttemptTimeout);
         Session = new WriteSession(session);
         Finder = new RouteFinder(this, _cache);
         Regions = new RegionCalls(this, _cache, _stores, Finder);
@@ -120,6 +121,9 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal Dictionary<(Protocol.Watching.KeyInterval, bool, int), WatchOperation> SharedWatches { get; } = [];
 
+    /// <summary>Safe from any thread.</summary>
+    internal KeyTurns Turns { get; }
+
     internal List<StoreLane> Lanes => _stores.Lanes;
 
     internal IReadOnlyList<string> AskedSeeds => _stores.AskedOf(_options.Seeds);
@@ -157,7 +161,9 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
             return;
         }
 
-        if (Interlocked.Increment(ref _outstanding) > _options.OperationsMax)
+        // A full client must still renew its locks.
+        long countMax = operation.IsUrgent ? 2L * _options.OperationsMax : _options.OperationsMax;
+        if (Interlocked.Increment(ref _outstanding) > countMax)
         {
             Interlocked.Decrement(ref _outstanding);
             operation.Complete(new KvUnavailableException(
@@ -304,6 +310,13 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         }
 
         return any;
+    }
+
+    /// <summary>With the calls that follow from it.</summary>
+    private void DispatchNow(Call call)
+    {
+        call.Dispatch();
+        DispatchAll();
     }
 
     private bool DispatchAll()

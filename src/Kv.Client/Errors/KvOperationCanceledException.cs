@@ -21,4 +21,7 @@ public sealed class KvOperationCanceledException : OperationCanceledException
     /// return false.
     /// </summary>
     public bool MaybeApplied { get; }
+
+    internal static KvOperationCanceledException BeforeSending(CancellationToken cancellationToken) =>
+        new("the operation was cancelled before it was sent", maybeApplied: false, null, cancellationToken);
 }

@@ -88,7 +88,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>
     /// Gets or sets the maximum number of operations in progress or waiting. Further operations throw
-    /// <see cref="KvUnavailableException"/>.
+    /// <see cref="KvUnavailableException"/>. Renewals and releases of locks may use as many again.
     /// </summary>
     public new int OperationsMax
     {

@@ -7,14 +7,12 @@ using Kv.Client.Core;
 namespace Kv.Client;
 
 /// <summary>
-/// Provides read-modify-write operations, which use compare-and-swap and retry after a conflict. Each change is applied
-/// at most once. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep one.
+/// Provides read-modify-write operations, which use compare-and-swap and queue for a contended key. Each change is
+/// applied at most once. Like a put, an update removes the key's TTL unless its <see cref="PutOptions"/> set or keep
+/// one.
 /// </summary>
 public static class KvUpdateExtensions
 {
-    // With a race lost, another caller's change was made: so many in a row mean that one key is asked too much of.
-    private const int RacesMax = 1000;
-
     /// <summary>
     /// Adds to a key's decimal value using compare-and-swap; a missing key counts as 0. It takes two round trips or
     /// more, while <see cref="IKvClient.AddAsync"/> takes one.
@@ -142,34 +140,8 @@ public static class KvUpdateExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(options);
-        byte[] own = key.ToArray();
-        ValueWithRevision? held =
-            await client.GetWithRevisionAsync(own, options: null, cancellationToken).ConfigureAwait(false);
-        for (int race = 0; race < RacesMax; race++)
-        {
-            byte[]? changed = await change(held).ConfigureAwait(false);
-            if (changed is null && held is null)
-            {
-                return null;
-            }
-
-            KvExpectation expected = held is { } old ? KvExpectation.Revision(old.Revision) : KvExpectation.Absent;
-            ConditionalReceipt receipt = changed is null
-                ? await client.CompareAndDeleteAsync(own, expected, cancellationToken).ConfigureAwait(false)
-                : await client.CompareAndPutAsync(own, expected, changed, options, cancellationToken)
-                    .ConfigureAwait(false);
-            if (receipt.Applied)
-            {
-                return changed;
-            }
-
-            held = receipt.CurrentDropped
-                ? await client.GetWithRevisionAsync(own, options: null, cancellationToken).ConfigureAwait(false)
-                : receipt.Current;
-        }
-
-        throw new KvTimeoutException(
-            $"the update of key {KeyText.Of(own)} conflicted with other writes {RacesMax} times; nothing was written");
+        var runs = new UpdateRuns(client, key.ToArray(), options, cancellationToken);
+        return await runs.RunAsync(change).ConfigureAwait(false);
     }
 
     private static byte[] Add(byte[] key, byte[]? held, long by)

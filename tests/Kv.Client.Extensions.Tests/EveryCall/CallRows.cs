@@ -54,6 +54,7 @@ internal static class CallRows
             CancelOperatorAsync SchedulerListAsync PauseSchedulerAsync GetRulesAsync SetRulesAsync RecordBackupAsync
             ConfigShowAsync ConfigSetAsync ExplainAsync HotRegionsAsync HotKeysAsync GetPolicyAsync SetPolicyAsync
             DiagnoseAsync SetLogLevelAsync DisposeAsync WaitUntilHealthyAsync SplitAsync EmptyStoreAsync
+            PrefixSizesAsync SetQuotaAsync
             """),
     }.SelectMany(row => row.Names.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
         .Select(name => (Key: $"{row.Type}.{name}", row.Value))).ToDictionary(row => row.Key, row => row.Value);

@@ -60,7 +60,7 @@ internal sealed class LockAttempt
                 }
 
                 mayBeFree = before is not null;
-                taken = before is null ? await TakeAsync(cancellationToken).ConfigureAwait(false) : null;
+                taken = before is null ? await TakeInTurnAsync(cancellationToken).ConfigureAwait(false) : null;
             }
 
             taken.Ticket = ticket;
@@ -129,5 +129,17 @@ internal sealed class LockAttempt
         ConditionalReceipt renewed = await _client.TouchAsync(
             _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
         return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt, _isTicket) : null;
+    }
+
+    /// <summary>A release wakes all waiters without a ticket. Only one of this client needs to write.</summary>
+    private async ValueTask<KvLock?> TakeInTurnAsync(CancellationToken cancellationToken)
+    {
+        using KeyTurns.Turn? turn = !_isFair && KvClient.Inside(_client) is { } inner
+            ? await inner.Turns.TakeAsync(KeyPrefix.StoredKey(_client, _key), long.MaxValue, cancellationToken)
+                .ConfigureAwait(false)
+            : null;
+        bool isTaken = turn is { HasWaited: true }
+            && await _client.ExistsAsync(_key, cancellationToken).ConfigureAwait(false);
+        return isTaken ? null : await TakeAsync(cancellationToken).ConfigureAwait(false);
     }
 }

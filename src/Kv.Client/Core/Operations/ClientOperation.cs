@@ -51,6 +51,9 @@ public abstract class ClientOperation : IValueTaskSource
     /// <summary>Keys or mutations of an operation that takes several; 0 = it takes one, or a range.</summary>
     internal virtual int BatchSize => 0;
 
+    /// <summary>Whether it keeps a lock or a view alive, or continues work that others wait for.</summary>
+    internal virtual bool IsUrgent => false;
+
     /// <summary>The sampled activity that its requests belong to; null = none.</summary>
     internal Activity? Span { get; set; }
 

@@ -7,6 +7,9 @@ namespace Kv.Client.Core;
 /// </summary>
 internal sealed class OperationList
 {
+    /// <summary>Under overload some operation expires in every turn, and each search visits all of them.</summary>
+    private const int VisitsPerMsMax = 1_000;
+
     private ClientOperation? _last;
 
     public ClientOperation? First { get; private set; }
@@ -60,6 +63,7 @@ internal sealed class OperationList
     public IEnumerable<ClientOperation> TakeExpired(Instant now)
     {
         Due = Instant.Never;
+        int count = 0;
         for (ClientOperation? operation = First, next; operation is not null; operation = next)
         {
             next = operation.Next;
@@ -70,8 +74,11 @@ internal sealed class OperationList
             else
             {
                 NoteDeadline(operation);
+                count++;
             }
         }
+
+        Due = Instant.Later(Due, now.PlusMs(count / VisitsPerMsMax));
     }
 
     private void NoteDeadline(ClientOperation operation) => Due = operation.Deadline < Due ? operation.Deadline : Due;

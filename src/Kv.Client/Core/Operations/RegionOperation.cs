@@ -53,6 +53,9 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>A key that a lookup must cover so that <see cref="Find"/> succeeds.</summary>
     internal virtual ReadOnlyMemory<byte> LookupKey(RegionCall call) => call.Key.Memory;
 
+    /// <summary>The store at which the call has to wait for its turn before it is routed; null = none.</summary>
+    internal virtual StoreLane? FindBacklog(ClientPump pump, RegionCall call) => null;
+
     /// <summary>The call goes to <paramref name="region"/> now: cut it to the region's range.</summary>
     internal virtual void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
     {

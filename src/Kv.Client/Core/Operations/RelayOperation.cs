@@ -18,6 +18,9 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
     /// <summary>A result, or the rejection of the caller's stamp.</summary>
     public Response? Response { get; private set; }
 
+    internal override bool IsUrgent =>
+        asked.Step is not null || (asked.Write?.Mutations is [var only] && MutationKinds.KeepsOrEndsLock(only));
+
     internal override string Kind => asked.Get is not null ? "get" : IsWrite ? "write" : "ask";
 
     internal override bool AcceptsLateResults => true;

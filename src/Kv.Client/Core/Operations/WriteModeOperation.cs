@@ -19,6 +19,8 @@ internal sealed class WriteModeOperation(WriteMode mode, KeyInterval keys) : Reg
     /// <summary>The newest mode of these regions. Valid once completed without error.</summary>
     public WriteMode Newest { get; private set; } = new();
 
+    internal override bool IsUrgent => true;
+
     internal override string Kind => "write_mode";
 
     /// <summary>Sending a mode again does no harm.</summary>

@@ -47,6 +47,14 @@ public sealed class WriteOperation : RegionOperation
     public MutationResult? Result =>
         _calls.Count > 0 && _calls[0].Told is { Results.Count: > 0 } told ? told.Results[0] : null;
 
+    /// <summary>The reservation of its key, whose turn it takes; 0 = none.</summary>
+    private ulong Reservation { get; set; }
+
+    internal override bool Queues => Reservation != 0;
+
+    internal override bool IsUrgent =>
+        Reservation != 0 || (_mutations is [var only] && MutationKinds.KeepsOrEndsLock(only));
+
     internal override string Kind => "write";
 
     internal override string Name => _isBatch ? "batch" : _mutations[0] switch
@@ -177,6 +185,12 @@ public sealed class WriteOperation : RegionOperation
 
     internal override void Begin(ClientPump pump)
     {
+        if (_mutations is [{ Expected: not null } check, ..]
+            && pump.Turns.Reservations.TryRemove(check.Key, out ulong id))
+        {
+            Reservation = id;
+        }
+
         if (_mutations.Length == 0)
         {
             pump.Finish(this, error: null);
@@ -226,6 +240,7 @@ public sealed class WriteOperation : RegionOperation
         }
 
         request.Write = command;
+        request.Wait?.Reservation = Reservation;
     }
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)

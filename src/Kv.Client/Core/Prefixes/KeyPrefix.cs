@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Base;
 
 namespace Kv.Client.Core;
@@ -15,6 +16,10 @@ internal readonly struct KeyPrefix(ReadOnlyMemory<byte> bytes)
         DelegatingKvClient decorator => Of(decorator.Inner),
         _ => null,
     };
+
+    /// <summary>The key below the prefixes that the client is known to add.</summary>
+    public static ByteString StoredKey(IKvClient client, byte[] key) =>
+        UnsafeByteOperations.UnsafeWrap((Of(client) ?? default).Add(key));
 
     public KeyPrefix Then(KeyPrefix next) => new(Add(next.Bytes));
 

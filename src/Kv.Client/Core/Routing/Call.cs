@@ -35,6 +35,21 @@ internal abstract class Call(int costBytes)
     /// <summary>Key and value bytes, for the windows.</summary>
     public int CostBytes { get; protected set; } = costBytes;
 
+    /// <summary>What was in flight to its store when the attempt was sent, with the attempt itself.</summary>
+    public (int Count, long Bytes) SentWith { get; set; }
+
+    /// <summary>It only keeps its operation's place in a store's queue, and is dispatched in its turn.</summary>
+    public bool IsPlaceholder { get; set; }
+
+    /// <summary>Whether it goes before the calls that begin new work.</summary>
+    public virtual bool IsUrgent => true;
+
+    /// <summary>For whom a store routes it; null = for the client's own application.</summary>
+    public virtual string? Tenant => null;
+
+    /// <summary>The whole time of its operation.</summary>
+    public virtual long TimeoutMs => int.MaxValue;
+
     public int AttemptCount { get; set; }
 
     public int AttemptTimeoutCount { get; set; }
@@ -120,6 +135,11 @@ internal abstract class Call(int costBytes)
         else if (InFlight)
         {
             text.Append("; still waiting for ").Append(Lane!.Address);
+        }
+        else if (List is not null && Lane is { HasBacklog: true })
+        {
+            text.Append("; it waited behind other calls to ").Append(Lane.Address)
+                .Append(": that store or its network is overloaded (see 'kvctl top')");
         }
 
         return text.Append("; last error: ").Append(LastError ?? LookupError ?? "none").ToString();

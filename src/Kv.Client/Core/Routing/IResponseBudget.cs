@@ -17,6 +17,9 @@ internal interface IResponseBudget
     /// </summary>
     bool MayWait { get; }
 
+    /// <summary>The user or address, whose operations share a turn at a busy store.</summary>
+    string? Tenant => null;
+
     /// <summary>Reserves a response that has not arrived yet.</summary>
     bool TryReserve(long bytes);
 

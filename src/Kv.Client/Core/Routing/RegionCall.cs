@@ -78,6 +78,13 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public override Instant Deadline => Operation.Deadline;
 
+    /// <summary>The retry of a write in doubt ends that doubt, and a watch has only one poll per region.</summary>
+    public override bool IsUrgent => MaybeExecuted || Operation.IsUrgent || Operation.ParkMs > 0;
+
+    public override string? Tenant => Operation.Budget?.Tenant;
+
+    public override long TimeoutMs => Operation.Deadline.MsSince(Operation.SubmittedAt);
+
     protected override string? LookupError => Region is null ? pump.Finder.LastError : null;
 
     public override int AttemptTimeoutMs(KvClientOptions options) =>
@@ -114,6 +121,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         if (Operation.Budget is not null)
         {
             request.ResponseBytesMax = Math.Max(_reservedBytes, IResponseBudget.SmallBytes);
+            request.RoutedFor = Tenant ?? "";
         }
 
         Operation.Fill(this, request);

@@ -38,6 +38,13 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         }
 
         call.Region = region;
+        if (call.Operation.FindBacklog(pump, call) is { } busy)
+        {
+            call.IsPlaceholder = true;
+            pump.Queue(call, busy);
+            return;
+        }
+
         call.Operation.OnRouted(pump, call, region);
         if (!call.Wanted)
         {
@@ -364,8 +371,11 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         }
         else if (call.Wanted)
         {
-            call.Operation.OnCallFailed(
-                pump, call, new KvDiskFullException($"{call.Region}: {error.Message}", [.. full.StoreIds]));
+            var cause = new KvDiskFullException($"{call.Region}: {error.Message}", [.. full.StoreIds])
+            {
+                QuotaPrefix = full.QuotaPrefix.Memory,
+            };
+            call.Operation.OnCallFailed(pump, call, cause);
         }
     }
 

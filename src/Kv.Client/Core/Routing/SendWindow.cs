@@ -5,7 +5,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
-internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
+internal sealed class SendWindow(KvClientOptions options, StoreBook stores, Action<Call> dispatch)
 {
     // Large enough that a message's own cost does not count (beyond some 256 small requests nothing is won), small
     // enough that the store answers the first before it has read the last.
@@ -25,10 +25,6 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
     // A delayed call is sent after this time, even if the client is busy with other stores.
     private const int DelayMsMax = 20;
 
-    // When responses come too late for their callers, calls wait here and not on the line, for this long.
-    private const int OverloadedMs = 30_000;
-    private const int OverloadedBytesMax = 1 << 20;
-
     private readonly Dictionary<ulong, Call> _inFlight = [];
     private ulong _lastRequestId;
     private Instant _lastSentAt;
@@ -44,9 +40,11 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
     {
         ClientTraces.OnLanded(call, response);
         Invariant.Require(call.Lane is not null && call.InFlight);
-        if (call.Lane.TransferAt > call.SentAt && call.Deadline <= call.Lane.TransferAt)
+        if (response is { Error: null } && call is RegionCall { ParkMs: 0 })
         {
-            call.Lane.OverloadedUntil = call.Lane.TransferAt.PlusMs(OverloadedMs);
+            Instant now = call.Lane.LastHeardAt;
+            long ms = Math.Max(0, now.MsSince(call.SentAt) - response.WaitedMs);
+            call.Lane.Times.Note(call, call.CostBytes + RequestOverheadBytes, ms, now);
         }
 
         if (call.NextInList is { } next)
@@ -129,89 +127,84 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores)
         bool hasNewCalls = false;
         foreach (StoreLane lane in stores.Lanes)
         {
-            hasNewCalls |= lane.Ready.Count > 0;
-            if (lane.Ready.Count > 0 || DelayedDue(lane) <= now)
+            bool isWaiting = lane.Ready.Current.Count > 0;
+            hasNewCalls |= isWaiting;
+            if (isWaiting || DelayedDue(lane) <= now)
             {
                 lane.EndDelay();
+                any |= Fill(lane, transport, now, clusterId);
             }
 
-            PipelineRequest? message = null;
-            int bytes = 0;
-            bool hasLarge = false;
-            while (lane.Ready.First is { } call)
-            {
-                int cost = call.CostBytes + RequestOverheadBytes;
-                if (!call.Wanted)
-                {
-                    lane.Ready.Remove(call);
-                    call.Dispatch();
-                    continue;
-                }
-
-                if (!HasRoom(lane, cost, now))
-                {
-                    break;
-                }
-
-                if (TryShed(call, lane, now))
-                {
-                    continue;
-                }
-
-                bool isLarge = cost >= LargeRequestBytes;
-                if (message is not null
-                    && (message.Requests.Count == MessageCountMax || bytes + cost > MessageBytesMax
-                        || isLarge != hasLarge))
-                {
-                    transport.Send(lane.Address, message);
-                    message = null;
-                    bytes = 0;
-                }
-
-                message ??= new() { Requests = { Capacity = Math.Min(lane.Ready.Count, MessageCountMax) } };
-                bytes += cost;
-                hasLarge = isLarge;
-                message.Requests.Add(TakeOff(call, lane, now, clusterId));
-                any = true;
-            }
-
-            if (message is not null)
-            {
-                transport.Send(lane.Address, message);
-            }
+            lane.HasBacklog = lane.Ready.Current.Count > 0;
         }
 
         _lastSentAt = hasNewCalls ? now : _lastSentAt;
         return any;
     }
 
-    /// <summary>
-    /// On an overloaded line, a call that has waited for half its time is left to time out. Sent in their order, all
-    /// calls would arrive too late.
-    /// </summary>
-    private static bool TryShed(Call call, StoreLane lane, Instant now)
+    private static (int Count, long Bytes) LoadWith(Call call, StoreLane lane) =>
+        (lane.WindowCount + 1, lane.FlyingBytes + call.CostBytes + RequestOverheadBytes);
+
+    /// <summary>An idle store gets any call that has time left, which shows how long it takes now.</summary>
+    private static Call? NextOf(StoreLane lane, Instant now) =>
+        lane.Ready.Peek(lane.Times.ExpectedMs(now), now) ?? (lane.WindowCount == 0 ? lane.Ready.Peek(0, now) : null);
+
+    /// <summary>Sends what the lane's window allows. False = no call has left its queue.</summary>
+    private bool Fill(StoreLane lane, IClientTransport transport, Instant now, ulong clusterId)
     {
-        if (now >= lane.OverloadedUntil || lane.Ready.Count == 1
-            || now.MsSince(call.SentAt) <= call.Deadline.MsSince(now))
+        PipelineRequest? message = null;
+        int bytes = 0;
+        bool hasLarge = false;
+        bool any = false;
+        while (NextOf(lane, now) is { } call && (!call.Wanted || HasRoom(lane, call, now)))
         {
-            return false;
+            any = true;
+            int waitingCount = call.List!.Count;
+            lane.Ready.Remove(call);
+            if (!call.Wanted || call.IsPlaceholder)
+            {
+                dispatch(call);
+                continue;
+            }
+
+            int cost = call.CostBytes + RequestOverheadBytes;
+            bool isLarge = cost >= LargeRequestBytes;
+            if (message is not null
+                && (message.Requests.Count == MessageCountMax || bytes + cost > MessageBytesMax || isLarge != hasLarge))
+            {
+                transport.Send(lane.Address, message);
+                message = null;
+                bytes = 0;
+            }
+
+            message ??= new() { Requests = { Capacity = Math.Min(waitingCount, MessageCountMax) } };
+            bytes += cost;
+            hasLarge = isLarge;
+            message.Requests.Add(TakeOff(call, lane, now, clusterId));
         }
 
-        lane.Ready.Remove(call);
-        lane.OverloadedUntil = now.PlusMs(OverloadedMs);
-        call.LastError = $"{lane.Address}: the network is too slow for the requests in flight";
-        return true;
+        if (message is not null)
+        {
+            transport.Send(lane.Address, message);
+        }
+
+        return any;
     }
 
-    private bool HasRoom(StoreLane lane, int cost, Instant now) =>
-        lane.WindowCount == 0
-        || (lane.WindowCount < options.InFlightPerStoreMax
-            && lane.FlyingBytes + cost <= options.InFlightBytesPerStoreMax
-            && (now >= lane.OverloadedUntil || lane.FlyingBytes + cost <= OverloadedBytesMax));
+    private bool HasRoom(StoreLane lane, Call call, Instant now)
+    {
+        (int Count, long Bytes) load = LoadWith(call, lane);
+
+        // A renewal or the next step of a transaction does not wait until a shrinking window has drained.
+        bool passes = call.IsUrgent && call.CostBytes < LargeRequestBytes;
+        return lane.WindowCount == 0
+            || (load.Count <= options.InFlightPerStoreMax && load.Bytes <= options.InFlightBytesPerStoreMax
+                && (passes || lane.Times.Allows(load, now)));
+    }
 
     private Request TakeOff(Call call, StoreLane lane, Instant now, ulong clusterId)
     {
-        lane.Ready.Remove(call);
+        call.SentWith = LoadWith(call, lane);
         var request = new Request { Id = ++_lastRequestId, ClusterId = clusterId };
 
         // A retry, or a probe of a store, must show soon whether it works.

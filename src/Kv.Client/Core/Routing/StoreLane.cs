@@ -24,8 +24,13 @@ internal sealed class StoreLane(string address)
     /// <summary>The store there; 0 = not known yet (a seed).</summary>
     public ulong StoreId { get; set; }
 
-    /// <summary>Calls to send when the window allows, in order.</summary>
-    public CallList Ready { get; } = new();
+    /// <summary>Calls to send when the window allows.</summary>
+    public ReadyCalls Ready { get; } = new();
+
+    /// <summary>Whether calls were left waiting when the window was last filled.</summary>
+    public bool HasBacklog { get; set; }
+
+    public ResponseTimes Times { get; } = new();
 
     /// <summary>When the oldest of the delayed calls was queued; never = there is none.</summary>
     public Instant DelayedSince { get; private set; } = Instant.Never;
@@ -61,9 +66,6 @@ internal sealed class StoreLane(string address)
     /// <summary>When a message that takes long last made progress, in either direction.</summary>
     public Instant TransferAt { get; set; }
 
-    /// <summary>Until then its line counts as too slow for its callers.</summary>
-    public Instant OverloadedUntil { get; set; }
-
     public Instant ReconnectedAt { get; set; }
 
     /// <summary>About how long the quickest answers to reads take; 0 = none came yet.</summary>
@@ -73,7 +75,7 @@ internal sealed class StoreLane(string address)
     public Instant AttemptsDue { get; set; } = Instant.Never;
 
     // A probe whose caller gave up has left the lists, and the next one may go.
-    private bool IsProbing => _probe is { List: { } list } && (list == Ready || list == Flying);
+    private bool IsProbing => _probe is { List: { } list } && (list == Ready.Urgent || list == Flying);
 
     public string LastFailure { get; private set; } = "not tried";
 
@@ -99,7 +101,7 @@ internal sealed class StoreLane(string address)
         while (_delayed.Last is { } call)
         {
             _delayed.Remove(call);
-            Ready.AddFirst(call);
+            Ready.Urgent.AddFirst(call);
         }
 
         DelayedSince = Instant.Never;
@@ -111,6 +113,7 @@ internal sealed class StoreLane(string address)
     {
         Invariant.Require(IsDown && !IsProbing);
         _probe = call;
+        Ready.Urgent.Add(call);
     }
 
     public void OnHeard(Instant now)

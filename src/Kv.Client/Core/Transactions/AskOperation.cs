@@ -44,6 +44,8 @@ internal sealed class AskOperation : RegionOperation
     /// <summary>The request that the outcome waits for; null = none. Any thread may read it.</summary>
     public RegionCall? Awaited { get; private set; }
 
+    internal override bool IsUrgent => true;
+
     internal override string Kind => "ask";
 
     internal override bool IsWrite => false;

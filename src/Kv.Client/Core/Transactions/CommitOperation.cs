@@ -82,6 +82,9 @@ public sealed class CommitOperation : RegionOperation
 
     internal override bool IsWrite => true;
 
+    /// <summary>Once it has begun. A transaction that is half sent would hold its keys, and end in doubt.</summary>
+    internal override bool IsUrgent => _attempt is { Phase: not CommitPhase.Routing };
+
     internal override bool Queues => true;
 
     internal override long WaitedBeforeMs => Turn.WaitedMs;
@@ -110,6 +113,24 @@ public sealed class CommitOperation : RegionOperation
         _needsIntents = Turn.NeedsIntents || pump.Now < pump.NeedsIntentsUntil;
         _outages = new RegionOutages(pump);
         pump.DispatchSoon(NewAttempt(pump));
+    }
+
+    /// <summary>A transaction waits once, as a whole, at the busiest of its stores.</summary>
+    internal override StoreLane? FindBacklog(ClientPump pump, RegionCall call)
+    {
+        if (_attempt.Phase != CommitPhase.Routing || !pump.Lanes.Exists(static lane => lane.HasBacklog))
+        {
+            return null;
+        }
+
+        StoreLane? busiest = Enumerable.Range(0, _mutations.Count)
+            .Select(place => pump.LaneOf(pump.Cache.Find(_mutations[place].Key.Span)?.LeaderStoreId ?? 0))
+            .Where(static lane => lane is { HasBacklog: true, IsDown: false })
+            .MaxBy(static lane => lane!.Ready.Urgent.Count + lane.WindowCount);
+
+        // Its reads have had their turn too. It waits again only where begun work piles up.
+        bool hadTurn = call.IsPlaceholder || Path is not null || Turn.Yields || Turn.Reservation != 0;
+        return hadTurn && busiest?.Ready.Urgent.Count <= busiest?.WindowCount ? null : busiest;
     }
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)

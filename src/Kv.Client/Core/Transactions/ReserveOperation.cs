@@ -23,6 +23,11 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
     /// <summary>How long the transaction has run before.</summary>
     public long WaitedMs { get; init; }
 
+    /// <summary>An update reads its key by itself.</summary>
+    public bool IsForUpdate { get; init; }
+
+    internal override bool IsUrgent => action == ReservationAction.Release;
+
     internal override string Kind => action == ReservationAction.Reserve ? "reserve" : "release";
 
     internal override int BatchSize => _keys.Count;
@@ -61,7 +66,7 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
 
     internal override void Fill(RegionCall call, Request request)
     {
-        request.MultiGet = new MultiGetRequest { ExistsOnly = action == ReservationAction.Release };
+        request.MultiGet = new MultiGetRequest { ExistsOnly = IsForUpdate || action == ReservationAction.Release };
         request.Wait.Reservation = id;
         request.Wait.Action = action;
         for (int i = 0; i < call.MutationCount; i++)
@@ -107,8 +112,11 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
         return skips;
     }
 
-    internal override Exception DescribeEnd(string what, Exception? cause) =>
-        DescribeEnd($"the wait for {_keys.Count} keys of a transaction {what}; nothing was written", cause, _call!);
+    internal override Exception DescribeEnd(string what, Exception? cause)
+    {
+        string keys = IsForUpdate ? $"key {KeyText.Of(_keys[0].Key.Span)}" : $"{_keys.Count} keys of a transaction";
+        return DescribeEnd($"the wait for {keys} {what}; nothing was written", cause, _call!);
+    }
 
     internal override void DetachCalls() => _call?.Detach();
 

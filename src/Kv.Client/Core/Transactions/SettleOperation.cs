@@ -42,6 +42,8 @@ internal sealed class SettleOperation : RegionOperation
         }
     }
 
+    internal override bool IsUrgent => true;
+
     internal override string Kind => "settle";
 
     internal override bool IsWrite => true;

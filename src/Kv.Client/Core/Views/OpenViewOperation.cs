@@ -63,6 +63,8 @@ public sealed class OpenViewOperation : RegionOperation
     /// <summary>Has the regions remember this view of a standby; null = it is another caller's.</summary>
     internal StandbyView? Standby { get; init; }
 
+    internal override bool IsUrgent => true;
+
     internal override string Kind => "open_view";
 
     internal override bool IsWrite => false;

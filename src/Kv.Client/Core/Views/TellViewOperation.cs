@@ -36,6 +36,8 @@ public sealed class TellViewOperation : ClientOperation
     {
     }
 
+    internal override bool IsUrgent => true;
+
     internal override string Kind => _keeps ? "keep_view" : "close_view";
 
     internal override KvInvalidRequestException? Check(Limits limits) => null;
