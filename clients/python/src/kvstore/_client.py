@@ -8,11 +8,12 @@ from typing import Any, Self, TypeVar
 
 from . import aio
 from ._batch import WriteBatch
+from ._conflicts import Conflicts
 from ._credentials import Tls
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import Scan
-from ._transaction import Conflicts, Transaction
+from ._transaction import Transaction
 from ._values import Batch, Data, Duration, Entry, KeyRange, Page, ReadFrom, to_range, to_seconds
 from ._waiting import run_blocking
 from ._watch import Watch
@@ -184,23 +185,23 @@ class Client:
     def transact(self, function: Callable[[Transaction], T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
         self._connection.check_open()
-        conflicts = Conflicts(self._connection)
-        while True:
-            transaction = Transaction(self._connection, function)
-            references = sys.getrefcount(transaction)
-            try:
-                with transaction._run:
-                    result = function(transaction)
-            except Exception as error:
-                if run_blocking(transaction._abort(error)):
-                    raise
-            else:
-                is_shared = sys.getrefcount(transaction) > references
-                if run_blocking(transaction._commit(result, is_shared=is_shared)):
-                    return result
-            finally:
-                transaction._end()
-            run_blocking(conflicts.pause())
+        with closing(Conflicts(self._connection)) as conflicts:
+            while True:
+                transaction = Transaction(self._connection, function, conflicts)
+                references = sys.getrefcount(transaction)
+                try:
+                    with transaction._run:
+                        result = function(transaction)
+                except Exception as error:
+                    if run_blocking(transaction._abort(error)):
+                        raise
+                else:
+                    is_shared = sys.getrefcount(transaction) > references
+                    if run_blocking(transaction._commit(result, is_shared=is_shared)):
+                        return result
+                finally:
+                    transaction._end()
+                run_blocking(conflicts.after_conflict(transaction._failed_key))
 
     @contextmanager
     def lock(

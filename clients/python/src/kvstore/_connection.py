@@ -15,12 +15,15 @@ from google.protobuf.message import Message
 from ._credentials import Headers, Tls, TokenSource, read_pem_files
 from ._errors import AccessDeniedError, InDoubtError, InvalidRequestError, KvError, UnavailableError
 from ._failure import INTERRUPTED, Failure
+from ._key_turns import KeyTurns
 from ._nearest import NEAR_SECONDS, find_nearer
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._seed import Seed
 from ._seed_list import SeedList
+from ._turns import Turn
 from ._waiting import Signal, back_off, run_in_thread
+from ._window import Window
 
 R = TypeVar("R", bound=Message)
 
@@ -31,6 +34,10 @@ _LAST_ATTEMPT_SECONDS = 0.5  # A shorter one could time out, and replace a store
 
 # Slow calls start a search for a nearer seed at most so often.
 _SEARCH_SECONDS = 60
+
+_OVERLOADED = "the call waited behind others: the cluster or the network is overloaded (see 'kvctl top')"
+
+_LOCK_KINDS = (pb.MUTATION_KIND_TOUCH, pb.MUTATION_KIND_COMPARE_AND_DELETE)
 
 
 class Connection:
@@ -44,6 +51,18 @@ class Connection:
         self.current = self.seeds[random.randrange(len(seeds))]
         self._clock_offset_ms = 0
         self._next_search = 0.0
+        self._queues_by_pid: dict[int, tuple[Window, KeyTurns]] = {}
+
+    @property
+    def key_turns(self) -> KeyTurns:
+        return self._queues()[1]
+
+    def _queues(self) -> tuple[Window, KeyTurns]:
+        """A child process must not wait for its parent's callers."""
+        pid = os.getpid()
+        if pid not in self._queues_by_pid:
+            self._queues_by_pid.setdefault(pid, (Window(min(_ATTEMPT_SECONDS, self.timeout / 2)), KeyTurns()))
+        return self._queues_by_pid[pid]
 
     @property
     def seeds(self) -> list[Seed]:
@@ -73,11 +92,20 @@ class Connection:
 
     async def write(self, *mutations: pb.Mutation, timeout: float | None = None) -> pb.WriteResponse:
         request = pb.WriteRequest(mutations=mutations)
-        return await self.call("Write", request, pb.WriteResponse, once=True, timeout=timeout)
+        urgent = len(mutations) == 1 and mutations[0].kind in _LOCK_KINDS and mutations[0].HasField("expected")
+        return await self.call("Write", request, pb.WriteResponse, once=True, timeout=timeout, urgent=urgent)
 
     async def call(
-        self, method: str, request: Message, result: type[R], *, once: bool = False, timeout: float | None = None
+        self,
+        method: str,
+        request: Message,
+        result: type[R],
+        *,
+        once: bool = False,
+        timeout: float | None = None,
+        urgent: bool = False,
     ) -> R:
+        """An `urgent` call keeps a lock alive or ends work that has begun, and waits behind no other."""
         retries = Retries(self, self.timeout if timeout is None else timeout)
         body = request.SerializeToString()
         identity = self._new_identity() if once else []
@@ -88,10 +116,19 @@ class Connection:
             # A write in doubt keeps its token: as another user, its retry would be applied again.
             if not in_doubt:
                 credentials = self.token.headers()
-            seed = self.current
-            began = time.monotonic()
-            left = retries.deadline - began
-            outcome = await seed.call(method, body, identity, credentials, retries.attempt_seconds(), left)
+            window, turn, seconds = self._queues()[0], Turn(retries.deadline, retries.timeout), None
+            try:
+                if not await window.enter(turn, urgent=urgent or in_doubt):
+                    retries.record_own(Failure("unavailable", _OVERLOADED))
+                    break
+                check_not_forked(pid, "call")
+                seed = self.current
+                began = time.monotonic()
+                left = retries.deadline - began
+                outcome = await seed.call(method, body, identity, credentials, retries.attempt_seconds(), left)
+                seconds = time.monotonic() - began if isinstance(outcome, bytes) else None
+            finally:
+                window.leave(turn, seconds)
             # Under gevent, a fork copies the calls in progress.
             check_not_forked(pid, "call")
             if isinstance(outcome, bytes):
@@ -165,10 +202,13 @@ class Retries:
         rounds = min(self.count // len(self._connection.seeds), 5)
         return min(self.deadline - time.monotonic(), min(_ATTEMPT_SECONDS, self.timeout / 2) * 2.0**rounds)
 
+    def record_own(self, failure: Failure) -> None:
+        self._failures["this client"] = failure
+
     def record(self, seed: Seed, failure: Failure) -> None:
         """Moves the connection to the next seed, unless the request or the client is at fault."""
         if failure is INTERRUPTED:
-            self._failures["this client"] = failure
+            self.record_own(failure)
             return
         self.count += 1
         self._failures[str(seed)] = failure

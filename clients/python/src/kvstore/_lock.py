@@ -10,6 +10,7 @@ from ._errors import LockLostError, LockTimeoutError, UnavailableError
 from ._lease import ABORT_SECONDS, Lease
 from ._lock_queue import LockQueue
 from ._proto import kv_pb2 as pb
+from ._turns import Turn
 from ._values import Data, Duration, to_bytes, to_seconds
 from ._watch import Watch
 
@@ -65,10 +66,20 @@ class LockAttempt:
                 continue
             if not may_be_free:
                 await self._wait_until_absent(self._name)
-            if lease := await self._try_take():
+            if lease := await self._try_take_in_turn():
                 lease.ticket = self._queue.ticket
                 return lease
             may_be_free = False
+
+    async def _try_take_in_turn(self) -> Lease | None:
+        """A release wakes all callers that wait without a ticket. Only one of this client needs to write."""
+        turns, turn = self._connection.key_turns, Turn(self._deadline, timeout=0)
+        try:
+            if await turns.take(self._name, turn) and (await self._connection.read(self._name)).found:
+                return None
+            return await self._try_take()
+        finally:
+            turns.end(self._name, turn)
 
     async def _try_take(self) -> Lease | None:
         lease = Lease(self._connection, self._name, self._ttl, self._owner)

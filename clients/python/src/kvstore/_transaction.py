@@ -3,12 +3,12 @@
 import asyncio
 import inspect
 import os
-import time
 from itertools import chain
 from typing import Any
 
+from ._conflicts import Conflicts
 from ._connection import Connection
-from ._errors import AccessDeniedError, ConflictError, InvalidRequestError, KvError, LockLostError
+from ._errors import AccessDeniedError, InvalidRequestError, KvError, LockLostError
 from ._leftovers import FunctionRun, current_task, is_running, returned_work
 from ._lock import Lock
 from ._own_writes import Writes, after_writes, replaces
@@ -31,7 +31,7 @@ from ._values import (
     to_number,
     to_range,
 )
-from ._waiting import back_off, run_blocking
+from ._waiting import run_blocking
 
 # A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
 _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the right unknown")
@@ -40,7 +40,9 @@ _UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the ri
 class BaseTransaction:
     """The reads and writes of one run of a transaction's function."""
 
-    def __init__(self, connection: Connection, function: object = None) -> None:
+    def __init__(self, connection: Connection, function: object = None, conflicts: Conflicts | None = None) -> None:
+        self._conflicts = conflicts
+        self._failed_key: bytes | None = None
         self._connection = connection
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._read_set = ReadSet()
@@ -165,13 +167,19 @@ class BaseTransaction:
     async def _send(self) -> bool:
         if self._read_set.is_stale or (not self._writes and self._read_set.is_one_get):
             return not self._read_set.is_stale
+        updated = [key for key in self._writes if key in self._reads]
+        if self._conflicts is not None and not await self._conflicts.before_commit(updated):
+            return False
         request = pb.TransactRequest(mutations=[*self._read_set.to_checks(), *chain(*self._writes.values())])
         try:
-            response = await self._connection.call("Transact", request, pb.TransactResponse, once=bool(self._writes))
+            response = await self._connection.call(
+                "Transact", request, pb.TransactResponse, once=bool(self._writes), urgent=bool(self._reads)
+            )
         except (InvalidRequestError, AccessDeniedError) as error:
             if self._read_set.has_ranges and any(text in str(error) for text in _UNKNOWN_RANGE):
                 raise InvalidRequestError("a scan in a transaction needs protocol 8: upgrade every store") from error
             raise
+        self._failed_key = min(response.failed_keys, default=None)
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 
 
@@ -213,20 +221,3 @@ class Transaction(BaseTransaction):
     def require(self, lock: Lock) -> None:
         """Commits only while the lock is held; otherwise the transaction raises LockLostError."""
         run_blocking(self._require(lock))
-
-
-class Conflicts:
-    """Spaces the runs of a transaction, and ends them at the client's timeout."""
-
-    def __init__(self, connection: Connection) -> None:
-        self._connection = connection
-        self._deadline = time.monotonic() + connection.timeout
-        self._count = 0
-
-    async def pause(self) -> None:
-        self._count += 1
-        await self._connection.closed.wait(back_off(min(self._count, 6)))
-        if time.monotonic() >= self._deadline:
-            raise ConflictError(
-                f"the transaction conflicted with other writes {self._count} times in {self._connection.timeout:g} s"
-            )

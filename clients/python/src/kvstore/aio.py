@@ -4,18 +4,19 @@ import inspect
 import math
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from types import MethodType
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from ._batch import WriteBatch, send_batch
+from ._conflicts import Conflicts
 from ._connection import Connection
 from ._credentials import Tls, TokenSource
 from ._errors import InvalidRequestError, ResultDroppedError
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
 from ._scan import Scan, read_many, read_page
-from ._transaction import BaseTransaction, Conflicts, checked_lock
+from ._transaction import BaseTransaction, checked_lock
 from ._unawaited import noting
 from ._values import (
     Batch,
@@ -307,24 +308,24 @@ class Client:
     async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
         self._connection.check_open()
-        conflicts = Conflicts(self._connection)
-        while True:
-            transaction = Transaction(self._connection, function)
-            references = sys.getrefcount(transaction)
-            try:
-                with transaction._run:
-                    returned = function(transaction)
-                    result: T = await returned if inspect.isawaitable(returned) else returned
-            except Exception as error:
-                if await transaction._abort(error):
-                    raise
-            else:
-                is_shared = sys.getrefcount(transaction) > references
-                if await transaction._commit(result, is_shared=is_shared):
-                    return result
-            finally:
-                transaction._end()
-            await conflicts.pause()
+        with closing(Conflicts(self._connection)) as conflicts:
+            while True:
+                transaction = Transaction(self._connection, function, conflicts)
+                references = sys.getrefcount(transaction)
+                try:
+                    with transaction._run:
+                        returned = function(transaction)
+                        result: T = await returned if inspect.isawaitable(returned) else returned
+                except Exception as error:
+                    if await transaction._abort(error):
+                        raise
+                else:
+                    is_shared = sys.getrefcount(transaction) > references
+                    if await transaction._commit(result, is_shared=is_shared):
+                        return result
+                finally:
+                    transaction._end()
+                await conflicts.after_conflict(transaction._failed_key)
 
     @asynccontextmanager
     async def lock(
