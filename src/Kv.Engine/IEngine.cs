@@ -131,6 +131,12 @@ public interface IEngine : IEngineReader, IDisposable
     /// <summary>Rough keys of data, if the engine can tell without reading rows. One thread at a time.</summary>
     ulong? EstimateKeys(byte[] start, byte[] end) => null;
 
+    /// <summary>Rough bytes of data in table files and in blob files, also of overwritten and deleted rows.</summary>
+    (ulong Tables, ulong Blobs) EstimateFileBytes(byte[] start, byte[] end) => default;
+
+    /// <summary>As Walk over data, for the rows that are in no such file yet.</summary>
+    IEngineIterator WalkUnflushed(byte[] start, byte[] end) => Walk(ColumnFamily.Data, start, end);
+
     /// <summary>As Walk over data, for a caller that needs only keys: a large value may appear empty.</summary>
     IEngineIterator WalkKeys(byte[] start, byte[] end) => Walk(ColumnFamily.Data, start, end);
 

@@ -12,6 +12,7 @@ global using Kv.Store.Regions;
 global using Kv.Store.Reporting;
 global using Kv.Store.Requests;
 global using Kv.Store.Sharing;
+global using Kv.Store.Sizes;
 global using Kv.Store.Snapshots;
 global using Kv.Store.Timing;
 global using Kv.Store.Views;

@@ -60,8 +60,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
         _apply = NewApplyLoops(pace, flushes, expiry.Hints);
         _reads = new ReadLoops(context.Engine, context.Clock, clock, options);
         var writer = new LogWriter(context.Log, work => _raft!.PostLogDone(work));
-        var sizes = new SizeEstimates(context.Engine, _table, context.Clock);
-        var surveys = new SurveyPump(context.Engine, sizes, region => _raft!.PostSized(region));
+        SurveyPump surveys = NewSurveys(context);
         _marks = StoreMarks.Load(context.Engine);
         _raft = new RaftLoop(new LoopInputs
         {
@@ -101,6 +100,12 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             Pumps = [.. Pumps, new AbandonedHolds(context.Clock, _table, end)];
         }
     }
+
+    private SurveyPump NewSurveys(StoreContext context) => new(
+        context.Engine,
+        new SizeEstimates(context.Engine, _table, context.Clock),
+        new QuotaSurvey(context.Engine, _table, context.Quotas, context.Clock, region => _raft.PostMeasured(region)),
+        region => _raft.PostSized(region));
 
     private ApplyLoops NewApplyLoops(SpillPace pace, FlushPump flushes, ExpiryHints hints)
     {
@@ -315,6 +320,16 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     /// <summary>The regions with a peer here, by rising start.</summary>
     public IReadOnlyList<RegionDescriptor> Regions() => [.. _table.All.Select(static region => region.Descriptor)];
+
+    /// <summary>Reads samples of the request's regions. Null = this store does not have them all as named.</summary>
+    public PrefixSizesResponse? MeasureLevels(PrefixSizesRequest request, CancellationToken cancellationToken)
+    {
+        RegionDescriptor[] named =
+            [.. Regions().Where(region => request.Regions.Contains(new(region.Id.Value, region.Epoch.Version)))];
+        return named.Length == request.Regions.Count
+            ? new LevelSizes(_context.Engine, request.Prefix, request.Separator).Measure(named, cancellationToken)
+            : null;
+    }
 
     /// <summary>
     /// Counts keys and bytes of a region in this store's engine, exactly, at one moment. Walks the whole region.

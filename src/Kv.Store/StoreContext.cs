@@ -78,6 +78,8 @@ public sealed record StoreContext
     /// <summary>What the store makes of that.</summary>
     internal DiskRoom Room { get; } = new();
 
+    internal StoreQuotas Quotas { get; } = new();
+
     public StoreId Id => new(Self.Id);
 
     public Incarnation Incarnation => new(Self.Incarnation);

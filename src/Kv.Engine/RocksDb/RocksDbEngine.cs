@@ -336,6 +336,16 @@ public sealed unsafe class RocksDbEngine : IEngine
         return _rowCounts.Estimate(use, start, end);
     }
 
+    public (ulong Tables, ulong Blobs) EstimateFileBytes(byte[] start, byte[] end)
+    {
+        using DatabaseHandle.Use use = Database.Enter();
+        ulong tableBytes = SpaceReclaimer.TableBytes(use, ColumnFamily.Data, start, end);
+        return (tableBytes, State.Blobs.LiveBytes(use.Database, start, end));
+    }
+
+    public IEngineIterator WalkUnflushed(byte[] start, byte[] end) =>
+        new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.MemoryTables);
+
     public IEngineIterator WalkKeys(byte[] start, byte[] end) =>
         GapIterator.Open(new WalkRange(Database, ColumnFamily.Data, start, end, WalkKind.Keys));
 

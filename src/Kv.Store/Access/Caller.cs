@@ -11,8 +11,12 @@ namespace Kv.Store.Access;
 /// <summary>Safe from any thread.</summary>
 public sealed class Caller(AccessGuard guard, string address, string? token, IReadOnlyList<string> certificateNames)
 {
+    /// <summary>More than a user's name or an address has.</summary>
+    private const int RoutedForCharsMax = 256;
+
     private volatile string? _token = token;
     private volatile Resolved? _resolved;
+    private volatile Counted? _counted;
 
     /// <summary>A mode is sent to each region, and logged once.</summary>
     private WriteMode? _loggedMode;
@@ -29,6 +33,29 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// <summary>Whose shares the caller uses (Share law).</summary>
     public Tenant Tenant => guard.Local.Current.Mode == AccessMode.Off ? Connection : Resolve().Tenant;
 
+    /// <summary>Null for a store, which has counted what it routes under its own callers.</summary>
+    public Traffic? Traffic
+    {
+        get
+        {
+            (Tenant tenant, string? shown) = (Tenant, _token);
+            if (_counted is not { } known || known.Tenant != tenant || !ReferenceEquals(known.Token, shown)
+                || known.Traffic is { IsForgotten: true })
+            {
+                _counted = known = new Counted(tenant, shown, FindTraffic(tenant, shown));
+            }
+
+            return known.Traffic;
+        }
+    }
+
+    /// <summary>Counts a request that was rejected before it was decoded.</summary>
+    public void CountUndecoded()
+    {
+        Traffic?.CountRequest(bytes: 0);
+        Traffic?.CountRejection();
+    }
+
     public void UseToken(string next) => _token = next;
 
     /// <summary>
@@ -37,6 +64,8 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// </summary>
     public void Submit(IRequestDoor door, Request request, IResponseSink sink, bool isReserved = false)
     {
+        bool isRouted = request.RoutedFor.Length is > 0 and <= RoutedForCharsMax && Traffic is null;
+        sink.Memory?.RoutedFor = isRouted ? request.RoutedFor : "";
         RegionError? error = Admit(request) ?? sink.Memory?.Begin(Tenant, request, isReserved);
         if (error is null && request.Changes is not null)
         {
@@ -57,6 +86,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// <summary>Checks a data request's rights, and charges it to the user's limits. Null = admitted.</summary>
     public RegionError? Admit(Request request)
     {
+        Traffic?.CountRequest(MessageCost.PayloadOf(request));
         RegionError? error = Check(request);
         if (error is null && request.Write is { } write)
         {
@@ -169,6 +199,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
     /// <summary>Charges a response to the user's limit of bytes.</summary>
     public void Charge(IMessage response)
     {
+        _counted?.Traffic?.CountResponse(MessageCost.PayloadOf(response));
         if (_resolved is { Limits: { } limits, Identity.User: { BytesPerSecond: > 0 } user })
         {
             limits.Charge(user, response.CalculateSize(), Instant.Now(guard.Clock));
@@ -182,6 +213,10 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         if (response.Error is null)
         {
             Charge(response);
+        }
+        else if (Traffic.IsRejection(response.Error))
+        {
+            _counted?.Traffic?.CountRejection();
         }
 
         if (response is { Error.KeyHeld: not null } or { View: not null })
@@ -217,6 +252,25 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         return isUser && who.User.Name != Policy.StoreUser ? guard.Shares.OfUser(who.User.Name) : Connection;
     }
 
+    /// <summary>With access control, a store's true token is the only one that gives no user's tenant.</summary>
+    private Traffic? FindTraffic(Tenant tenant, string? shown)
+    {
+        if (tenant != Connection)
+        {
+            return Shares.Traffic.Of(tenant.Name, address: "");
+        }
+
+        return shown?.StartsWith(Tokens.StorePrefix, StringComparison.Ordinal) == true
+            ? null
+            : Shares.Traffic.Of(user: "", IpOf(address));
+    }
+
+    private static string IpOf(string endpoint)
+    {
+        string ip = endpoint[..Math.Max(0, endpoint.LastIndexOf(':'))].Trim('[', ']');
+        return ip.StartsWith("::ffff:", StringComparison.Ordinal) ? ip["::ffff:".Length..] : ip;
+    }
+
     private long UnixMs() => guard.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     private RegionError? Deny(Identity who, string call, Need need)
@@ -240,6 +294,8 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
                 InvalidRequest = new InvalidRequest { Denied = isKnown ? Denial.NoRight : Denial.Unauthenticated },
             };
     }
+
+    private sealed record Counted(Tenant Tenant, string? Token, Traffic? Traffic);
 
     private sealed record Resolved(string? Token, Identity Identity, UserLimits? Limits, Tenant Tenant);
 

@@ -37,6 +37,10 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     private readonly List<CommandResult> _results = [];
     private readonly List<(ProposalBatch Proposal, RegionApplier Applier, int FirstResult)> _answers = [];
     private readonly List<ApplyDone> _reports = [];
+    private readonly ApplyTurns _turns = new();
+
+    /// <summary>The posts that were taken from the mailbox since the loop last had no backlog.</summary>
+    private int _takenCount;
 
     // Read by metrics and the durability pump.
     private long _commandCount;
@@ -115,6 +119,8 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
     public override bool RunOnce()
     {
         List<ApplyWork> works = _mailbox.Drain();
+        _takenCount += works.Count;
+        _turns.Exchange(works);
         if (works.Count == 0)
         {
             return false;
@@ -138,7 +144,16 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
         }
 
         WriteBatch();
-        Interlocked.Add(ref _waitingCount, -works.Count);
+        if (_turns.Count > 0)
+        {
+            Wake();
+        }
+        else
+        {
+            Interlocked.Add(ref _waitingCount, -_takenCount);
+            _takenCount = 0;
+        }
+
         return true;
     }
 

@@ -25,7 +25,7 @@ internal sealed partial class RegionApplier
 
     public const ulong FloorStep = 1_000_000;
 
-    public const int PrefetchedBytesBefore = 432;
+    public const int PrefetchedBytesBefore = 440;
 
     private readonly long _outcomeBytesMax;
     private readonly ulong _outcomeAge;

@@ -14,7 +14,7 @@ internal sealed class ThrottledWrites(long bytesPerSecondMax, Instant createdAt)
 {
     private const int SmallBytesMax = 4 * 1024;
 
-    private readonly Dictionary<(Tenant Tenant, bool IsSmall), Flow> _flows = [];
+    private readonly Dictionary<(Writer Writer, bool IsSmall), Flow> _flows = [];
 
     /// <summary>By the bytes that a flow will have been served with its next write, and then by arrival.</summary>
     private readonly PriorityQueue<Flow, (long Served, long Arrival)> _turns = new();
@@ -36,7 +36,7 @@ internal sealed class ThrottledWrites(long bytesPerSecondMax, Instant createdAt)
     public bool TryHold(PendingWrite write, Instant now)
     {
         Fill(now);
-        (Tenant Tenant, bool IsSmall) key = (write.Tenant, write.Cost <= SmallBytesMax);
+        (Writer Writer, bool IsSmall) key = (write.Writer, write.Cost <= SmallBytesMax);
         if (!_flows.TryGetValue(key, out Flow? flow))
         {
             TokenBucket bucket = key.IsSmall && _small.HasTokens ? _small : _queued;
@@ -108,9 +108,9 @@ internal sealed class ThrottledWrites(long bytesPerSecondMax, Instant createdAt)
         _small.Fill(now, rate / 2);
     }
 
-    private sealed class Flow((Tenant Tenant, bool IsSmall) key)
+    private sealed class Flow((Writer Writer, bool IsSmall) key)
     {
-        public (Tenant Tenant, bool IsSmall) Key => key;
+        public (Writer Writer, bool IsSmall) Key => key;
 
         public Queue<WaitingWrite> Writes { get; } = new();
     }

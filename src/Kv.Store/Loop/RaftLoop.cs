@@ -22,6 +22,7 @@ internal sealed class RaftLoop : Pump
     private readonly Mailbox<Action<Instant>> _controlMail;
     private readonly Mailbox<Action<Instant>> _forwardMail;
     private readonly Mailbox<RegionHandle> _sizedMail;
+    private readonly BulkWrites _bulk = new();
     private Instant _nextTick;
 
     // Written by transports' threads (up) and this loop (down).
@@ -65,6 +66,7 @@ internal sealed class RaftLoop : Pump
         get
         {
             Instant due = Parts.Writes.Due < _nextTick ? Parts.Writes.Due : _nextTick;
+            due = _bulk.Due < due ? _bulk.Due : due;
             return Parts.Flow.Due < due ? Parts.Flow.Due : due;
         }
     }
@@ -139,6 +141,15 @@ internal sealed class RaftLoop : Pump
     /// <summary>The region's size was estimated anew: placement hears of it with the next refresh.</summary>
     public void PostSized(RegionHandle region) => _sizedMail.PostQuietly(region);
 
+    /// <summary>The region was measured for its quotas: placement hears of it with the next report.</summary>
+    public void PostMeasured(RegionHandle region) => PostControl(_ =>
+    {
+        if (Parts.Peers.Find(region.Id) is { } peer)
+        {
+            Parts.Reports.Soon(peer);
+        }
+    });
+
     /// <summary>Runs <paramref name="action"/> inside the loop's next turn.</summary>
     public void PostControl(Action<Instant> action) => _controlMail.Post(action);
 
@@ -173,7 +184,7 @@ internal sealed class RaftLoop : Pump
         worked |= Run(_controlMail.Drain());
         worked |= Run(_forwardMail.Drain());
         worked |= Parts.Writes.Take(Parts.Flow.Release(Parts.Now));
-        worked |= Parts.Writes.Take(Parts.Flow.Admit(_writeMail.Drain(), Parts.Now));
+        worked |= Parts.Writes.Take(Parts.Flow.Admit(_bulk.Exchange(_writeMail.Drain(), Parts.Now), Parts.Now));
         worked |= Parts.Reads.Take(_readMail.Drain());
         worked |= TickWhenDue();
         Parts.Delays.EndDue();

@@ -33,6 +33,13 @@ internal sealed class ProposalQueue
     /// <summary>Newest region time that this leader put into an entry.</summary>
     public ulong Time { get; private set; }
 
+    /// <summary>What the newest committed entry took.</summary>
+    public long CommitMs { get; set; }
+
+    /// <summary>An idle region tries any write, which shows how long a commit takes now (Deadline law).</summary>
+    public bool CanCommit(PendingWrite write, Instant now) => write.IsUrgent || Proposed.Count == 0
+        || Protocol.Deadlines.CanBeMet(write.Deadline.MsSince(now), CommitMs);
+
     /// <summary>True = it is the first one.</summary>
     public bool Gather(PendingWrite write, Instant now)
     {

@@ -79,6 +79,7 @@ internal sealed class WriteProposals(LoopParts loop)
         for (int i = 0; i < proposals.Count; i++)
         {
             proposals[i].Committed = loop.Now;
+            peer.Writes.CommitMs = loop.Now.MsSince(proposals[i].Proposed);
         }
 
         return proposals;
@@ -156,6 +157,12 @@ internal sealed class WriteProposals(LoopParts loop)
 
             if (!Transactions.RangeChecks.Admit(peer, write) || peer.Writes.TryJoinEarlierAttempt(write, loop.Now))
             {
+                continue;
+            }
+
+            if (!peer.Writes.CanCommit(write, loop.Now))
+            {
+                write.Fail(Errors.TooLate(peer.Handle.Id, peer.Writes.CommitMs));
                 continue;
             }
 

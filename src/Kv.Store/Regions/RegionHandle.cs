@@ -244,6 +244,9 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
     /// <summary>Only the survey loop uses it.</summary>
     public SizeNote SizeNote { get; set; }
 
+    /// <summary>Written by the survey loop, and reported by the raft loop. Null = it is not measured.</summary>
+    public QuotaNote? QuotaNote { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Rough number of the region's keys.</summary>
     public ulong EstimatedKeys
     {

@@ -9,16 +9,18 @@ internal sealed class SurveyPump : Pump
 {
     private readonly IEngine _engine;
     private readonly SizeEstimates _sizes;
+    private readonly QuotaSurvey _quotas;
     private readonly Action<RegionHandle> _sized;
     private readonly Mailbox<Action> _mailbox;
 
     // Set by the durability loop, cleared by this one.
     private bool _isEstimateDue;
 
-    public SurveyPump(IEngine engine, SizeEstimates sizes, Action<RegionHandle> sized)
+    public SurveyPump(IEngine engine, SizeEstimates sizes, QuotaSurvey quotas, Action<RegionHandle> sized)
     {
         _engine = engine;
         _sizes = sizes;
+        _quotas = quotas;
         _sized = sized;
 
         // One per order of placement or long log, and those are few; and one for the sizes.
@@ -51,6 +53,7 @@ internal sealed class SurveyPump : Pump
             {
                 Volatile.Write(ref _isEstimateDue, false);
                 _sizes.Step(OnSized);
+                _quotas.Step();
             });
         }
     }

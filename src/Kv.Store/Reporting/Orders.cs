@@ -46,6 +46,10 @@ internal sealed class Orders(LoopParts loop)
         {
             VotersMin = (int)orders.VotersMin;
             loop.Readiness.OnUnreplaced(orders.HasUnreplacedPeers ? orders.UnreplacedPeers : null);
+            if (!orders.LacksQuotaUsage)
+            {
+                loop.Context.Quotas.Take(orders.Quotas);
+            }
         }
 
         loop.Forgotten.OnFirstNew(orders.FirstNewPeer);

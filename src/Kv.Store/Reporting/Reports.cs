@@ -338,6 +338,9 @@ internal sealed class Reports(LoopParts loop)
         Keys = peer.Handle.EstimatedKeys,
         RequestsPerSecond = peer.Handle.Load.RequestsPerSecond,
         WritesPerSecond = peer.Handle.Load.WritesPerSecond,
+        QuotaUsage = peer.Handle.QuotaNote is { } note && note.Version == peer.Handle.Descriptor.Epoch.Version
+            ? note.Usage
+            : null,
     };
 
     public void OnReport(StoreId from, StoreReport report)

@@ -99,6 +99,11 @@ internal static class Errors
         ServerIsBusy = new ServerIsBusy { Reason = reason, RetryAfterMs = retryAfterMs },
     };
 
+    /// <summary>Deadline law.</summary>
+    public static RegionError TooLate(RegionId region, long commitMs) => Busy(
+        $"writes to region {region} take {commitMs} ms, and this one has too little time left",
+        (uint)Math.Min(commitMs, FlowControl.WaitMsMax));
+
     /// <summary>The caller has to reserve more memory, and ask again.</summary>
     public static RegionError ResponseTooLarge(long bytes)
     {
@@ -160,6 +165,17 @@ internal static class Errors
         error.ServerIsBusy.DiskFull = new DiskFull { FreeBytes = self.IsNone ? 0 : (ulong)Math.Max(0, freeBytes) };
         error.ServerIsBusy.DiskFull.StoreIds.AddRange(stores.OrderBy(store => store != self).Select(
             static store => store.Value));
+        return error;
+    }
+
+    /// <summary>It has the form of a full disk, which every client knows as definite.</summary>
+    public static RegionError QuotaReached(Quota quota)
+    {
+        string reason = $"quota reached: {QuotaRules.Describe(quota)}: delete keys (deletes are still accepted), or "
+            + "raise the quota with 'kvctl quota set'";
+        RegionError error = Busy(reason, DiskFullRetryMs);
+        error.Message = reason;
+        error.ServerIsBusy.DiskFull = new DiskFull { QuotaPrefix = quota.Prefix };
         return error;
     }
 

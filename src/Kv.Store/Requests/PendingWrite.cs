@@ -39,6 +39,11 @@ internal sealed class PendingWrite(
 
     public Tenant Tenant => _tenant;
 
+    /// <inheritdoc cref="Request.RoutedFor"/>
+    public string RoutedFor { get; } = sink.Memory?.RoutedFor ?? "";
+
+    public Writer Writer => new(_tenant, RoutedFor);
+
     public RegionHandle Region => region;
 
     /// <summary>RegionEpoch.Version the caller was routed by.</summary>

@@ -63,7 +63,7 @@ internal sealed class WriteDoor(
             return bad;
         }
 
-        if ((CheckAdmission(region) ?? CheckDisk(region, write.Mutations)) is { } refused)
+        if ((CheckAdmission(region) ?? CheckSpace(region, request)) is { } refused)
         {
             return refused;
         }
@@ -120,7 +120,7 @@ internal sealed class WriteDoor(
         }
 
         long intentBytes = IntentBytesOf(step);
-        if ((CheckAdmission(region) ?? CheckDisk(region, step.Mutations) ?? CheckIntents(intentBytes)) is { } refused)
+        if ((CheckAdmission(region) ?? CheckSpace(region, request) ?? CheckIntents(intentBytes)) is { } refused)
         {
             return refused;
         }
@@ -396,6 +396,13 @@ internal sealed class WriteDoor(
         return bytes > 0 && memories.Sum(static memory => memory.IntentBytes) > bytesMax
             ? Errors.Busy("open transactions have used up the memory for intents (memory.bytesMax)", 100)
             : null;
+    }
+
+    /// <summary>A standby has to copy whatever its primary has accepted.</summary>
+    private RegionError? CheckSpace(RegionHandle region, Request request)
+    {
+        IReadOnlyList<Mutation> mutations = request.Write?.Mutations ?? request.Step.Mutations;
+        return (request.FromStandbyService ? null : context.Quotas.Check(mutations)) ?? CheckDisk(region, mutations);
     }
 
     /// <summary>Deletes, and the checks of a transaction, pass a full disk.</summary>

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Kv.Protocol.V1;
 
@@ -46,6 +47,17 @@ public static class MessageCost
         _ => response.CalculateSize() + ((long)ItemsOf(response) * ResponseItemBytes),
     };
 
+    /// <summary>About the bytes of its keys and values. Gets, puts and scans are not encoded for that.</summary>
+    public static long PayloadOf(IMessage message) => message switch
+    {
+        Request { Get: { } get } => get.Key.Length,
+        Request { Write: { } write } => PayloadOf(write.Mutations),
+        Response { Get: { } get } => get.Value.Length,
+        Response { Write.Results.Count: 0 } => 0,
+        Response { Scan: { } scan } => PayloadOf(scan),
+        _ => message.CalculateSize(),
+    };
+
     /// <summary>Whether the request keeps a lock or a view alive, ends a transaction, or asks for routes.</summary>
     public static bool IsRenewal(Request request)
     {
@@ -60,7 +72,21 @@ public static class MessageCost
     private static long TraceBytesOf(Request request) =>
         ((long)request.Traceparent.Length + request.Tracestate.Length) * sizeof(char);
 
-    private static long Of(RepeatedField<Mutation> mutations)
+    private static long Of(RepeatedField<Mutation> mutations) =>
+        (PayloadOf(mutations) * RequestCopies) + ((long)mutations.Count * RequestItemBytes);
+
+    private static long PayloadOf(ScanResponse scan)
+    {
+        long bytes = 0;
+        for (int i = 0; i < scan.Rows.Count; i++)
+        {
+            bytes += scan.Rows[i].Key.Length + scan.Rows[i].Value.Length;
+        }
+
+        return bytes;
+    }
+
+    private static long PayloadOf(RepeatedField<Mutation> mutations)
     {
         long bytes = 0;
         for (int i = 0; i < mutations.Count; i++)
@@ -69,7 +95,7 @@ public static class MessageCost
             bytes += one.Key.Length + one.Value.Length + one.EndKey.Length + (one.Expected?.Value.Length ?? 0);
         }
 
-        return (bytes * RequestCopies) + ((long)mutations.Count * RequestItemBytes);
+        return bytes;
     }
 
     private static int ItemsOf(Request request) => request.CommandCase switch

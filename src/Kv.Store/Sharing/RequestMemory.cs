@@ -21,6 +21,9 @@ public sealed class RequestMemory(Shares shares, bool isPaid = false)
 
     public Tenant Tenant => _reservation.Tenant;
 
+    /// <inheritdoc cref="Request.RoutedFor"/>
+    public string RoutedFor { get; set; } = "";
+
     public bool IsUrgent => _reservation.IsUrgent;
 
     /// <summary>Why the response did not fit; null = it has.</summary>

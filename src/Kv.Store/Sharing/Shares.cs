@@ -55,6 +55,8 @@ public sealed class Shares(StoreOptions options, TimeProvider clock)
     /// <summary>For the store's own work, and for requests that other stores have admitted.</summary>
     public Tenant Store { get; } = new(Protocol.Access.Policy.StoreUser, isUser: true);
 
+    public TrafficTable Traffic { get; } = new(clock);
+
     public IEnumerable<FairPool> Pools => [Memory, Writes, Polls, Watches, Views, Calls];
 
     public IEnumerable<Tenant> Tenants => _users.Values.Concat(_connections.Keys).Append(Store);

@@ -166,7 +166,7 @@ internal static class SplitKeyFinder
     /// About half way between two keys, behind the first and not behind the second, as numbers of 16 digits behind what
     /// they share. Keys that differ in zeros at the end only have nothing between them: then it is the first.
     /// </summary>
-    private static ReadOnlySpan<byte> Between(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high)
+    internal static ReadOnlySpan<byte> Between(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high)
     {
         int shared = low.CommonPrefixLength(high);
         UInt128 from = DigitsOf(low[shared..]);

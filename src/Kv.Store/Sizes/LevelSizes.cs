@@ -1,0 +1,90 @@
+// Owns the sizes below the next level of a prefix, in this store's engine. It seeks from level to level. Where levels
+// are too many, it still names the first and the last of each piece, and so every level that is larger than a piece.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Engine;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Sizes;
+
+internal sealed class LevelSizes(IEngine engine, ByteString prefix, ByteString separator)
+{
+    private const int PieceCount = 96;
+    private const int SeeksMax = 4_000;
+
+    /// <summary>Stepping over so many keys without a level costs as much as one level.</summary>
+    private const int StepsPerSeek = 32;
+
+    /// <summary>A longer level is not named. That bounds the response.</summary>
+    private const int LevelBytesMax = 256;
+
+    private readonly LiveSizes _sizes = new(engine);
+
+    public PrefixSizesResponse Measure(IEnumerable<RegionDescriptor> regions, CancellationToken cancellationToken)
+    {
+        Piece[] ranges = [.. regions.Select(region => Piece.Of(region, prefix.Span)).OfType<Piece>()];
+        List<Piece> pieces = _sizes.Divide(ranges, PieceCount);
+        List<(ByteString Level, Piece Piece)> parts = [];
+        pieces.ForEach(piece => AddParts(piece, 1 + (SeeksMax / pieces.Count), parts));
+
+        // The samples go to the largest parts.
+        var sums = new SizeSums(prefix);
+        foreach ((ByteString level, Piece piece) in parts.OrderByDescending(part => _sizes.FileBytesOf(part.Piece)))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            PrefixSize size = _sizes.Measure(piece);
+            size.Prefix = level;
+            sums.Add(size);
+        }
+
+        return sums.ToResponse();
+    }
+
+    private void AddParts(Piece piece, int seeksMax, List<(ByteString Level, Piece Piece)> parts)
+    {
+        using IEngineIterator keys = engine.WalkKeys(piece.Start, piece.End);
+        byte[]? unnamedFrom = null;
+        int stepsLeft = StepsPerSeek * seeksMax;
+        for (keys.SeekToFirst(); keys.Valid;)
+        {
+            if (stepsLeft <= 0)
+            {
+                unnamedFrom ??= keys.Key.ToArray();
+                keys.SeekToLast();
+            }
+
+            if (LevelOf(keys.Key) is not { } level)
+            {
+                unnamedFrom ??= keys.Key.ToArray();
+                stepsLeft--;
+                keys.Next();
+                continue;
+            }
+
+            if (unnamedFrom is not null && KeyOrder.Instance.Compare(unnamedFrom, level) < 0)
+            {
+                parts.Add((ByteString.Empty, new Piece(unnamedFrom, level)));
+            }
+
+            Piece part = piece.Below(level)!.Value;
+            parts.Add((ByteString.CopyFrom(KeySpace.ToUser(level)), part));
+            unnamedFrom = null;
+            stepsLeft -= StepsPerSeek;
+            keys.Seek(part.End);
+        }
+
+        if (unnamedFrom is not null)
+        {
+            parts.Add((ByteString.Empty, piece with { Start = unnamedFrom }));
+        }
+    }
+
+    /// <summary>The internal key up to its next separator; null = it has none.</summary>
+    private byte[]? LevelOf(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> rest = KeySpace.ToUser(key)[prefix.Length..];
+        int at = rest[..Math.Min(rest.Length, LevelBytesMax)].IndexOf(separator.Span);
+        return at < 0 ? null : key[..^(rest.Length - at - separator.Length)].ToArray();
+    }
+}

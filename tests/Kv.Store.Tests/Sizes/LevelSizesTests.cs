@@ -1,0 +1,108 @@
+using System.Text;
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Engine;
+using Kv.Engine.RocksDb;
+using Kv.Protocol;
+using Kv.Protocol.V1;
+using Kv.Store.Sizes;
+
+namespace Kv.Store.Tests.Sizes;
+
+public sealed class LevelSizesTests : IDisposable
+{
+    private static readonly RegionDescriptor Region =
+        new(new RegionId(2), KeySpace.UserStart, KeySpace.UserEnd, Epoch.First, []);
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-sizes-").FullName;
+    private readonly DeterministicRandom _random = new(1);
+    private readonly RocksDbEngine _engine;
+
+    public LevelSizesTests() =>
+        _engine = RocksDbEngine.Open(new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true });
+
+    public void Dispose()
+    {
+        _engine.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Theory]
+    [InlineData("", "/", "a/ 8, b/ 4", 14)]
+    [InlineData("a/", "/", "a/x/ 5", 8)]
+    [InlineData("a", "x/", "a/x/ 5", 10)]
+    [InlineData("none/", "/", "", 0)]
+    public void FewKeys_AreCountedExactly(string prefix, string separator, string levels, ulong total)
+    {
+        Put(["a/x/1", "a/y", "aa", "b/12"], valueBytes: 0);
+
+        PrefixSizesResponse sizes = Measure(prefix, separator);
+
+        Assert.Equal(levels, string.Join(", ", sizes.Levels.Select(one => $"{one.Prefix.ToStringUtf8()} {one.Bytes}")));
+        Assert.Equal(total, sizes.Total.Bytes);
+    }
+
+    [Theory]
+    [InlineData(false, 1, false)]
+    [InlineData(true, 1, false)]
+    [InlineData(false, 3, false)]
+    [InlineData(false, 1, true)]
+    [Sweep(QuickRows = 1)]
+    public void LargePrefix_IsEstimatedByItsLiveRows(bool compresses, int versions, bool isHalfDeleted)
+    {
+        string[] keys = [.. Enumerable.Range(0, 40_000).Select(static i => $"logs/{i:D7}")];
+        Put(["shop/1"], valueBytes: 4);
+        for (int i = 0; i < versions; i++)
+        {
+            Put(keys, valueBytes: 288, compresses);
+            _engine.Flush();
+        }
+
+        using IEngineBatch batch = _engine.NewBatch();
+        foreach (string key in keys.Where((_, i) => isHalfDeleted && i % 2 == 0))
+        {
+            batch.Delete(ColumnFamily.Data, KeyOf(key));
+        }
+
+        _engine.Write(batch, sync: false);
+
+        PrefixSizesResponse sizes = Measure("", "/");
+
+        double live = 300.0 * keys.Length / (isHalfDeleted ? 2 : 1);
+        Assert.InRange(sizes.Levels[0].Bytes, 0.8 * live, 1.2 * live);
+        Assert.Equal(("shop/", 10UL), (sizes.Levels[1].Prefix.ToStringUtf8(), sizes.Levels[1].Bytes));
+    }
+
+    [Fact]
+    public void LargeLevel_AmongMoreLevelsThanAreSought_IsNamed()
+    {
+        Put([.. Enumerable.Range(0, 20_000).Select(static i => $"{i:D5}/k")], valueBytes: 10);
+        Put([.. Enumerable.Range(0, 10_000).Select(static i => $"15000/{i}")], valueBytes: 500);
+        _engine.Flush();
+
+        PrefixSizesResponse sizes = Measure("", "/");
+
+        Assert.Equal("15000/", sizes.Levels[0].Prefix.ToStringUtf8());
+        Assert.InRange(sizes.Levels[0].Bytes, 4_000_000UL, 6_000_000UL);
+        Assert.Equal(SizeSums.LevelsMax, sizes.Levels.Count);
+    }
+
+    private static byte[] KeyOf(string key) => KeySpace.ToInternal(Encoding.UTF8.GetBytes(key));
+
+    private PrefixSizesResponse Measure(string prefix, string separator) =>
+        new LevelSizes(_engine, ByteString.CopyFromUtf8(prefix), ByteString.CopyFromUtf8(separator))
+            .Measure([Region], TestContext.Current.CancellationToken);
+
+    private void Put(string[] keys, int valueBytes, bool compresses = false)
+    {
+        using IEngineBatch batch = _engine.NewBatch();
+        foreach (string key in keys)
+        {
+            byte[] value = new byte[valueBytes];
+            _random.Fill(value.AsSpan(0, compresses ? valueBytes / 8 : valueBytes));
+            batch.Put(ColumnFamily.Data, KeyOf(key), StoredValue.Of(revision: 1, value, expiry: 0));
+        }
+
+        _engine.Write(batch, sync: false);
+    }
+}
