@@ -19,4 +19,6 @@ public sealed record PlacementNumbers(
 {
     /// <summary>Null = the cluster is no standby.</summary>
     public Protocol.V1.StandbyProgress? Standby { get; init; }
+
+    public IReadOnlyList<Protocol.V1.Quota> Quotas { get; init; } = [];
 }

@@ -28,6 +28,7 @@ internal sealed class StatusAnswers(Leadership lead)
             NewestProtocol = ProtocolVersion.Newest,
             Standby = lead.Standby.Progress,
             LastBackupUnixMs = lead.LastBackup.UnixMs,
+            Quotas = { lead.Quotas.All },
         };
         response.Stores.AddRange(lead.Stores.All.Select(Of));
         if (response.ProtocolVersion < ProtocolVersion.Newest)

@@ -9,8 +9,6 @@ namespace Kv.Placement.Cluster;
 /// </summary>
 internal sealed class ReportedStutter
 {
-    private static readonly Version FirstThatJudgesItself = new(0, 7, 0);
-
     private readonly LongestSyncs _syncs = new();
     private readonly SlowVerdict _verdict = new(SlownessCause.Disk, isSevere: true);
 
@@ -25,7 +23,7 @@ internal sealed class ReportedStutter
             store.Stutter._syncs.EndSecond();
         }
 
-        StoreEntry[] compared = Array.Exists(stores, IsEarlierRelease)
+        StoreEntry[] compared = Array.Exists(stores, static store => store.IsBefore070)
             ? [.. stores.OrderBy(static store => store.Stutter._syncs.Mean)]
             : [];
         foreach (StoreEntry store in stores)
@@ -36,7 +34,4 @@ internal sealed class ReportedStutter
     }
 
     public void Add(uint longestSyncMs) => _syncs.Add(longestSyncMs * 1_000L);
-
-    private static bool IsEarlierRelease(StoreEntry store) =>
-        Version.TryParse(store.Load?.Info?.Version, out Version? version) && version < FirstThatJudgesItself;
 }

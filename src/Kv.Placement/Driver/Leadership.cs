@@ -35,6 +35,7 @@ internal sealed class Leadership
         LastBackup = new LastBackup(Records, driver.Clock);
         Standby = new StandbyRecorder(Records);
         Stores = new StoreTable(this);
+        Quotas = new ClusterQuotas(Records, Regions, Stores, Log);
         Liveness = new Liveness(this);
         Links = new StoreLinks(Stores, Liveness, driver);
         Views = new ClusterViews(this);
@@ -90,6 +91,8 @@ internal sealed class Leadership
     public ClusterPolicy Access { get; }
 
     public LastBackup LastBackup { get; }
+
+    public ClusterQuotas Quotas { get; }
 
     public StandbyRecorder Standby { get; }
 
@@ -176,6 +179,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.StandbyKey))
         {
             Standby.Load(StandbyRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.QuotasKey))
+        {
+            Quotas.Load(QuotaList.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().StartsWith(PlacementRecords.OperatorPrefix))
         {

@@ -313,6 +313,10 @@ public sealed class PlacementDriver : Pump
         Post(done, lead => lead.AfterRecord(
             PlacementRecords.AccessKey, done, () => lead.Access.Set(request, user, storeToken, done)));
 
+    /// <summary>Sets or removes a storage quota.</summary>
+    public void Ask(SetQuotaRequest request, Action<Answer<SetQuotaResponse>> done) =>
+        Post(done, lead => lead.AfterRecord(PlacementRecords.QuotasKey, done, () => lead.Quotas.Set(request, done)));
+
     /// <summary>Records the time of a verified backup.</summary>
     public void Ask(RecordBackupRequest request, Action<Answer<RecordBackupResponse>> done) =>
         Post(done, lead => lead.AfterRecord(

@@ -194,6 +194,7 @@ internal sealed class ReportIntake(Leadership lead)
             isNews = true;
         }
 
+        lead.Quotas.Note(region);
         if (lead.Regions.Find(id) is { } known)
         {
             lead.Schedulers.NoteRange(known);
@@ -227,6 +228,8 @@ internal sealed class ReportIntake(Leadership lead)
             ReportAcknowledged = report.Sequence,
             UnreplacedPeers = (uint)lead.GivenUp.UnreplacedBy(store),
             VotersMin = (uint)lead.Stores.VotersMin,
+            Quotas = { lead.Quotas.All },
+            LacksQuotaUsage = lead.Quotas is { HasUsage: false, All.Count: > 0 },
         };
         orders.LeftRegions.AddRange(FindLeft(store.Id, report));
         if (store.StoreListSent != lead.Stores.ListNumber || report.Full)

@@ -48,6 +48,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         if (lead.Liveness.CheckComplete())
         {
             lead.Operators.Resume();
+            lead.Quotas.Refresh();
             _patrol.Walk();
             lead.GivenUp.NoteLost();
             lead.GivenUp.RemoveEmpty();
@@ -75,5 +76,6 @@ internal sealed class ScheduleRounds(Leadership lead)
         repairs.MsLeft)
     {
         Standby = lead.Standby.Progress,
+        Quotas = lead.Quotas.All,
     };
 }

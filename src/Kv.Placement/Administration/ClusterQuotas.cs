@@ -1,0 +1,116 @@
+// Owns the storage quotas, which are recorded in the system region, and their usage, which is the sum of what the
+// regions' leaders report. Invariant: no key counts twice, since a report counts only for its version of the region.
+using Google.Protobuf;
+using Kv.Base;
+using Kv.Placement.Cluster;
+using Kv.Placement.Driver;
+using Kv.Protocol;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Administration;
+
+internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, StoreTable stores, Action<string> log)
+{
+    private readonly Dictionary<RegionId, (ulong Version, QuotaList Usage)> _usage = [];
+    private QuotaList _record = new();
+
+    /// <summary>With their usage. Neither the list nor its items change.</summary>
+    public IReadOnlyList<Quota> All { get; private set; } = [];
+
+    /// <summary>Whether the usage has been added up since all stores have reported.</summary>
+    public bool HasUsage { get; private set; }
+
+    public void Load(QuotaList record)
+    {
+        _record = record;
+        AddUp();
+    }
+
+    public void Note(RegionReport report)
+    {
+        if (report is { Leads: true, QuotaUsage.Quotas.Count: > 0 } && regions.FindSame(report.Region) is { } region)
+        {
+            _usage[region.Descriptor.Id] = (region.Descriptor.Epoch.Version, report.QuotaUsage);
+        }
+    }
+
+    /// <summary>Called in each round in which all stores have reported.</summary>
+    public void Refresh()
+    {
+        AddUp();
+        HasUsage = true;
+    }
+
+    /// <summary>No earlier write of the record may be in progress.</summary>
+    public void Set(SetQuotaRequest request, Action<Answer<SetQuotaResponse>> done)
+    {
+        Quota? previous = _record.Quotas.FirstOrDefault(quota => quota.Prefix == request.Prefix);
+        var answer = new Answer<SetQuotaResponse>(new SetQuotaResponse { PreviousBytesMax = previous?.BytesMax ?? 0 });
+        string? refusal = WhyNot(request, isNew: previous is null && request.BytesMax > 0);
+        if (refusal is not null || request.DryRun)
+        {
+            done(refusal is null ? answer : Answer<SetQuotaResponse>.No(refusal));
+            return;
+        }
+
+        IEnumerable<Quota> quotas = _record.Quotas.Where(quota => quota.Prefix != request.Prefix)
+            .Append(new Quota { Prefix = request.Prefix, BytesMax = request.BytesMax })
+            .Where(static quota => quota.BytesMax > 0)
+            .OrderBy(static quota => quota.Prefix.ToByteArray(), KeyOrder.Instance);
+        var record = new QuotaList { Quotas = { quotas } };
+        records.Write(PlacementRecords.QuotasKey, record, committed =>
+        {
+            if (!committed)
+            {
+                done(Answer<SetQuotaResponse>.No("the quota may not have been recorded; try again"));
+                return;
+            }
+
+            Load(record);
+            done(answer);
+        });
+    }
+
+    private string? WhyNot(SetQuotaRequest request, bool isNew)
+    {
+        if (request.Prefix.Length is 0 or > QuotaRules.PrefixBytesMax)
+        {
+            return $"the prefix of a quota has 1 to {QuotaRules.PrefixBytesMax} bytes, not {request.Prefix.Length}";
+        }
+
+        if (isNew && _record.Quotas.Count == QuotaRules.CountMax)
+        {
+            return $"the cluster has {QuotaRules.CountMax} quotas, which is the limit: remove one first";
+        }
+
+        return isNew && stores.All.FirstOrDefault(static store => !store.IsGivenUp && store.IsBefore070) is { } old
+            ? $"store {old.Id} would not enforce a quota: upgrade every store to 0.7.0 first"
+            : null;
+    }
+
+    private void AddUp()
+    {
+        Quota[] quotas = [.. _record.Quotas.Select(static quota => quota.Clone())];
+        Dictionary<ByteString, Quota> byPrefix = quotas.ToDictionary(static quota => quota.Prefix);
+        foreach ((RegionId id, (ulong version, QuotaList usage)) in _usage)
+        {
+            Quota[] parts = [.. usage.Quotas.Where(part => byPrefix.ContainsKey(part.Prefix))];
+            if (parts.Length == 0 || regions.Find(id)?.Descriptor.Epoch.Version != version)
+            {
+                _usage.Remove(id);
+                continue;
+            }
+
+            Array.ForEach(parts, part => byPrefix[part.Prefix].UsedBytes += part.UsedBytes);
+        }
+
+        HashSet<ByteString> reached = [.. All.Where(QuotaRules.IsReached).Select(static quota => quota.Prefix)];
+        foreach (Quota quota in quotas.Where(quota => QuotaRules.IsReached(quota) != reached.Contains(quota.Prefix)))
+        {
+            log($"{QuotaRules.Describe(quota)}: writes {(QuotaRules.IsReached(quota) ? "are rejected" : "resume")}");
+        }
+
+        All = quotas;
+    }
+}
