@@ -8,6 +8,9 @@ public enum Sickness
 {
     None,
     NarrowClient,
+
+    /// <summary>For a while, a narrow client is offered three times what its line carries.</summary>
+    Burst,
     ForgottenConnections,
     SmallMtu,
     OneLinkWithSmallMtu,
@@ -52,6 +55,9 @@ public sealed class SickRun(
         {
             case Sickness.NarrowClient:
                 FillClientLine();
+                break;
+            case Sickness.Burst:
+                Burst();
                 break;
             case Sickness.ForgottenConnections:
                 client.ForgetConnections();
@@ -110,6 +116,29 @@ public sealed class SickRun(
         }
 
         Require(copies <= 1.15, $"the client's line has carried {copies:F2} bytes per useful byte");
+    }
+
+    /// <summary>Its puts may fail, but not nearly all of them. One timeout after it, no call fails.</summary>
+    private void Burst()
+    {
+        const int TimeoutMs = 2_000;
+        const int CarriedPerSecond = 20;
+        const int BurstValueBytes = 1_000;
+        client.Shape(new LineShape { BytesPerSecond = CarriedPerSecond * 1_200, QueueMs = 50, DelayMs = 2 });
+        List<WriteOperation> puts = [];
+        for (int i = 0; i < 10 * 3 * CarriedPerSecond; i++)
+        {
+            puts.Add(WriteOperation.Put(KeyOf(i % KeyCount), new byte[BurstValueBytes], TimeoutMs));
+            client.Pump.Submit(puts[^1]);
+            runFor(1_000 / (3 * CarriedPerSecond));
+        }
+
+        runFor(TimeoutMs + NormalMs);
+        int lateCount = puts[(puts.Count / 2)..].Count(static put => put is { IsCompleted: true, Error: null });
+        Require(lateCount >= 2 * CarriedPerSecond, $"only {lateCount} puts of the burst's second half have succeeded");
+        Require(puts.TrueForAll(static put => put.IsCompleted), "a put of the burst has outlasted its timeout");
+        client.Shape(new LineShape());
+        RequireNormalAfter(0);
     }
 
     private void Repair(SimStore victim)
