@@ -125,6 +125,19 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 70m
         exp_samples: []
+  - name: a prefix that nears its quota
+    interval: 1m
+    input_series:
+      - { series: 'kv_placement_quota_used_bytes{job="kvstore",prefix="logs/"}', values: 79x5 80x5 }
+      - { series: 'kv_placement_quota_limit_bytes{job="kvstore",prefix="logs/"}', values: 100x11 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="KvQuotaNear"}', value: 1 }
   - name: a standby with a step that cannot be applied
     interval: 1m
     input_series:

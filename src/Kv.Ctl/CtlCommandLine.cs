@@ -138,6 +138,9 @@ internal static class CtlCommandLine
         root.Add(StoreCommands.Build(runner));
         root.Add(RegionCommands.Build(runner));
         root.Add(TraceCommand.Build(new CommandRunner(environment, globals) { Traces = true }));
+        root.Add(TopCommand.Build(runner));
+        root.Add(DuCommand.Build(runner));
+        root.Add(QuotaCommands.Build(runner));
         root.Add(HotCommands.Build(runner));
         root.Add(ExplainCommands.Build(runner));
         root.Add(OperatorCommands.Build(runner));

@@ -10,10 +10,10 @@ internal static class RootHelp
     [
         ("Keys", "put get exists getput add append delete delete-range scan watch txn lock sequence"),
         ("Files and backups", "import export backup restore standby"),
-        ("Cluster", "cluster store region config upgrade unsafe"),
+        ("Cluster", "cluster store region config quota upgrade unsafe"),
         ("Placement", "placement scheduler operator explain hot"),
         ("Security", "cert user role access"),
-        ("Diagnosis", "trace debug"),
+        ("Diagnosis", "top du trace debug"),
     ];
 
     public static void Write(ParseResult parsed, TextWriter output)

@@ -102,6 +102,15 @@ internal static class CommandArguments
         },
     };
 
+    /// <summary>For a list that begins with its greatest rows.</summary>
+    public static Option<int> RowLimit(string rows, int max) => new("--limit", "-n")
+    {
+        Description = $"The maximum number of {rows}.",
+        HelpName = "n",
+        DefaultValueFactory = static _ => 20,
+        CustomParser = result => Parse(result, text => Number(text, 1, max)),
+    };
+
     public static Option<bool> DryRun(string description) => new("--dry-run") { Description = description };
 
     /// <summary>An option that may be given many times, each time a key.</summary>

@@ -43,6 +43,7 @@ internal static class HealthCommands
                 more.AddRange(RepairFindings.Of(status?.Stores ?? []));
             }
 
+            more.AddRange(QuotaFindings.Of(status));
             var health = new ClusterHealth(survey, [.. more]);
             context.Print(HealthReports.Check(health));
             return health.IsHealthy ? ExitCode.Success : ExitCode.Unhealthy;

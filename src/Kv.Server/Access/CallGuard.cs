@@ -24,7 +24,8 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
         inner.AddMethod(method, RightOf(method) is not { } right ? handler : (request, context) =>
         {
             Caller caller = PortCall.Of(context.GetHttpContext()).User;
-            Require(caller.Admit(method.Name, new Need(right)));
+            Need need = request is PrefixSizesRequest sizes ? ClusterSizes.NeedOf(sizes.Prefix) : new Need(right);
+            Require(caller.Admit(method.Name, need));
             if (request is RecordBackupRequest)
             {
                 // A user who cannot take a backup must not silence the alert for missing ones.
@@ -38,7 +39,7 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
 
             context.UserState[typeof(Identity)] = caller.Identity;
             var act = new AuditEvent(UserOf(context), caller.Address, method.Name, AuditOutcome.Failed, new(right));
-            return right == AccessRight.Monitor || request is HotKeysRequest
+            return right == AccessRight.Monitor || request is HotKeysRequest or PrefixSizesRequest
                 ? handler!(request, context)
                 : RunLoggedAsync(act, request, context, () => handler!(request, context));
         });

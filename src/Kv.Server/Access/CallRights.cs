@@ -24,6 +24,8 @@ internal static class CallRights
         ("kv.v1.Admin", "RecordStandby") => AccessRight.Monitor,
         ("kv.v1.Admin", "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover")
             or ("kv.v1.Access", "SetPolicy") => AccessRight.Admin,
+        ("kv.v1.Admin", "SetQuota") => AccessRight.Operate,
+        ("kv.v1.Admin", "PrefixSizes") => AccessRight.Read,
         _ => Need.NoRule,
     };
 }

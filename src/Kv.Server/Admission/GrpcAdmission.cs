@@ -55,6 +55,11 @@ internal sealed class GrpcAdmission
             {
                 error ??= await route.Gate.AdmitAsync(call, http.Request.BodyReader, CancellationToken.None);
             }
+
+            if (error is not null && _admission.Callers is not null)
+            {
+                call.User.CountUndecoded();
+            }
         }
         catch (RpcException e)
         {

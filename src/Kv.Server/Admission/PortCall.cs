@@ -70,6 +70,9 @@ internal sealed class PortCall : IResponseBudget, IDisposable
 
     public Tenant Tenant => _reservation.Tenant;
 
+    /// <summary>Not its connection, since an application may use one for each call.</summary>
+    string? IResponseBudget.Tenant => _user?.Traffic?.Name;
+
     /// <summary>How often a response is in memory until it is sent.</summary>
     public int ResponseCopies { get; set; } = MessageCost.ResponseCopies;
 

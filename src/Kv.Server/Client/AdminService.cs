@@ -18,7 +18,7 @@ namespace Kv.Server.Client;
 
 internal sealed class AdminService(
     ServerOptions options, FoundingPump founding, Func<ServingStore?> serving, Readiness readiness,
-    StoreDiagnostics diagnostics, Func<string?> auditFailure, FirstReportWait firstReport)
+    StoreDiagnostics diagnostics, Func<string?> auditFailure, FirstReportWait firstReport, ClusterSizes sizes)
     : Protocol.V1.Admin.AdminBase
 {
     public const string LeaderTrailer = "kv-leader-address";
@@ -65,6 +65,23 @@ internal sealed class AdminService(
 
     public override Task<SetRulesResponse> SetRules(SetRulesRequest request, ServerCallContext context) =>
         AskAsync<SetRulesResponse>((placement, done) => placement.Ask(request, done), context);
+
+    public override Task<SetQuotaResponse> SetQuota(SetQuotaRequest request, ServerCallContext context) =>
+        AskAsync<SetQuotaResponse>((placement, done) => placement.Ask(request, done), context);
+
+    public override Task<PrefixSizesResponse> PrefixSizes(PrefixSizesRequest request, ServerCallContext context)
+    {
+        ServingStore store = Serving();
+        if (Math.Max(request.Prefix.Length, request.Separator.Length) > SizeSums.PrefixBytesMax)
+        {
+            throw Refusal.Of(
+                StatusCode.InvalidArgument, $"a prefix and a separator have at most {SizeSums.PrefixBytesMax} bytes");
+        }
+
+        return request.Regions.Count == 0
+            ? sizes.AskAllAsync(request, context.CancellationToken)
+            : sizes.MeasureAsync(store.Store, request, context.CancellationToken);
+    }
 
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
         AskAsync<RecordBackupResponse>((placement, done) => placement.Ask(request, done), context);

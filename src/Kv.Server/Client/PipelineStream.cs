@@ -254,6 +254,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
                 }
                 else
                 {
+                    _caller.User.CountUndecoded();
                     OnResponse(new Response { Id = request.Id, Error = noShare });
                 }
             }
@@ -286,6 +287,7 @@ internal sealed class PipelineStream : IResponseSink, IDisposable
             // A transaction asks for its status when its commit is in doubt, and stays so (Access law).
             bool isInDoubt = isAsk && error.InvalidRequest is not null;
             RegionError own = isInDoubt ? new RegionError(error) { MaybeApplied = true } : error;
+            _caller.User.CountUndecoded();
             OnResponse(new Response { Id = id, Error = own });
         }
 

@@ -22,6 +22,8 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
 
     public ulong RegionTime => Client.RegionTime;
 
+    public KeyTurns Turns => Client.Turns;
+
     private KvClient Client => _client is { Fault: null } client ? client : Open();
 
     /// <summary>How this store calls its own cluster.</summary>

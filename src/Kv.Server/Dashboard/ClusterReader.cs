@@ -136,7 +136,8 @@ internal sealed class ClusterReader(KvClientOptions options) : IAsyncDisposable
         byte[] json = await ComputeAsync(() =>
         {
             Finding[] standby = SiteFindings.OfStandby(status?.Standby, options.Clock.GetUtcNow());
-            var page = ClusterPage.Of(unixMs, survey, stores, loads, open, [.. RepairFindings.Of(known), .. standby]);
+            Finding[] more = [.. RepairFindings.Of(known), .. standby, .. QuotaFindings.Of(status)];
+            var page = ClusterPage.Of(unixMs, survey, stores, loads, open, more);
             return JsonSerializer.SerializeToUtf8Bytes(
                 page with
                 {

@@ -11,6 +11,7 @@ namespace Kv.Server.Dashboard;
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(ClusterPage))]
+[JsonSerializable(typeof(SizesPage))]
 [JsonSerializable(typeof(RegionDetail))]
 [JsonSerializable(typeof(StoreSamples[]))]
 internal sealed partial class DashboardJson : JsonSerializerContext;
@@ -24,6 +25,11 @@ internal sealed record ClusterPage(
     IEnumerable<RegionRow> Regions,
     IReadOnlyList<OperatorStatus>? Operators)
 {
+    private const int CallersMax = 20;
+
+    public IEnumerable<CallerRate> Callers =>
+        CallerRanking.Of(Stores.SelectMany(static store => store.Diagnostics?.Callers?.Busiest ?? [])).Take(CallersMax);
+
     /// <summary>Of the buckets of samples, in seconds.</summary>
     public IReadOnlyList<double> Bounds { get; } = MetricsCollector.Bounds;
 
@@ -103,6 +109,10 @@ internal sealed record StoreRow(
     }
 }
 
+internal sealed record SizesPage(IReadOnlyList<SizeRow> Levels, ulong Bytes, string Problem);
+
+internal sealed record SizeRow(string Prefix, ulong Bytes, ulong DiskBytes);
+
 internal sealed record StoreSamples(ulong Store, IEnumerable<StoreSample> Samples);
 
 internal sealed record RegionRow(ulong Id, string Start, string End, ulong Leader, ulong Bytes, ulong Load)
@@ -121,7 +131,7 @@ internal sealed record RegionRow(ulong Id, string Start, string End, ulong Leade
             load?.RequestsPerSecond ?? 0);
     }
 
-    private static string Hex(ByteString key) => key.Length > KeyBytesShownMax
+    public static string Hex(ByteString key) => key.Length > KeyBytesShownMax
         ? Convert.ToHexStringLower(key.Span[..KeyBytesShownMax]) + "…"
         : Convert.ToHexStringLower(key.Span);
 }

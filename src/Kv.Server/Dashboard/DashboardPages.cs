@@ -6,12 +6,13 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Server.Dashboard;
 
 /// <summary>The dashboard's embedded files, and the JSON that they fetch. Neither is a stable API.</summary>
-internal sealed class DashboardPages(ClusterReader cluster)
+internal sealed class DashboardPages(ClusterReader cluster, SizesReader sizes)
 {
     private const string Root = "/dashboard/";
     private const string ClusterPath = Root + "cluster.json";
     private const string RegionPath = Root + "region.json";
     private const string HistoryPath = Root + "history.json";
+    private const string SizesPath = Root + "sizes.json";
 
     /// <summary>The browser loads nothing from other sites, and refuses to parse any string as markup.</summary>
     private const string Policy = "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
@@ -22,7 +23,7 @@ internal sealed class DashboardPages(ClusterReader cluster)
     public static bool Serves(HttpRequest request) => request.Path.Value switch
     {
         "/" => request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal),
-        "/dashboard" or Root or ClusterPath or RegionPath or HistoryPath => true,
+        "/dashboard" or Root or ClusterPath or RegionPath or HistoryPath or SizesPath => true,
         var path => Files.Contains(path ?? ""),
     };
 
@@ -48,6 +49,12 @@ internal sealed class DashboardPages(ClusterReader cluster)
         else if (path == HistoryPath)
         {
             await response.Body.WriteAsync(await cluster.ReadHistoryAsync(), http.RequestAborted);
+        }
+        else if (path == SizesPath)
+        {
+            SizesPage page = await sizes.ReadAsync(Admission.PortCall.Of(http).User).WaitAsync(http.RequestAborted);
+            await JsonSerializer.SerializeAsync(
+                response.Body, page, DashboardJson.Default.SizesPage, http.RequestAborted);
         }
         else if (path == RegionPath)
         {

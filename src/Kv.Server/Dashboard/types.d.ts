@@ -9,6 +9,7 @@ interface Cluster {
   standbyUnixMs: number | null;
   stores: Store[];
   regions: Region[];
+  callers: Caller[];
   operators: { regionId: number; kind: string; what: string; reason: string; beganMsAgo: number }[] | null;
 }
 
@@ -48,7 +49,24 @@ interface StoreSamples {
   samples: Sample[];
 }
 
+interface Caller {
+  user: string;
+  address: string;
+  requestsPerSecond: number;
+  requestBytesPerSecond: number;
+  responseBytesPerSecond: number;
+  rejectionsPerSecond: number;
+}
+
+interface Sizes {
+  levels: { prefix: string; bytes: number; diskBytes: number }[];
+  bytes: number;
+  problem: string;
+}
+
 interface SlowRequest {
+  user: string;
+  caller: string;
   unixMs: number;
   operation: string;
   regionId: number;

@@ -173,6 +173,9 @@ internal sealed class ServerProcess : IDisposable
         await using ITimer sampling = TimeProvider.System.CreateTimer(
             _ => _maintenance.TryRun("sample_history", history.AddSample), null, StoreHistory.Interval,
             StoreHistory.Interval);
+        await using ITimer marking = TimeProvider.System.CreateTimer(
+            _ => _maintenance.TryRun("sample_history", _admissions.Shares.Traffic.Mark), null,
+            Store.Sharing.TrafficTable.Interval, Store.Sharing.TrafficTable.Interval);
         var diagnostics = new StoreDiagnostics(
             _options, status, metrics, collector, new ShareUsage(_admissions), _loggers, requests, history);
         await using var cluster = new ClusterReader(StoreClient.OptionsOf(_options, _access.Token));
@@ -181,7 +184,7 @@ internal sealed class ServerProcess : IDisposable
         int? code = null;
         try
         {
-            await ListenAsync(listeners, diagnostics, new DashboardPages(cluster));
+            await ListenAsync(listeners, diagnostics, cluster);
             _options.Switch?.OnListening();
             var quorum = new QuorumWait(
                 _options.QuorumWaitMs, _readiness, cluster.SurveyAsync, TimeProvider.System, _log)
@@ -214,8 +217,10 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
-    private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, DashboardPages dashboard)
+    private async Task ListenAsync(Listeners listeners, StoreDiagnostics diagnostics, ClusterReader cluster)
     {
+        var sizes = new ClusterSizes(StoreClient.OptionsOf(_options, _access.Token), cluster.SurveyAsync);
+        var dashboard = new DashboardPages(cluster, new SizesReader(sizes, TimeProvider.System));
         var callers = new Callers(
             new AccessGuard(_access.Policy, BootTimeProvider.Instance, _access.Audit, _client.End, _admissions.Shares)
             {
@@ -242,7 +247,7 @@ internal sealed class ServerProcess : IDisposable
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
         var admin = new AdminService(
             _options, _entry.Founding, () => _serving, _readiness, diagnostics, () => _access.AuditFailure,
-            new FirstReportWait(TimeProvider.System));
+            new FirstReportWait(TimeProvider.System), sizes);
         var access = new AccessService(admin, _tls is not null && _options.TlsOfClients != CallerCertificate.None);
         var health = new GrpcService(Health.Descriptor, binder => Health.BindService(binder, _readiness.Health));
         ILogger log = _loggers.CreateLogger("admin");

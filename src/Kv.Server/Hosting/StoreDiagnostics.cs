@@ -43,6 +43,7 @@ internal sealed class StoreDiagnostics(
             Events = { events.TakeLast(count) },
             SlowRequests = { Slow.Newest.Last(count) },
             Usage = { usage.Describe() },
+            Callers = usage.Rates(),
             Samples = { hasHistory ? history.Samples : [] },
         };
         response.Samples.Add(history.SampleNow());

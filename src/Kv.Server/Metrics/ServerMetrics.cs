@@ -206,7 +206,17 @@ internal sealed class ServerMetrics
             "1 if the standby has stopped following, or a promotion would fail.");
         Placement("kv.placement.standby.delay.seconds", static n => (long)(n.Standby?.DelayMs ?? 0) / 1_000,
             "The time for which the standby keeps changes before it applies them.");
+        Quotas("kv.placement.quota.used.bytes", static one => one.UsedBytes, "Keys and values below a quota's prefix.");
+        Quotas("kv.placement.quota.limit.bytes", static one => one.BytesMax, "The storage quota of a prefix.");
     }
+
+    private void Quotas(string name, Func<Protocol.V1.Quota, ulong> value, string help) => _meter.CreateObservableGauge(
+        name,
+        () => (_serving()?.Placement.Numbers?.Quotas ?? []).Select(quota => new Measurement<long>(
+            long.CreateSaturating(value(quota)),
+            new KeyValuePair<string, object?>("prefix", Protocol.Access.Need.TextOf(quota.Prefix)))),
+        null,
+        help);
 
     private void AddNetwork()
     {

@@ -12,6 +12,11 @@ internal sealed class ShareUsage(PortAdmissions admissions)
     /// <summary>Per resource. It bounds the series of the metrics.</summary>
     private const int TenantsMax = 20;
 
+    /// <summary>Callers with series of their own.</summary>
+    private const int CallersMax = 50;
+
+    public CallerRates Rates() => admissions.Shares.Traffic.Rates();
+
     public IReadOnlyList<ResourceUsage> Describe()
     {
         Tenant[] tenants = [.. admissions.Shares.Tenants.Where(static tenant => !tenant.IsIdle)];
@@ -42,7 +47,31 @@ internal sealed class ShareUsage(PortAdmissions admissions)
 
         metrics.CreateCounter("kv_slow_clients_aborted_total", "Stalled calls aborted to free memory for others.")
             .IncTo(admissions.Slow.AbortedCount);
+        AddTraffic(metrics);
         return MetricsCollector.RenderAsync(registry);
+    }
+
+    /// <summary>The callers that are busiest now, and then those that have been.</summary>
+    private void AddTraffic(MetricFactory metrics)
+    {
+        HashSet<(string, string)> busy =
+            [.. Rates().Busiest.Take(CallersMax / 2).Select(static rate => (rate.User, rate.Address))];
+        Traffic[] callers =
+        [
+            .. admissions.Shares.Traffic.All
+                .OrderByDescending(one => (busy.Contains((one.User, one.Address)), one.Totals.Requests))
+                .Take(CallersMax),
+        ];
+        Add("kv_caller_requests_total", "Requests of the busiest callers.", static one => one.Requests);
+        Add("kv_caller_request_bytes_total", "Bytes that the busiest callers sent.", static one => one.RequestBytes);
+        Add("kv_caller_response_bytes_total", "Bytes sent to the busiest callers.", static one => one.ResponseBytes);
+        Add("kv_caller_rejections_total", "Rejected requests of the busiest callers.", static one => one.Rejections);
+
+        void Add(string name, string help, Func<TrafficTotals, long> value)
+        {
+            Counter counter = metrics.CreateCounter(name, help, "user", "address");
+            Array.ForEach(callers, one => counter.WithLabels(one.User, one.Address).IncTo(value(one.Totals)));
+        }
     }
 
     private static ResourceUsage Describe(FairPool pool, Tenant[] tenants) => new()

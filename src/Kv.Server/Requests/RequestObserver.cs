@@ -42,11 +42,14 @@ internal sealed class RequestObserver(TimeProvider clock, RequestMetrics metrics
         if (slow.IsSlow(nanoseconds))
         {
             metrics.Slow.Inc();
+            string routedFor = timed.Memory.RoutedFor;
+            bool isAddress = routedFor.StartsWith('@');
             slow.Add(new SlowRequest
             {
                 Operation = RequestNames.Of(timed.Kind),
                 RegionId = timed.Region,
-                Caller = caller.Address,
+                Caller = isAddress ? routedFor[1..] : caller.Address,
+                User = caller.User.Traffic?.User ?? (isAddress ? "" : routedFor),
                 Error = response.Error is { } error ? RequestNames.Of(error) : "",
                 TraceId = timed.TraceParent?.Split('-')[1] ?? "",
                 Timing = TimingOf(timed, stages),

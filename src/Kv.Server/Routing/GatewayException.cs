@@ -159,7 +159,11 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         {
             Reason = full.Message,
             RetryAfterMs = DiskFullRetryMs,
-            DiskFull = new DiskFull { StoreIds = { full.StoreIds } },
+            DiskFull = new DiskFull
+            {
+                StoreIds = { full.StoreIds },
+                QuotaPrefix = Google.Protobuf.ByteString.CopyFrom(full.QuotaPrefix.Span),
+            },
         },
     };
 

@@ -38,6 +38,7 @@ internal sealed class RoutedCall(
 
     private long? _timedFrom;
     private string? _error;
+    private bool _isCounted;
 
     public PortCall Port { get; init; } = PortCall.Of(http);
 
@@ -88,6 +89,7 @@ internal sealed class RoutedCall(
             GatewayException.ThrowIf(new() { Message = $"this store does not serve: {why}", NotReady = new() });
         }
 
+        _isCounted = true;
         GatewayException.ThrowIf(await User.AdmitAsync(request, LeftMs, cancellationToken));
 
         // The store's client takes small responses without asking.
@@ -111,6 +113,10 @@ internal sealed class RoutedCall(
 
         return work;
     }
+
+    /// <summary>Waits until no other call of this store tries a conditional write of the key.</summary>
+    public ValueTask<KeyTurns.Turn> TakeTurnAsync(ByteString key, CancellationToken patience) =>
+        router.Client.Turns.TakeAsync(key, long.MaxValue, patience);
 
     /// <summary>Removes what the call has written for itself, also when its caller has gone.</summary>
     public async Task CleanUpAsync(Mutation delete)
@@ -170,6 +176,16 @@ internal sealed class RoutedCall(
     {
         _error = RequestNames.Of(kind);
         router.Metrics.OnFailure(protocol, kind);
+        if (!_isCounted)
+        {
+            User.Traffic?.CountRequest(bytes: 0);
+        }
+
+        if (kind is Failure.Limited or Failure.Unavailable or Failure.DiskFull or Failure.Denied
+            or Failure.Unauthenticated)
+        {
+            User.Traffic?.CountRejection();
+        }
     }
 
     public void Dispose()

@@ -37,7 +37,7 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
         do
         {
             ByteString? before = queue is null ? null : await queue.FindBeforeAsync();
-            if (before is null && await TryAsync() is { Outcome: not WriteOutcome.ConditionFailed } decided)
+            if (before is null && await TryAsync(patience) is { Outcome: not WriteOutcome.ConditionFailed } decided)
             {
                 return decided.Outcome == WriteOutcome.Applied ? decided.Revision : null;
             }
@@ -58,8 +58,20 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
         return await _attempts.GiveUpAsync();
     }
 
-    private async Task<WriteResult> TryAsync()
+    /// <summary>A release wakes all waiters without a ticket. Only one of this store needs to write.</summary>
+    private async Task<WriteResult> TryAsync(CancellationToken patience)
     {
+        bool wasWoken = Owner is not null && queue is null;
+        using KeyTurns.Turn? turn = wasWoken ? await call.TakeTurnAsync(put.Key, patience) : null;
+        if (turn is { HasWaited: true })
+        {
+            call.RestartTimeout();
+            if ((await call.GetAsync(new Request { Get = new GetCommand { Key = put.Key } })).Get.Found)
+            {
+                return new WriteResult { Outcome = WriteOutcome.ConditionFailed };
+            }
+        }
+
         WriteResult result = await _attempts.TryAsync(put);
         result.Results.Clear();
         call.Port.ForgetAll();

@@ -155,6 +155,23 @@ public sealed partial class DataFormatTests : IDisposable
         await CheckRestoredRowsAsync([second.Client]);
     }
 
+    /// <summary>A killed store with two storage quotas, of which one is reached.</summary>
+    [Long]
+    [Fact]
+    public async Task StoreWithQuotas_KeepsThem_AndRejectsWritesAgain()
+    {
+        await ExtractAsync("quotas.tar.gz");
+        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
+        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["store"], addresses));
+        string[] seeds = [addresses.Client];
+
+        await Wait.UntilAsync(async () => (await Kvctl.RunAsync(seeds, "quota", "list")).Output is var quotas
+            && quotas.StartsWith("logs/\t11\t10\t") && quotas.Contains("\nshop/\t0\t1073741824\t") ? null : quotas);
+
+        await Wait.UntilAsync(async () =>
+            (await Kvctl.RunAsync(seeds, "put", "logs/2", "b")).Error.Contains("quota reached") ? null : "accepted");
+    }
+
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
     [Theory]
     [InlineData("data-0.2.0.tar.gz")]

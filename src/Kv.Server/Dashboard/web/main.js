@@ -1,5 +1,5 @@
 // Polls the store, and shows the view that the address names.
-import { showActivity } from "./activity.js";
+import { showActivity, showSizes } from "./activity.js";
 import { advice, byId, html, note, show, toneOf } from "./dom.js";
 import { count, keyHex, time } from "./format.js";
 import { showOverview } from "./overview.js";
@@ -7,6 +7,7 @@ import { showDetail, showRegions, turnPage } from "./regions.js";
 import { lacksHistory, record, restore } from "./traffic.js";
 
 const POLL_MS = 1000;
+const SIZES_MS = 30_000;
 const LATE_MS = 5000;
 const TIMEOUT_MS = 15_000;
 
@@ -17,6 +18,7 @@ const keyInput = /** @type {HTMLInputElement} */ (byId("key"));
 
 /** @type {Cluster | undefined} */
 let cluster;
+let sizesDue = 0;
 
 /** @type {() => { view: string, region: number }} */
 function route() {
@@ -97,6 +99,17 @@ async function refresh() {
   record(next);
   render();
   void refreshDetail();
+  void refreshSizes();
+}
+
+/** The stores read from their disks for this, so only a visible table asks.
+ * @type {() => Promise<void>} */
+async function refreshSizes() {
+  if (route().view !== "activity" || performance.now() < sizesDue) return;
+  sizesDue = performance.now() + SIZES_MS;
+  /** @type {Sizes | undefined} */
+  const sizes = await load("sizes.json");
+  if (sizes) showSizes(sizes);
 }
 
 byId("search").addEventListener("submit", async (event) => {

@@ -1,0 +1,133 @@
+// Owns the sizes below a prefix in the whole cluster: each region is measured once, by a store that has it. The store's
+// own calls have every right, so its callers are checked before (Access law).
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Base;
+using Kv.Client;
+using Kv.Client.Admin;
+using Kv.Client.Health;
+using Kv.Protocol;
+using Kv.Protocol.Access;
+using Kv.Protocol.V1;
+using Kv.Server.Ports;
+using Kv.Store;
+
+namespace Kv.Server.Client;
+
+[SuppressMessage("Design", "CA1001", Justification = "The semaphores never create a wait handle.")]
+internal sealed class ClusterSizes(KvClientOptions options, Func<Task<ClusterSurvey>> survey)
+{
+    /// <summary>Regions may change between the survey and their measurement.</summary>
+    private const int AttemptsMax = 4;
+
+    private static readonly TimeSpan RetryWait = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StorePatience = TimeSpan.FromMinutes(1);
+
+    // One of each at a time bounds their memory and CPU time. Admission bounds those that wait.
+    private readonly SemaphoreSlim _asking = new(1, 1);
+    private readonly SemaphoreSlim _measuring = new(1, 1);
+
+    public static Need NeedOf(ByteString prefix) =>
+        new(AccessRight.Read, prefix, ByteString.CopyFrom(KeyOrder.PrefixEnd(prefix.Span) ?? []));
+
+    /// <exception cref="RpcException">Some keys could not be measured.</exception>
+    public async Task<PrefixSizesResponse> AskAllAsync(PrefixSizesRequest request, CancellationToken cancellationToken)
+    {
+        await _asking.WaitAsync(cancellationToken);
+        try
+        {
+            for (int attempt = 1; ; attempt++)
+            {
+                try
+                {
+                    return await AskOnceAsync(request, cancellationToken);
+                }
+                catch (KvException) when (attempt < AttemptsMax)
+                {
+                    await Task.Delay(RetryWait, options.Clock, cancellationToken);
+                }
+            }
+        }
+        catch (KvException cause)
+        {
+            throw Refusal.Of(StatusCode.FailedPrecondition, $"some keys could not be measured: {cause.Message}");
+        }
+        finally
+        {
+            _asking.Release();
+        }
+    }
+
+    /// <summary>It reads from the disk, so it gets a thread of its own.</summary>
+    public async Task<PrefixSizesResponse> MeasureAsync(
+        LocalStore store, PrefixSizesRequest request, CancellationToken cancellationToken)
+    {
+        request.Separator = request.Separator.IsEmpty ? ByteString.CopyFromUtf8("/") : request.Separator;
+        await _measuring.WaitAsync(cancellationToken);
+        try
+        {
+            PrefixSizesResponse? sizes = await Task.Factory.StartNew(
+                () => store.MeasureLevels(request, cancellationToken),
+                cancellationToken,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
+            return sizes ?? throw Refusal.Of(StatusCode.FailedPrecondition, "a region has just changed; try again");
+        }
+        catch (Engine.EngineDamagedException cause)
+        {
+            throw Refusal.Of(StatusCode.DataLoss, cause.Message);
+        }
+        finally
+        {
+            _measuring.Release();
+        }
+    }
+
+    /// <summary>The regions that have the prefix, without a gap.</summary>
+    private static IEnumerable<SurveyedRegion> RegionsOf(ClusterSurvey cluster, ByteString prefix)
+    {
+        byte[] next = KeySpace.ToInternal(prefix.Span);
+        byte[] end = KeyOrder.PrefixEnd(next)!;
+        IEnumerable<SurveyedRegion> all = cluster.Regions;
+        foreach (SurveyedRegion region in all.OrderBy(static one => one.Descriptor.Start, KeyOrder.Instance))
+        {
+            if (KeyOrder.Instance.Compare(next, end) < 0 && region.Descriptor.Contains(next))
+            {
+                next = region.Descriptor.End;
+                yield return region;
+            }
+        }
+
+        if (KeyOrder.Instance.Compare(next, end) < 0)
+        {
+            throw new KvException("no store that responds has their region; see 'kvctl cluster check'");
+        }
+    }
+
+    /// <summary>The leader's, or else that of the replica that has applied most.</summary>
+    private static ulong StoreOf(SurveyedRegion region) => region.Descriptor.Peers
+        .MaxBy(peer => (region.ReportOf(peer)?.Led, region.ReportOf(peer)?.Applied)).Store.Value;
+
+    private async Task<PrefixSizesResponse> AskOnceAsync(PrefixSizesRequest whole, CancellationToken cancellationToken)
+    {
+        ClusterSurvey cluster = await survey();
+        IGrouping<ulong, SurveyedRegion>[] byStore = [.. RegionsOf(cluster, whole.Prefix).GroupBy(StoreOf)];
+        PrefixSizesResponse[] parts = await Task.WhenAll(byStore.Select(async regions =>
+        {
+            PrefixSizesRequest request = whole.Clone();
+            foreach (RegionDescriptor region in regions.Select(static one => one.Descriptor))
+            {
+                request.Regions.Add(region.Id.Value, region.Epoch.Version);
+            }
+
+            string address = cluster.AnswerOf(regions.Key)?.Store.ClientAddress
+                ?? throw new KvException($"store {regions.Key} does not respond");
+            await using var store = new KvAdmin(options with { Seeds = [address], OperationTimeout = StorePatience });
+            return await store.PrefixSizesAsync(request, cancellationToken);
+        }));
+        var sums = new SizeSums(whole.Prefix);
+        Array.ForEach(parts, sums.Add);
+        return sums.ToResponse();
+    }
+}
