@@ -6,7 +6,7 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager, closing
 from types import MethodType
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 
 from ._batch import WriteBatch, send_batch
 from ._conflicts import Conflicts
@@ -304,6 +304,12 @@ class Client:
         while rows := await scan.next():
             for row in rows:
                 yield row
+
+    @overload
+    async def transact(self, function: Callable[[Transaction], Awaitable[T]]) -> T: ...
+
+    @overload
+    async def transact(self, function: Callable[[Transaction], T]) -> T: ...
 
     async def transact(self, function: Callable[[Transaction], Awaitable[T] | T]) -> T:
         """Runs the function as a serializable transaction, again after each conflict, and returns its result."""
