@@ -28,6 +28,24 @@ public sealed class SicknessTests
         Assert.Empty(new SimCluster(world).Run().Problems);
     }
 
+    /// <summary>What the client always sends to each store adds up on its one line.</summary>
+    [Fact]
+    [Sweep]
+    public void Burst_ToFiveStoresOverOneLine_KeepsTheLineInUse()
+    {
+        var world = new SimOptions
+        {
+            Seed = 1,
+            Stores = 5,
+            Regions = 8,
+            FaultSeconds = 1,
+            Sickness = Sickness.Burst,
+            Load = new LoadOptions { Clients = 1, ThreadsPerClient = 1 },
+        };
+
+        Assert.Empty(new SimCluster(world).Run().Problems);
+    }
+
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]

@@ -118,7 +118,7 @@ public sealed class SickRun(
         Require(copies <= 1.15, $"the client's line has carried {copies:F2} bytes per useful byte");
     }
 
-    /// <summary>Its puts may fail, but not nearly all of them. One timeout after it, no call fails.</summary>
+    /// <summary>Most of what the line carries has to succeed. One timeout after the burst, no call fails.</summary>
     private void Burst()
     {
         const int TimeoutMs = 2_000;
@@ -135,7 +135,7 @@ public sealed class SickRun(
 
         runFor(TimeoutMs + NormalMs);
         int lateCount = puts[(puts.Count / 2)..].Count(static put => put is { IsCompleted: true, Error: null });
-        Require(lateCount >= 2 * CarriedPerSecond, $"only {lateCount} puts of the burst's second half have succeeded");
+        Require(lateCount >= 3 * CarriedPerSecond, $"only {lateCount} puts of the burst's second half have succeeded");
         Require(puts.TrueForAll(static put => put.IsCompleted), "a put of the burst has outlasted its timeout");
         client.Shape(new LineShape());
         RequireNormalAfter(0);

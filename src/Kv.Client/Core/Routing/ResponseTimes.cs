@@ -6,8 +6,11 @@ namespace Kv.Client.Core;
 
 internal sealed class ResponseTimes
 {
-    /// <summary>A light load is always sent. Its time is that of distance and disks, and not of queues.</summary>
-    private const int LightCountMax = 8;
+    /// <summary>
+    /// A light load is always sent. Its time is that of distance and disks, and not of queues. It is so small because
+    /// the loads of all stores add up on the client's line.
+    /// </summary>
+    private const int LightCountMax = 2;
     private const int LightBytesMax = 256 * 1024;
 
     /// <summary>One measurement says nothing about a much greater load.</summary>
