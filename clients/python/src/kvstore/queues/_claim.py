@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, TypeVar, overload
 
 from .. import aio
 from .._batch import WriteBatch
@@ -106,6 +106,12 @@ class Job:
     def json(self) -> Any:
         """Parses the payload as JSON."""
         return json.loads(self.payload)
+
+    @overload
+    def complete(self, function: Callable[[aio.Transaction], Awaitable[T]]) -> Awaitable[T]: ...
+
+    @overload
+    def complete(self, function: Callable[[aio.Transaction], T]) -> Awaitable[T]: ...
 
     def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> Awaitable[T]:
         """Completes the job in one transaction with the function's writes, which therefore commit exactly once.
