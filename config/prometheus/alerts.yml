@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is low on disk space"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvdisklow
+      - alert: KvQuotaNear
+        expr: max by (job, prefix) (kv_placement_quota_used_bytes / kv_placement_quota_limit_bytes) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} has used 80 % of its storage quota"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvquotanear
       - alert: KvCorruption
         expr: kv_regions_damaged > 0 or kv_regions_stopped > 0 or increase(kv_regions_differing_total[1h]) > 0
         for: 5m
@@ -147,13 +154,6 @@ groups:
         annotations:
           summary: "The cluster has no verified backup of the last 26 hours"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvbackuptooold
-      - alert: KvQuotaNear
-        expr: max by (job, prefix) (kv_placement_quota_used_bytes / kv_placement_quota_limit_bytes) >= 0.8
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: "The prefix {{ $labels.prefix }} has used 80 % of its storage quota"
-          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvquotanear
       - alert: KvStandbyLags
         # The metrics are times, so this also fires when both services are dead, and for a first copy that takes long.
         expr: >

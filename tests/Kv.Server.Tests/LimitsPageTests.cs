@@ -40,6 +40,9 @@ public sealed class LimitsPageTests
         ["Users"] = Constant("PolicyChecks", "UsersMax"),
         ["Roles"] = Constant("PolicyChecks", "RolesPerUserMax"),
         ["Grants"] = Constant("PolicyChecks", "GrantsMax"),
+        ["Storage quotas"] = QuotaRules.CountMax,
+        ["Prefix of a quota"] = QuotaRules.PrefixBytesMax,
+        ["Prefix or separator"] = SizeSums.PrefixBytesMax,
     };
 
     [Fact]

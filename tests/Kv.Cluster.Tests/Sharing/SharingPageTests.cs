@@ -89,7 +89,7 @@ public sealed class SharingPageTests : IDisposable
         using var stop = new CancellationTokenSource();
 
         Task worker = mail.RunWorkerAsync(
-            async (job, _) => await job.CompleteAsync(static done => done.Add("sent", 1)),
+            async (job, token) => await job.CompleteAsync(static done => done.Add("sent", 1), token),
             cancellationToken: stop.Token);
 
         await UntilAsync(async () => await client.GetTextAsync("sent", Token) == "5");
