@@ -153,6 +153,9 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
             "ViewStep" => [(With(), Has(user, AccessRight.View))],
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
             "RecordStandby" => [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
+            "PrefixSizes" =>
+                from at in ((string A, string B)[])[("", ""), ("a", "b"), ("b", "c"), ("c", "d"), ("\xff", "")]
+                select (With(("prefix", B(at.A))), Has(user, AccessRight.Read, at)),
             "Routes" => [(With(), Has(user, AccessRight.Any))],
             "Init" or "HotKeys" or "RaiseRevision" or "UnsafeRecover" or "SetPolicy" or "WriteMode" =>
                 [(With(), user == "ann")],
