@@ -1,13 +1,15 @@
 using Kv.Client.Testing;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Kv.Client.Extensions.Tests;
 
 /// <summary>Entries live as long as they were promised to, and no longer.</summary>
 public sealed class KvDistributedCacheTests : IAsyncDisposable
 {
-    private readonly KvFake _fake = new();
+    /// <summary>Its clock stands still, so that a busy machine does not look like an outage.</summary>
+    private readonly KvFake _fake = new(options => options.Clock = new FakeTimeProvider());
     private readonly MovedClock _clock = new();
     private readonly KvDistributedCache _cache;
 
