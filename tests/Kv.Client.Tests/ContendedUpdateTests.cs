@@ -67,4 +67,22 @@ public sealed class ContendedUpdateTests
         Assert.True(second.HasWaited);
         Assert.Same(holder, second.Line.Holder);
     }
+
+    [Fact]
+    public async Task Update_ThatHasQueuedForItsTimeout_StillGetsItsTurn_AfterANewerOne()
+    {
+        var clock = new ManualClock();
+        var turns = new Core.KeyTurns(clock, TimeSpan.FromHours(1));
+        var key = Google.Protobuf.ByteString.CopyFromUtf8("k");
+        Core.KeyTurns.Turn holder = await turns.TakeAsync(key, 1_000, Ct);
+        Task<Core.KeyTurns.Turn> older = turns.TakeAsync(key, 1_000, Ct).AsTask();
+        clock.AdvanceMs(2_000);
+        Task<Core.KeyTurns.Turn> newer = turns.TakeAsync(key, 1_000, Ct).AsTask();
+
+        holder.Dispose();
+        (await newer).Dispose();
+
+        using Core.KeyTurns.Turn last = await older;
+        Assert.Same(last, last.Line.Holder);
+    }
 }

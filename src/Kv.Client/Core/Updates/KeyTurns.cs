@@ -32,11 +32,8 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
 
     /// <summary>Waits for the key's turn.</summary>
     /// <param name="key">As it is stored.</param>
-    /// <param name="timeoutMs">
-    /// After this time, a new caller takes the place of this one. So a burst completes, and a backlog stays bounded.
-    /// </param>
+    /// <param name="timeoutMs">After most of this time, newer callers go first. The wait does not fail.</param>
     /// <param name="cancellationToken">Ends the wait without a turn, and without an exception.</param>
-    /// <exception cref="KvTimeoutException">A new caller has taken its place.</exception>
     public async ValueTask<Turn> TakeAsync(ByteString key, long timeoutMs, CancellationToken cancellationToken)
     {
         Turn turn = Join(key, timeoutMs);
@@ -46,11 +43,7 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return turn.IsExpired
-            ? throw new KvTimeoutException(
-                $"the update of key {KeyText.Of(key.Span)} waited for {timeoutMs} ms behind others, which arrive "
-                + "faster than the key can change; nothing was written")
-            : turn;
+        return turn;
     }
 
     private Turn Join(ByteString key, long timeoutMs)
@@ -62,13 +55,6 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
             {
                 _lines[key] = line = new Line(key) { MovedAt = now };
                 return line.Holder = new Turn(this, line, now, timeoutMs);
-            }
-
-            while (line.Waiting.First?.Value is { } oldest && now.MsSince(oldest.Since) >= oldest.TimeoutMs)
-            {
-                line.Waiting.RemoveFirst();
-                oldest.IsExpired = true;
-                oldest.Decided.SetResult();
             }
 
             var turn = new Turn(this, line, now, timeoutMs);
@@ -149,8 +135,6 @@ internal sealed class KeyTurns(TimeProvider clock, TimeSpan stallTime)
         public LinkedListNode<Turn>? Place { get; set; }
 
         public bool HasWaited => Place is not null;
-
-        public bool IsExpired { get; set; }
 
         public void Dispose() => owner.End(this);
     }
