@@ -8,20 +8,27 @@ import signal
 import statistics
 import subprocess
 import sys
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import NamedTuple
 
 from clusters import BenchError, Cluster, Shape
-from scale_out import QUOTA_US, limit_cpu
+from scale_out import limit_cpu
 
 DONE, FAILED, IN_DOUBT, WRONG = range(4)
 CLIENTS = {"dotnet": None, "python": "asyncio", "http": "http"}
 TIMEOUT_SECONDS = 2
 CALM_SHARE = 0.5
 SLICE_SECONDS = 0.25
-HTTP_CONNECTIONS = 512
-HOT_SYNC_MS = 5
+HTTP_CONNECTIONS = 1024
+READS = ("get", "scan")
+SYNC_MS = {"put": 5, "apart": 5, "hot": 20}
+
+# The limits leave a capacity of which the generator can offer five times as much.
+DISK_BYTES_PER_SECOND = 2_400_000
+KEYS_AND_BYTES = {"get": (500, 64 << 10), "put": (5_000, 8 << 10), "apart": (5_000, 8 << 10)}
+SMALL_VALUES = (20_000, 256)
 
 
 class Call(NamedTuple):
@@ -87,13 +94,18 @@ def recovery_of(calls: list[Call], end: float, normal: float) -> float:
     return SLICE_SECONDS * min((one for one in good if one >= 0 and one + 1 in good), default=float("inf"))
 
 
+def find_capacity(cluster: Cluster, client: str, kind: str) -> float:
+    run(cluster, f"saturate {kind} 8 1")
+    callers = (1, 32) if kind == "hot" and client != "http" else (32, 256)
+    capacity = max(rate_of(run(cluster, f"saturate {kind} {count} 5")[0], 1, 5) for count in callers)
+    if capacity == 0:
+        raise BenchError(f"{cluster.name} serves no {kind} under its limits")
+    return capacity
+
+
 def measure(cluster: Cluster, client: str, kind: str, options: argparse.Namespace) -> list[Point]:
     open_max = HTTP_CONNECTIONS if client == "http" else 1 << 30
-    run(cluster, f"saturate {kind} 8 1")
-    callers = (1, 32) if kind == "hot" and client != "http" else (64, HTTP_CONNECTIONS)
-    capacity = max(rate_of(run(cluster, f"saturate {kind} {count} 4")[0], 1, 4) for count in callers)
-    if capacity == 0:
-        raise BenchError(f"{cluster.name} serves no {kind} with {options.cpu} % of a core")
+    capacity = find_capacity(cluster, client, kind)
     calm = f"{CALM_SHARE * capacity} {2 * TIMEOUT_SECONDS}"
     normal = p99_of(run(cluster, f"offer {kind} {open_max} {calm}")[0])
     points = []
@@ -101,7 +113,7 @@ def measure(cluster: Cluster, client: str, kind: str, options: argparse.Namespac
         after = calm if times > 1 else ""
         calls, lost = run(cluster, f"offer {kind} {open_max} {times * capacity} {options.seconds} {after}".strip())
         during = [call for call in calls if call.due < options.seconds]
-        writes = [] if kind in ("get", "scan") else during
+        writes = [] if kind in READS else during
         point = Point(
             cluster.target,
             client,
@@ -120,17 +132,22 @@ def measure(cluster: Cluster, client: str, kind: str, options: argparse.Namespac
     return points
 
 
-def start_and_measure(side: str, client: str, kind: str, options: argparse.Namespace) -> list[Point]:
-    sync_ms = HOT_SYNC_MS if kind == "hot" else 0
-    shape = Shape(regions=2, keys=2_000, value_bytes=options.value, via=CLIENTS[client], sync_delay_ms=sync_ms)
+@contextlib.contextmanager
+def limited_cluster(side: str, client: str, kind: str, limits_cpu: bool) -> Iterator[Cluster]:
+    is_small = limits_cpu and kind not in READS
+    keys, value_bytes = SMALL_VALUES if is_small else KEYS_AND_BYTES.get(kind, SMALL_VALUES)
+    shape = Shape(2, keys, value_bytes, via=CLIENTS[client], sync_delay_ms=SYNC_MS.get(kind, 0))
     description = f"{side} KV_MEMORY_BYTESMAX=512MiB BENCH_TIMEOUT_MS={1000 * TIMEOUT_SECONDS}"
     with contextlib.ExitStack() as cgroups, contextlib.closing(Cluster(description, shape)) as cluster:
         cluster.start()
-        cluster.kvctl("region", "list")
         cluster.start_load()
-        for store in cluster.stores:
-            limit_cpu(store.pid, cgroups, period_us=int(100 * QUOTA_US / options.cpu))
-        return measure(cluster, client, kind, options)
+        # By HTTP, the hot key gets adds. Thousands of those share a sync.
+        if limits_cpu or kind in READS or (client, kind) == ("http", "hot"):
+            for store in cluster.stores:
+                limit_cpu(store.pid, cgroups)
+        else:
+            (cluster.folder / "disk-rate").write_text(str(DISK_BYTES_PER_SECOND))
+        yield cluster
 
 
 def plot(points: list[Point], path: Path) -> None:
@@ -158,15 +175,15 @@ def main() -> None:
     parser.add_argument("--kinds", nargs="+", choices=kinds, default=kinds)
     parser.add_argument("--times", nargs="+", type=float, default=[0.8, 2, 5], help="multiples of the capacity")
     parser.add_argument("--seconds", type=float, default=8, help="of each overload")
-    parser.add_argument("--cpu", type=float, default=3, help="percent of a core for each store")
-    parser.add_argument("--value", type=int, default=256, help="bytes")
+    parser.add_argument("--limit-cpu", action="store_true", help="for writes too, instead of their disks' rate")
     parser.add_argument("--json", type=Path, default=Path("artifacts/overload.jsonl"), help="results are appended")
     parser.add_argument("--plot", type=Path, help="an SVG file for all results in that file; needs gnuplot")
     options = parser.parse_args()
     for side in options.sides:
         for client in ["dotnet"] if side == "etcd" else options.clients:
             for kind in options.kinds:
-                points = start_and_measure(side, client, kind, options)
+                with limited_cluster(side, client, kind, options.limit_cpu) as cluster:
+                    points = measure(cluster, client, kind, options)
                 with options.json.open("a") as file:
                     file.writelines(json.dumps(asdict(point)) + "\n" for point in points)
     if options.plot:

@@ -19,15 +19,15 @@ PERIOD_US = 10_000
 QUOTA_US = 1_000
 
 
-def limit_cpu(pid: int, cleanup: contextlib.ExitStack, period_us: int = PERIOD_US) -> None:
+def limit_cpu(pid: int, cleanup: contextlib.ExitStack) -> None:
     """Puts the process into a new cgroup below that of this script."""
     own = Path("/proc/self/cgroup").read_text()
     if first := re.search(r"[:,]cpu(?:,\w+)*:(.*)", own):
         parent = f"/sys/fs/cgroup/cpu{first[1]}"
-        files = {"cpu.cfs_period_us": f"{period_us}", "cpu.cfs_quota_us": f"{QUOTA_US}"}
+        files = {"cpu.cfs_period_us": f"{PERIOD_US}", "cpu.cfs_quota_us": f"{QUOTA_US}"}
     else:
         parent = "/sys/fs/cgroup" + own.rpartition("::")[2].strip()
-        files = {"cpu.max": f"{QUOTA_US} {period_us}"}
+        files = {"cpu.max": f"{QUOTA_US} {PERIOD_US}"}
     group = Path(parent, f"kvturns-{os.getpid()}-{pid}")
     group.mkdir()
     cleanup.callback(group.rmdir)

@@ -3,18 +3,23 @@
 
 A seccomp filter suspends each fsync and fdatasync until a child of the program lets it continue. Unlike a preloaded
 library, that also works for programs in Go. It needs Linux 5.19 on x64 or arm64.
+
+While the working directory has a file `disk-rate`, a sync of a raft log also takes the time for the bytes that its
+thread has written since the last one, at that many bytes per second.
 """
 
 import ctypes
 import fcntl
 import os
 import platform
+import re
 import select
 import struct
 import sys
 import threading
 import time
 from contextlib import suppress
+from pathlib import Path
 
 # The numbers of seccomp, fsync and fdatasync.
 SYSTEM_CALLS = {"x86_64": (317, 74, 75), "aarch64": (277, 82, 83)}
@@ -26,8 +31,12 @@ ALLOW, NOTIFY = 0x7FFF0000, 0x7FC00000
 SET_FILTER, NEW_LISTENER, IGNORE_SIGNALS_ONCE_RECEIVED = 1, 8, 32
 RECEIVE, SEND, CONTINUE = 0xC0502100, 0xC0182101, 1
 NOTIFICATION_BYTES = 80
+ID_THREAD_AND_FIRST_ARGUMENT = "8sI20xi"
 
 CONCURRENT_SYNCS_MAX = 4
+
+# Of KvStore and etcd.
+LOG_FOLDERS = ("log", "wal")
 
 
 def install_filter() -> int:
@@ -47,12 +56,26 @@ def install_filter() -> int:
     return listener
 
 
-def delay_calls(listener: int, seconds: float) -> None:
+def transfer_seconds(thread: int, descriptor: int, synced_bytes: dict[int, int]) -> float:
+    try:
+        rate = float(Path("disk-rate").read_text())
+        file = Path(f"/proc/{thread}/fd/{descriptor}").readlink()
+        counters = Path(f"/proc/{thread}/task/{thread}/io").read_text()
+    except (FileNotFoundError, ProcessLookupError, ValueError):
+        return 0
+    written = int(re.findall(r"^wchar: (\d+)", counters, re.MULTILINE)[0])
+    new_bytes = written - synced_bytes.get(thread, written)
+    synced_bytes[thread] = written
+    return max(0, new_bytes) / rate if file.parent.name in LOG_FOLDERS else 0
+
+
+def delay_calls(listener: int, seconds: float, synced_bytes: dict[int, int]) -> None:
     while True:
         # A signal can withdraw a call, which then comes again.
         with suppress(FileNotFoundError, InterruptedError):
-            call_id = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))[:8]
-            time.sleep(seconds)
+            notification = fcntl.ioctl(listener, RECEIVE, bytes(NOTIFICATION_BYTES))
+            call_id, thread, descriptor = struct.unpack_from(ID_THREAD_AND_FIRST_ARGUMENT, notification)
+            time.sleep(seconds + transfer_seconds(thread, descriptor, synced_bytes))
             fcntl.ioctl(listener, SEND, call_id + struct.pack("qiI", 0, 0, CONTINUE))
 
 
@@ -64,8 +87,9 @@ def main() -> None:
     program_ended = os.pidfd_open(os.getpid())
     if os.fork() != 0:
         os.execvp(sys.argv[2], sys.argv[2:])
+    synced_bytes: dict[int, int] = {}
     for _ in range(CONCURRENT_SYNCS_MAX):
-        threading.Thread(target=delay_calls, args=(listener, seconds), daemon=True).start()
+        threading.Thread(target=delay_calls, args=(listener, seconds, synced_bytes), daemon=True).start()
     select.select([program_ended], [], [])
 
 
