@@ -37,8 +37,8 @@ internal sealed class ProposalQueue
     public long CommitMs { get; set; }
 
     /// <summary>An idle region tries any write, which shows how long a commit takes now (Deadline law).</summary>
-    public bool CanCommit(PendingWrite write, Instant now) => write.IsUrgent || Proposed.Count == 0
-        || Protocol.Deadlines.CanBeMet(write.Deadline.MsSince(now), CommitMs);
+    public bool CanCommit(PendingWrite write, Instant now) =>
+        write.IsUrgent || Proposed.Count == 0 || write.Deadline.MsSince(now) > CommitMs;
 
     /// <summary>True = it is the first one.</summary>
     public bool Gather(PendingWrite write, Instant now)

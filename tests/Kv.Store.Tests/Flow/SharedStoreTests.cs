@@ -57,7 +57,7 @@ public sealed class SharedStoreTests : IDisposable
 
     [Theory]
     [InlineData(300, true)]
-    [InlineData(2_000, false)]
+    [InlineData(500, false)]
     public void Write_WithLessTimeThanACommitTakes_IsRejectedWithoutEffect(uint timeoutMs, bool isRejected)
     {
         HoldLogs();
