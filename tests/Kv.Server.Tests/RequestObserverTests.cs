@@ -48,6 +48,21 @@ public sealed class RequestObserverTests
     }
 
     [Theory]
+    [InlineData("", "", "app")]
+    [InlineData("importer", "importer", "app")]
+    [InlineData("@10.0.0.9", "", "10.0.0.9")]
+    public void SlowRequest_NamesTheCallerForWhomAStoreHasRoutedIt(string routedFor, string user, string address)
+    {
+        _caller.Submit(_ends, _put);
+        _ends.Open.Memory!.RoutedFor = routedFor;
+
+        RespondAfter100Ms();
+
+        SlowRequest slow = _slow.Newest.Last(1).Single();
+        Assert.Equal((user, address), (slow.User, slow.Caller));
+    }
+
+    [Theory]
     [InlineData(Trace + "01", true)]
     [InlineData(Trace + "00", false)]
     [InlineData(Trace + "zz", false)]

@@ -49,7 +49,7 @@ internal sealed class RequestObserver(TimeProvider clock, RequestMetrics metrics
                 Operation = RequestNames.Of(timed.Kind),
                 RegionId = timed.Region,
                 Caller = isAddress ? routedFor[1..] : caller.Address,
-                User = caller.User.Traffic?.User ?? (isAddress ? "" : routedFor),
+                User = routedFor.Length == 0 || isAddress ? caller.User.Traffic?.User ?? "" : routedFor,
                 Error = response.Error is { } error ? RequestNames.Of(error) : "",
                 TraceId = timed.TraceParent?.Split('-')[1] ?? "",
                 Timing = TimingOf(timed, stages),

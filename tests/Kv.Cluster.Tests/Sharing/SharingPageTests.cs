@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Kv.Client;
 using Kv.Client.Queues;
+using Kv.Cluster.Tests.Standby;
 
 namespace Kv.Cluster.Tests.Sharing;
 
@@ -145,11 +146,53 @@ public sealed class SharingPageTests : IDisposable
 
         Assert.Equal("1000", await clients[0].GetTextAsync("visits", Token));
         string metrics = await _http.GetStringAsync(UriOf(cluster, "metrics"), Token);
-        string commands = metrics.Split('\n').Single(static line => line.StartsWith("kv_commands_total "));
-        TestContext.Current.TestOutputHelper!.WriteLine(commands);
-        Assert.InRange(long.Parse(commands.Split(' ')[1]), 1_000, 4_000);
+        Assert.InRange(CommandCount(metrics), 1_000, 4_000);
         Assert.Contains("kv_caller_requests_total{user=\"\",address=\"127.0.0.1\"}", metrics);
         await Task.WhenAll(clients.Select(static client => client.DisposeAsync().AsTask()));
+    }
+
+    [Fact]
+    [Sweep]
+    public async Task WaitersOfOneLock_CostAFewCommandsEach()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(1, 1);
+        await using KvClient client = await cluster.ConnectAsync();
+
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(async _ =>
+        {
+            await using KvLock held = await client.LockAsync("report", TimeSpan.FromMinutes(10), Token);
+        }));
+
+        Assert.InRange(CommandCount(await _http.GetStringAsync(UriOf(cluster, "metrics"), Token)), 200, 600);
+    }
+
+    [Fact]
+    [Long]
+    public async Task Quota_RejectsARestore_ButLetsAStandbyFollow()
+    {
+        await using Sites sites = await Sites.StartAsync(regions: 1);
+        await sites.Writer.PutAsync("logs/1", "a", Token);
+        await RunAsync(sites.Standby, "quota set logs/ 1");
+        await sites.InitAsync();
+        sites.StartSend();
+        sites.StartApply();
+        await UntilAsync(async () => (await RunAsync(sites.Standby, "quota list")).StartsWith("logs/\t7\t"));
+
+        await sites.Writer.PutAsync("logs/2", "b", Token);
+        await sites.WaitEqualAsync();
+
+        await RunAsync(sites.Primary, $"backup {_folder["backup"]}");
+        await sites.Writer.DeleteAsync("logs/2", Token);
+        await RunAsync(sites.Primary, "quota set logs/ 1");
+        await UntilAsync(async () => await TryPutAsync(sites.Writer, "logs/1") is not null);
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "restore", _folder["backup"], "--missing")).FailedWith(1, "quota");
+    }
+
+    private static long CommandCount(string metrics)
+    {
+        string commands = metrics.Split('\n').Single(static line => line.StartsWith("kv_commands_total "));
+        TestContext.Current.TestOutputHelper!.WriteLine(commands);
+        return long.Parse(commands.Split(' ')[1]);
     }
 
     private static string Example(string command) =>
