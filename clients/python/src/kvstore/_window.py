@@ -9,11 +9,17 @@ from ._turns import Turn, Turns
 # So many are always sent. Their time is that of distance and disks, which waiting cannot shorten.
 _LIGHT_COUNT_MAX = 8
 
-# One measurement says nothing about a much greater load.
-_GROWTH_MAX = 8
-
-# An attempt may queue for this part of its time.
+# An attempt may queue for this part of the time that it can spare.
 _QUEUE_PART = 1 / 4
+
+# Queueing below this part of an attempt's time limits nothing.
+_NOTICEABLE_PART = 1 / 32
+
+# A measurement says little about a greater load.
+_GROWTH_MAX = 2
+
+# The means are over so many results and a quarter of the window.
+_MEAN_COUNT_MIN = 8
 
 # Waiting callers notice by themselves that a measurement has expired.
 _LOOK_SECONDS = 1
@@ -25,15 +31,16 @@ class Window:
         self._lock = threading.RLock()
         self._waiting = Turns()
         self._flying: dict[Turn, int] = {}  # How many were in flight with each.
-        self._light_seconds = 0.0
-        self._last_seconds = 0.0
-        self._last_at = 0.0
-        self._count_max = math.inf
+        self._light_seconds = math.inf
+        self._mean_queued_seconds = 0.0
+        self._mean_count = 0.0
+        self._queueing_until = 0.0
+        self._overloaded_until = 0.0
 
     async def enter(self, turn: Turn, *, urgent: bool) -> bool:
         """False = the deadline has come first. `leave` has to follow in any case."""
         with self._lock:
-            if urgent or (self._count_max == math.inf and not self._waiting):
+            if urgent or not (self._waiting or self._is_queueing()):
                 self._flying[turn] = len(self._flying) + 1
                 return True
             self._waiting.add(turn)
@@ -42,6 +49,8 @@ class Window:
             if not await turn.wait(min(left, _LOOK_SECONDS)):
                 with self._lock:
                     self._admit()
+        if not turn.is_set:
+            self._overloaded_until = time.monotonic() + turn.timeout
         return turn.is_set
 
     def leave(self, turn: Turn, seconds: float | None) -> None:
@@ -55,26 +64,37 @@ class Window:
 
     def _note(self, count: int, seconds: float) -> None:
         self._light_seconds = seconds if count <= _LIGHT_COUNT_MAX else min(self._light_seconds, seconds)
-        self._last_seconds, self._last_at = seconds, time.monotonic()
-        growth = _QUEUE_PART * self._attempt_seconds / max(1e-6, seconds - self._light_seconds)
-        if growth >= _GROWTH_MAX and not self._waiting:
-            self._count_max = math.inf
-        else:
-            # One result moves the limit by one attempt, since it may have been quick or slow by chance.
-            self._count_max = min(self._count_max + 1, max(count * growth, len(self._flying), _LIGHT_COUNT_MAX))
+        queued = seconds - self._light_seconds
+        weight = 1 / (len(self._flying) / 4 + _MEAN_COUNT_MIN)
+        self._mean_queued_seconds += weight * (queued - self._mean_queued_seconds)
+        self._mean_count += weight * (count - self._mean_count)
+
+        # It ends by itself: a store keeps calls to a region without a quorum, and they may fill the window.
+        is_queueing = self._waiting or self._mean_queued_seconds > _NOTICEABLE_PART * self._attempt_seconds
+        self._queueing_until = time.monotonic() + 2 * self._attempt_seconds if is_queueing else 0
+
+    def _is_queueing(self) -> bool:
+        return time.monotonic() < self._queueing_until
+
+    def _has_room(self, turn: Turn) -> bool:
+        count = len(self._flying) + 1
+        if count <= _LIGHT_COUNT_MAX or not self._is_queueing():
+            return True
+        growth = count / self._mean_count
+        left = turn.deadline - time.monotonic()
+        queue_seconds_max = _QUEUE_PART * (min(self._attempt_seconds, left) - self._light_seconds)
+        if time.monotonic() < self._overloaded_until:
+            # The calls that an overload has left behind keep the cluster busy, but its queue short.
+            queue_seconds_max *= left / turn.timeout
+        return growth <= _GROWTH_MAX and growth * self._mean_queued_seconds <= queue_seconds_max
 
     def _admit(self) -> None:
         while self._waiting:
-            age = time.monotonic() - self._last_at
-            count = len(self._flying) + 1
-            # Without results the limit ends: the window may be full of calls to a region without a quorum.
-            if count > self._count_max and age < 2 * self._attempt_seconds:
-                return
-            # Queueing counts twice, so that the last calls of an overload do not keep the queue full to their end.
-            expected = self._last_seconds + (self._last_seconds - self._light_seconds)
-            turn = self._waiting.peek(expected if self._flying and age < self._last_seconds else 0)
-            if turn is None:
+            # An idle cluster gets any call that has time left, which shows how long it takes now.
+            is_known = self._flying and self._is_queueing()
+            turn = self._waiting.peek(self._light_seconds + self._mean_queued_seconds if is_known else 0)
+            if turn is None or not self._has_room(turn):
                 return
             self._waiting.discard(turn)
-            self._flying[turn] = count
+            self._flying[turn] = len(self._flying) + 1
             turn.set()

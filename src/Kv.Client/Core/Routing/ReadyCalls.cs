@@ -2,7 +2,6 @@
 // of a gateway take turns (Share law). Of one caller the oldest call goes, or the newest while the oldest is short of
 // time: sent in their order, all would then be late. No call is dropped here, so a burst that can complete does.
 using Kv.Base;
-using Kv.Protocol;
 
 namespace Kv.Client.Core;
 
@@ -87,8 +86,8 @@ internal sealed class ReadyCalls
         bool isShortOfTime = oldest.Deadline.MsSince(now) < (2 * responseMs) + (oldest.TimeoutMs / LastPart);
         Call next = isShortOfTime && IsOld(oldest, now) && newest.Deadline > oldest.Deadline ? newest : oldest;
 
-        // A new call is always tried: the last response may have been slow for a reason of its own.
-        return !IsOld(next, now) || Deadlines.CanBeMet(next.Deadline.MsSince(now), responseMs) ? next : null;
+        // A new call is always tried. An old one needs a margin, since responses vary.
+        return !IsOld(next, now) || next.Deadline.MsSince(now) > responseMs + (responseMs / 3) ? next : null;
     }
 
     private static bool IsOld(Call call, Instant now) => 2 * call.Deadline.MsSince(now) < call.TimeoutMs;

@@ -231,6 +231,11 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     {
         if (!InFlight)
         {
+            if (List is not null && Lane is { HasBacklog: true } && Deadline <= pump.Now)
+            {
+                Lane.OverloadedUntil = pump.Now.PlusMs(TimeoutMs);
+            }
+
             List?.Remove(this);
         }
 

@@ -13,52 +13,65 @@ internal sealed class ResponseTimes
     private const int LightCountMax = 2;
     private const int LightBytesMax = 256 * 1024;
 
-    /// <summary>One measurement says nothing about a much greater load.</summary>
-    private const int GrowthMax = 8;
-
-    /// <summary>A request may queue for this part of its time. A transaction needs up to three in a row.</summary>
+    /// <summary>A request may queue for this part of the time that it can spare.</summary>
     private const int QueuePart = 4;
 
-    private long _lightMs;
-    private long _lastMs;
-    private Instant _lastAt;
-    private double _bytesMax = double.PositiveInfinity;
-    private Instant _limitedUntil;
+    /// <summary>Queueing below this part of a timeout limits nothing.</summary>
+    private const int NoticeablePart = 32;
 
-    /// <summary>Called with each result, while its request still counts as in flight.</summary>
+    /// <summary>A measurement says little about a greater load.</summary>
+    private const int GrowthMax = 2;
+
+    /// <summary>A slow disk may take seconds for a load above both, and its first results would come too late.</summary>
+    private const int UnmeasuredCountMax = 128;
+    private const int UnmeasuredBytesMax = 1024 * 1024;
+
+    /// <summary>The means are over so many results and a quarter of the window.</summary>
+    private const int MeanCountMin = 8;
+
+    private long _lightMs = long.MaxValue;
+    private double _meanQueuedMs;
+    private double _meanBytes;
+
+    /// <summary>Whether calls waited for each other at the last result, at the store or in the client.</summary>
+    public bool IsQueueing { get; private set; }
+
+    /// <summary>What a request takes while requests queue; otherwise 0.</summary>
+    public long ExpectedMs => IsQueueing ? _lightMs + (long)_meanQueuedMs : 0;
+
+    /// <summary>Called with each result.</summary>
     /// <param name="call">Of the request.</param>
-    /// <param name="bytes">What the request counts in the window.</param>
+    /// <param name="inFlightCount">With the request.</param>
     /// <param name="ms">What it took.</param>
-    /// <param name="now">The time.</param>
-    public void Note(Call call, int bytes, long ms, Instant now)
+    public void Note(Call call, int inFlightCount, long ms)
     {
         _lightMs = IsLight(call.SentWith) ? ms : Math.Min(_lightMs, ms);
-        (_lastMs, _lastAt) = (ms, now);
-        double growth = (double)call.TimeoutMs / QueuePart / (ms - _lightMs);
-        if (growth >= GrowthMax && !call.Lane!.HasBacklog)
-        {
-            _limitedUntil = default;
-            return;
-        }
-
-        // One result moves the limit by one request, since it may have been quick or slow by chance.
-        double most = now < _limitedUntil ? _bytesMax + bytes : double.PositiveInfinity;
-        double fitting = growth >= GrowthMax ? most : Math.Min(most, call.SentWith.Bytes * growth);
-        _bytesMax = Math.Max(fitting, Math.Min(most, call.Lane!.FlyingBytes - bytes));
-
-        // The window may be full of requests that will get no result.
-        _limitedUntil = now.PlusMs(call.TimeoutMs / 2);
+        long queuedMs = ms - _lightMs;
+        int count = (inFlightCount / 4) + MeanCountMin;
+        _meanQueuedMs += (queuedMs - _meanQueuedMs) / count;
+        _meanBytes += (call.SentWith.Bytes - _meanBytes) / count;
+        IsQueueing = call.Lane!.HasBacklog || _meanQueuedMs > call.TimeoutMs / NoticeablePart;
     }
 
-    /// <summary>
-    /// The time of the last result, which counts for as long as it took; after that this is 0. Its queueing counts
-    /// twice. Otherwise the last calls of an overload would keep the queue full until their deadline.
-    /// </summary>
-    public long ExpectedMs(Instant now) => now.MsSince(_lastAt) < _lastMs ? _lastMs + (_lastMs - _lightMs) : 0;
+    /// <summary>Whether the call would queue only briefly, with so much in flight.</summary>
+    public bool Allows(Call call, (int Count, long Bytes) load, Instant now)
+    {
+        double growth = load.Bytes / _meanBytes;
+        if (!IsQueueing || IsLight(load))
+        {
+            return growth <= GrowthMax || load.Count <= UnmeasuredCountMax || load.Bytes <= UnmeasuredBytesMax;
+        }
 
-    /// <summary>Whether a request would queue only briefly, with so much in flight.</summary>
-    public bool Allows((int Count, long Bytes) load, Instant now) =>
-        now >= _limitedUntil || load.Bytes <= _bytesMax || IsLight(load);
+        double leftMs = call.Deadline.MsSince(now);
+        double queueMsMax = (leftMs - _lightMs) / QueuePart;
+        if (now < call.Lane!.OverloadedUntil)
+        {
+            // The calls that an overload has left behind keep the store busy, but its queue short.
+            queueMsMax *= leftMs / call.TimeoutMs;
+        }
+
+        return growth <= GrowthMax && growth * _meanQueuedMs <= queueMsMax;
+    }
 
     private static bool IsLight((int Count, long Bytes) load) =>
         load.Count == 1 || (load.Count <= LightCountMax && load.Bytes <= LightBytesMax);

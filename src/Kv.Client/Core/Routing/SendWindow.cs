@@ -42,9 +42,8 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores, Acti
         Invariant.Require(call.Lane is not null && call.InFlight);
         if (response is { Error: null } && call is RegionCall { ParkMs: 0 })
         {
-            Instant now = call.Lane.LastHeardAt;
-            long ms = Math.Max(0, now.MsSince(call.SentAt) - response.WaitedMs);
-            call.Lane.Times.Note(call, call.CostBytes + RequestOverheadBytes, ms, now);
+            long ms = Math.Max(0, call.Lane.LastHeardAt.MsSince(call.SentAt) - response.WaitedMs);
+            call.Lane.Times.Note(call, call.Lane.WindowCount, ms);
         }
 
         if (call.NextInList is { } next)
@@ -147,7 +146,7 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores, Acti
 
     /// <summary>An idle store gets any call that has time left, which shows how long it takes now.</summary>
     private static Call? NextOf(StoreLane lane, Instant now) =>
-        lane.Ready.Peek(lane.Times.ExpectedMs(now), now) ?? (lane.WindowCount == 0 ? lane.Ready.Peek(0, now) : null);
+        lane.Ready.Peek(lane.Times.ExpectedMs, now) ?? (lane.WindowCount == 0 ? lane.Ready.Peek(0, now) : null);
 
     /// <summary>Sends what the lane's window allows. False = no call has left its queue.</summary>
     private bool Fill(StoreLane lane, IClientTransport transport, Instant now, ulong clusterId)
@@ -193,13 +192,19 @@ internal sealed class SendWindow(KvClientOptions options, StoreBook stores, Acti
 
     private bool HasRoom(StoreLane lane, Call call, Instant now)
     {
+        if (call is RegionCall { IsPlaceholder: true } start
+            && stores.LaneOf(start.Region!.LeaderStoreId)?.Commits.Allows(start, now) == false)
+        {
+            return false;
+        }
+
         (int Count, long Bytes) load = LoadWith(call, lane);
 
         // A renewal or the next step of a transaction does not wait until a shrinking window has drained.
         bool passes = call.IsUrgent && call.CostBytes < LargeRequestBytes;
         return lane.WindowCount == 0
             || (load.Count <= options.InFlightPerStoreMax && load.Bytes <= options.InFlightBytesPerStoreMax
-                && (passes || lane.Times.Allows(load, now)));
+                && (passes || lane.Times.Allows(call, load, now)));
     }
 
     private Request TakeOff(Call call, StoreLane lane, Instant now, ulong clusterId)

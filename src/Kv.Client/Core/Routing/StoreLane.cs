@@ -30,7 +30,12 @@ internal sealed class StoreLane(string address)
     /// <summary>Whether calls were left waiting when the window was last filled.</summary>
     public bool HasBacklog { get; set; }
 
+    /// <summary>One timeout after the last call that has timed out while it waited for the window.</summary>
+    public Instant OverloadedUntil { get; set; }
+
     public ResponseTimes Times { get; } = new();
+
+    public CommitWindow Commits { get; } = new();
 
     /// <summary>When the oldest of the delayed calls was queued; never = there is none.</summary>
     public Instant DelayedSince { get; private set; } = Instant.Never;
@@ -81,6 +86,9 @@ internal sealed class StoreLane(string address)
 
     /// <summary>Why an attempt got no response. One attempt can time out without the store being down.</summary>
     public string WhyUnanswered => IsDown ? LastFailure : "no response in time";
+
+    /// <summary>Whether calls wait for each other, here or at the store.</summary>
+    public bool IsBusy => HasBacklog || Times.IsQueueing || Commits.Times.IsQueueing;
 
     /// <summary>
     /// Whether a store thought dead may be tried again now; at most one call does until it is heard from or fails

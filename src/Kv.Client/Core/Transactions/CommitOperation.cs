@@ -34,6 +34,10 @@ public sealed class CommitOperation : RegionOperation
     // Null only for a commit without mutations.
     private CommitAttempt _attempt = null!;
     private RegionOutages _outages = null!;
+
+    // The attempt's place in the commit window of that call's lane; null = it has none.
+    private RegionCall? _start;
+    private long _waitedForKeysMs;
     private bool _isRetry;
     private int _abortCount;
     private int _regionCount;
@@ -115,22 +119,20 @@ public sealed class CommitOperation : RegionOperation
         pump.DispatchSoon(NewAttempt(pump));
     }
 
-    /// <summary>A transaction waits once, as a whole, at the busiest of its stores.</summary>
+    /// <summary>A transaction waits once, as a whole, at the slowest of its stores.</summary>
     internal override StoreLane? FindBacklog(ClientPump pump, RegionCall call)
     {
-        if (_attempt.Phase != CommitPhase.Routing || !pump.Lanes.Exists(static lane => lane.HasBacklog))
+        bool isStart = _attempt.Phase == CommitPhase.Routing && !call.IsPlaceholder;
+        if (!isStart || !pump.Lanes.Exists(static lane => lane.IsBusy))
         {
             return null;
         }
 
-        StoreLane? busiest = Enumerable.Range(0, _mutations.Count)
-            .Select(place => pump.LaneOf(pump.Cache.Find(_mutations[place].Key.Span)?.LeaderStoreId ?? 0))
-            .Where(static lane => lane is { HasBacklog: true, IsDown: false })
-            .MaxBy(static lane => lane!.Ready.Urgent.Count + lane.WindowCount);
+        StoreLane? slowest = FindSlowestBusyLane(pump);
 
-        // Its reads have had their turn too. It waits again only where begun work piles up.
-        bool hadTurn = call.IsPlaceholder || Path is not null || Turn.Yields || Turn.Reservation != 0;
-        return hadTurn && busiest?.Ready.Urgent.Count <= busiest?.WindowCount ? null : busiest;
+        // After an earlier attempt or run, it waits again only where begun work piles up.
+        bool hadTurn = Path is not null || Turn.Yields || Turn.Reservation != 0;
+        return hadTurn && slowest?.Ready.Urgent.Count <= slowest?.WindowCount ? null : slowest;
     }
 
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region)
@@ -138,6 +140,7 @@ public sealed class CommitOperation : RegionOperation
         switch (_attempt.Phase)
         {
             case CommitPhase.Routing:
+                EnterWindow(pump, call, region);
                 BeginAttempt(pump, region);
                 break;
             case CommitPhase.AwaitingRegions or CommitPhase.Asking:
@@ -260,7 +263,12 @@ public sealed class CommitOperation : RegionOperation
         return cause is OperationCanceledException && error is not KvException { MaybeApplied: true } ? cause : error;
     }
 
-    internal override void DetachCalls() => _attempt?.Detach();
+    internal override void DetachCalls()
+    {
+        _attempt?.Detach();
+        _start?.Lane!.Commits.Leave();
+        (_start, _waitedForKeysMs) = (null, 0);
+    }
 
     internal override bool Wants(Call call) => base.Wants(call) && _attempt.Wants((RegionCall)call);
 
@@ -277,6 +285,18 @@ public sealed class CommitOperation : RegionOperation
         DetachCalls();
         _attempt = new CommitAttempt(pump, this, _mutations);
         return _attempt.NewStart();
+    }
+
+    private StoreLane? FindSlowestBusyLane(ClientPump pump) => Enumerable.Range(0, _mutations.Count)
+        .Select(place => pump.LaneOf(pump.Cache.Find(_mutations[place].Key.Span)?.LeaderStoreId ?? 0))
+        .Where(static lane => lane is { IsBusy: true, IsDown: false })
+        .MaxBy(static lane => lane!.Times.ExpectedMs);
+
+    private void EnterWindow(ClientPump pump, RegionCall start, CachedRegion last)
+    {
+        start.Lane = pump.LaneOf(last.LeaderStoreId);
+        _start = start.Lane is null ? null : start;
+        start.Lane?.Commits.Enter(start, pump.Now);
     }
 
     private void BeginAttempt(ClientPump pump, CachedRegion last)
@@ -324,6 +344,7 @@ public sealed class CommitOperation : RegionOperation
     private void OnApplied(ClientPump pump, RegionCall call, Response response)
     {
         _delaysSettling &= response.WaitedMs == 0;
+        _waitedForKeysMs += response.WaitedMs;
         if (_attempt.Phase == CommitPhase.Holding)
         {
             pump.Parallel.OnHeld(response, _attempt.IsParallel, pump.Now.MsSince(call.SentAt));
@@ -331,6 +352,8 @@ public sealed class CommitOperation : RegionOperation
 
         if (_attempt.OnSuccess(call))
         {
+            _start?.Lane!.Commits.OnCommitted(_start, _waitedForKeysMs, pump.Now);
+
             // A test's clock may stand still, and then no delay ends.
             _attempt.Resolve(isDelayed: _delaysSettling && CollisionCount == 0 && pump.Now > SubmittedAt);
             (Committed, Outcome) = (true, WriteOutcome.Applied);
