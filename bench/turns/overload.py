@@ -27,7 +27,7 @@ SYNC_MS = {"put": 5, "apart": 5, "hot": 20}
 
 # The limits leave a capacity of which the generator can offer five times as much.
 DISK_BYTES_PER_SECOND = 2_400_000
-KEYS_AND_BYTES = {"get": (500, 64 << 10), "put": (5_000, 8 << 10), "apart": (5_000, 8 << 10)}
+KEYS_AND_BYTES = {"get": (1_000, 64 << 10), "put": (5_000, 8 << 10), "apart": (5_000, 8 << 10)}
 SMALL_VALUES = (20_000, 256)
 
 

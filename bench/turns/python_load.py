@@ -15,7 +15,7 @@ from python_open_loop import OpenLoop
 from turns import BUCKETS_PER_DOUBLING
 
 BUCKETS = 32 * BUCKETS_PER_DOUBLING
-FILL_ROWS = 100
+FILL_ROWS = 50
 THREADS_MAX = 1_024
 
 

@@ -116,6 +116,22 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void FirstRequestOfAWave_ThatWaitedLong_IsNotTakenForDistance()
+    {
+        var times = new ResponseTimes();
+        var call = new ProbeCall(regionId: 10, isLarge: false) { Lane = new StoreLane("a:1") { HasBacklog = true } };
+        call.SentWith = (1, 100);
+        times.Note(call, inFlightCount: 1, ms: 10);
+
+        times.Note(call, inFlightCount: 100, ms: 700);
+        long inAWave = times.ExpectedMs;
+        times.Note(call, inFlightCount: 1, ms: 700);
+
+        Assert.InRange(inAWave, 10, 100);
+        Assert.InRange(times.ExpectedMs, 700, 800);
+    }
+
+    [Fact]
     public void CallersOfAGateway_TakeTurns()
     {
         Offer(() => PutFor("flooder"), 5 * Capacity, ms: 6_000);

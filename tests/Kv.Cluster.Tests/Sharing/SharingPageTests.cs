@@ -185,7 +185,8 @@ public sealed class SharingPageTests : IDisposable
         await sites.Writer.DeleteAsync("logs/2", Token);
         await RunAsync(sites.Primary, "quota set logs/ 1");
         await UntilAsync(async () => await TryPutAsync(sites.Writer, "logs/1") is not null);
-        (await Kvctl.RunAsync(sites.Primary.Seeds, "restore", _folder["backup"], "--missing")).FailedWith(1, "quota");
+        KvctlResult restore = await Kvctl.RunAsync(sites.Primary.Seeds, "restore", _folder["backup"], "--missing");
+        Assert.Equal((1, true), (restore.ExitCode, restore.Error.Contains("quota reached")));
     }
 
     private static long CommandCount(string metrics)

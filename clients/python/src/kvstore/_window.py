@@ -63,7 +63,9 @@ class Window:
             self._admit()
 
     def _note(self, count: int, seconds: float) -> None:
-        self._light_seconds = seconds if count <= _LIGHT_COUNT_MAX else min(self._light_seconds, seconds)
+        # The first attempts of a wave are no light load: they wait behind the waves of other clients.
+        was_light = count <= _LIGHT_COUNT_MAX and (not self._is_queueing() or len(self._flying) < _LIGHT_COUNT_MAX)
+        self._light_seconds = seconds if was_light else min(self._light_seconds, seconds)
         queued = seconds - self._light_seconds
         weight = 1 / (len(self._flying) / 4 + _MEAN_COUNT_MIN)
         self._mean_queued_seconds += weight * (queued - self._mean_queued_seconds)

@@ -45,7 +45,9 @@ internal sealed class ResponseTimes
     /// <param name="ms">What it took.</param>
     public void Note(Call call, int inFlightCount, long ms)
     {
-        _lightMs = IsLight(call.SentWith) ? ms : Math.Min(_lightMs, ms);
+        // The first requests of a wave are no light load: they wait behind the waves of other stores and clients.
+        bool wasLight = IsLight(call.SentWith) && (!IsQueueing || inFlightCount <= LightCountMax);
+        _lightMs = wasLight ? ms : Math.Min(_lightMs, ms);
         long queuedMs = ms - _lightMs;
         int count = (inFlightCount / 4) + MeanCountMin;
         _meanQueuedMs += (queuedMs - _meanQueuedMs) / count;
