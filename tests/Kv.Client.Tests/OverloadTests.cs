@@ -142,6 +142,22 @@ public sealed class OverloadTests
         Assert.All(puts, static put => Assert.True(put is { IsCompleted: true, Error: null }));
     }
 
+    /// <summary>Otherwise the store reads each page once in vain, and few are asked for again in time.</summary>
+    [Fact]
+    public void Read_ThatHasReservedALargeResponse_IsSentAgainAtOnce()
+    {
+        Offer(() => PutFor("shop"), 5 * Capacity, ms: 6_000);
+        _rig.Submit(new GetOperation(Messages.Bytes("a")) { Budget = new EndlessBudget("shop") });
+        Offer(0, ms: 10 * ServiceMs);
+        Request first = _atStores[Messages.Address(1)].Single(static request => request.Get is not null);
+        _isStalled = true;
+        Offer(() => PutFor("shop"), 5 * Capacity, ms: 20);
+
+        _rig.ReplyError(1, first, new RegionError { ServerIsBusy = new() { ResponseBytes = 100_000 } });
+
+        Assert.InRange(_rig.Expect(1).ResponseBytesMax, 100_000u, 200_000u);
+    }
+
     [Fact]
     public void StoreThatStalls_GetsNoMoreRequestsThanBefore()
     {

@@ -54,3 +54,14 @@ class OverloadTests(unittest.IsolatedAsyncioTestCase):
 
         self.assertFalse(await window.enter(turn_with(0.01), urgent=False))
         self.assertTrue(await window.enter(turn_with(0.01), urgent=True))
+
+    async def test_a_stall_sends_no_backlog(self):
+        window, flying = Window(attempt_seconds=0.01), [turn_with(1000) for _ in range(40)]
+        for turn in flying:
+            await window.enter(turn, urgent=False)
+        window.leave(flying[0], seconds=0.001)
+        window.leave(flying[-1], seconds=0.5)
+
+        await asyncio.sleep(0.05)
+
+        self.assertFalse(await window.enter(turn_with(0.01), urgent=False))

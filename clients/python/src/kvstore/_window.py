@@ -21,9 +21,6 @@ _GROWTH_MAX = 2
 # The means are over so many results and a quarter of the window.
 _MEAN_COUNT_MIN = 8
 
-# Waiting callers notice by themselves that a measurement has expired.
-_LOOK_SECONDS = 1
-
 
 class Window:
     def __init__(self, attempt_seconds: float) -> None:
@@ -34,22 +31,18 @@ class Window:
         self._light_seconds = math.inf
         self._mean_queued_seconds = 0.0
         self._mean_count = 0.0
-        self._queueing_until = 0.0
+        self._is_queueing = False
         self._overloaded_until = 0.0
 
     async def enter(self, turn: Turn, *, urgent: bool) -> bool:
         """False = the deadline has come first. `leave` has to follow in any case."""
         with self._lock:
-            if urgent or not (self._waiting or self._is_queueing()):
+            if urgent or not (self._waiting or self._is_queueing):
                 self._flying[turn] = len(self._flying) + 1
                 return True
             self._waiting.add(turn)
             self._admit()
-        while not turn.is_set and (left := turn.deadline - time.monotonic()) > 0:
-            if not await turn.wait(min(left, _LOOK_SECONDS)):
-                with self._lock:
-                    self._admit()
-        if not turn.is_set:
+        if not turn.is_set and not await turn.wait(turn.deadline - time.monotonic()):
             self._overloaded_until = time.monotonic() + turn.timeout
         return turn.is_set
 
@@ -64,23 +57,18 @@ class Window:
 
     def _note(self, count: int, seconds: float) -> None:
         # The first attempts of a wave are no light load: they wait behind the waves of other clients.
-        was_light = count <= _LIGHT_COUNT_MAX and (not self._is_queueing() or len(self._flying) < _LIGHT_COUNT_MAX)
+        was_light = count <= _LIGHT_COUNT_MAX and (not self._is_queueing or len(self._flying) < _LIGHT_COUNT_MAX)
         self._light_seconds = seconds if was_light else min(self._light_seconds, seconds)
         queued = seconds - self._light_seconds
         weight = 1 / (len(self._flying) / 4 + _MEAN_COUNT_MIN)
         self._mean_queued_seconds += weight * (queued - self._mean_queued_seconds)
         self._mean_count += weight * (count - self._mean_count)
-
-        # It ends by itself: a store keeps calls to a region without a quorum, and they may fill the window.
-        is_queueing = self._waiting or self._mean_queued_seconds > _NOTICEABLE_PART * self._attempt_seconds
-        self._queueing_until = time.monotonic() + 2 * self._attempt_seconds if is_queueing else 0
-
-    def _is_queueing(self) -> bool:
-        return time.monotonic() < self._queueing_until
+        is_noticeable = self._mean_queued_seconds > _NOTICEABLE_PART * self._attempt_seconds
+        self._is_queueing = is_noticeable or bool(self._waiting)
 
     def _has_room(self, turn: Turn) -> bool:
         count = len(self._flying) + 1
-        if count <= _LIGHT_COUNT_MAX or not self._is_queueing():
+        if count <= _LIGHT_COUNT_MAX or not self._is_queueing:
             return True
         growth = count / self._mean_count
         left = turn.deadline - time.monotonic()
@@ -93,7 +81,7 @@ class Window:
     def _admit(self) -> None:
         while self._waiting:
             # An idle cluster gets any call that has time left, which shows how long it takes now.
-            is_known = self._flying and self._is_queueing()
+            is_known = self._flying and self._is_queueing
             turn = self._waiting.peek(self._light_seconds + self._mean_queued_seconds if is_known else 0)
             if turn is None or not self._has_room(turn):
                 return

@@ -78,8 +78,11 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public override Instant Deadline => Operation.Deadline;
 
-    /// <summary>The retry of a write in doubt ends that doubt, and a watch has only one poll per region.</summary>
-    public override bool IsUrgent => MaybeExecuted || Operation.IsUrgent || Operation.ParkMs > 0;
+    /// <summary>
+    /// The retry of a write in doubt ends that doubt, a read with a reserved response has had its turn, and a watch has
+    /// only one poll per region.
+    /// </summary>
+    public override bool IsUrgent => MaybeExecuted || _reservedBytes > 0 || Operation.IsUrgent || Operation.ParkMs > 0;
 
     public override string? Tenant => Operation.Budget?.Tenant;
 
