@@ -18,8 +18,8 @@ public sealed class LevelSizesTests : IDisposable
     private readonly DeterministicRandom _random = new(1);
     private readonly RocksDbEngine _engine;
 
-    public LevelSizesTests() =>
-        _engine = RocksDbEngine.Open(new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true });
+    public LevelSizesTests() => _engine = RocksDbEngine.Open(
+        new RocksDbEngineOptions { Folder = _folder, CreateIfMissing = true, TableBytes = 4 << 20 });
 
     public void Dispose()
     {
@@ -54,7 +54,7 @@ public sealed class LevelSizesTests : IDisposable
         Put(["shop/1"], valueBytes: 4);
         for (int i = 0; i < versions; i++)
         {
-            Put(keys, valueBytes: 288, compresses);
+            Put(keys, valueBytes: 288, randomBytes: compresses ? 36 : 288);
             _engine.Flush();
         }
 
@@ -71,6 +71,32 @@ public sealed class LevelSizesTests : IDisposable
         double live = 300.0 * keys.Length / (isHalfDeleted ? 2 : 1);
         Assert.InRange(sizes.Levels[0].Bytes, 0.8 * live, 1.2 * live);
         Assert.Equal(("shop/", 10UL), (sizes.Levels[1].Prefix.ToStringUtf8(), sizes.Levels[1].Bytes));
+    }
+
+    [Theory]
+    [InlineData(100_000, 0, true, 0)]
+    [InlineData(100_000, 100_000, true, 0)]
+    [InlineData(100_000, 0, true, 10)]
+    [InlineData(100_000, 0, false, 10)]
+    [InlineData(10_000, 0, false, 0)]
+    [Sweep(QuickRows = 1)]
+    public void LargeValues_CountAtTheirFullSize(int valueBytes, int randomBytes, bool usesBlobFiles, int unflushed)
+    {
+        const int Bytes = 80_000_000;
+        string[] keys = [.. Enumerable.Range(0, Bytes / valueBytes).Select(static i => $"logs/{i:D7}")];
+        _engine.AllowBlobFiles(() => usesBlobFiles);
+        foreach (string[] some in keys[unflushed..].Chunk(keys.Length / 8))
+        {
+            Put(some, valueBytes, randomBytes);
+            _engine.Tuner.Step(freeBytes: 1L << 40);
+        }
+
+        _engine.Flush();
+        _engine.Tuner.Step(freeBytes: 1L << 40);
+        Put(keys[..unflushed], valueBytes, randomBytes);
+
+        Assert.Equal(usesBlobFiles, Directory.EnumerateFiles(_folder, "*.blob").Any());
+        Assert.InRange(Measure("", "/").Total.Bytes, 0.8 * Bytes, 1.2 * Bytes);
     }
 
     [Fact]
@@ -93,13 +119,13 @@ public sealed class LevelSizesTests : IDisposable
         new LevelSizes(_engine, ByteString.CopyFromUtf8(prefix), ByteString.CopyFromUtf8(separator))
             .Measure([Region], TestContext.Current.CancellationToken);
 
-    private void Put(string[] keys, int valueBytes, bool compresses = false)
+    private void Put(string[] keys, int valueBytes, int? randomBytes = null)
     {
         using IEngineBatch batch = _engine.NewBatch();
         foreach (string key in keys)
         {
             byte[] value = new byte[valueBytes];
-            _random.Fill(value.AsSpan(0, compresses ? valueBytes / 8 : valueBytes));
+            _random.Fill(value.AsSpan(0, randomBytes ?? valueBytes));
             batch.Put(ColumnFamily.Data, KeyOf(key), StoredValue.Of(revision: 1, value, expiry: 0));
         }
 
