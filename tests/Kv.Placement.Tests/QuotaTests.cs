@@ -32,7 +32,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public void UsageOfARegionThatHasSplitSince_DoesNotCount()
+    public void UsageOfARegionThatHasSplitSince_CountsOnlyUntilItsPartsCanBeMeasured()
     {
         Set("logs/", 1_000);
         Use(region: 10, "logs/", 900);
@@ -40,8 +40,10 @@ public sealed class QuotaTests
 
         _world.Region(10).Region.Epoch.Version++;
         _world.Region(10).QuotaUsage = null;
-        _world.Run(2);
+        _world.Run(5);
+        Assert.Equal(900UL, Assert.Single(_world.World.Status().Quotas).UsedBytes);
 
+        _world.Run(10);
         Assert.Equal(0UL, Assert.Single(_world.World.Status().Quotas).UsedBytes);
     }
 

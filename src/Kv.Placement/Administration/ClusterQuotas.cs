@@ -12,8 +12,14 @@ namespace Kv.Placement.Administration;
 
 internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, StoreTable stores, Action<string> log)
 {
+    /// <summary>The time for leaders to measure and report the parts of a region that has split or merged.</summary>
+    private const int MeasuringMs = 10_000;
+
+    /// <summary>Until then a prefix's usage does not fall, since its sum may lack such parts.</summary>
+    private readonly Dictionary<ByteString, Instant> _keptUntil = [];
     private readonly Dictionary<RegionId, (ulong Version, QuotaList Usage)> _usage = [];
     private QuotaList _record = new();
+    private Instant _now;
 
     /// <summary>With their usage. Neither the list nor its items change.</summary>
     public IReadOnlyList<Quota> All { get; private set; } = [];
@@ -29,15 +35,25 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Sto
 
     public void Note(RegionReport report)
     {
-        if (report is { Leads: true, QuotaUsage.Quotas.Count: > 0 } && regions.FindSame(report.Region) is { } region)
+        if (report is not { Leads: true, QuotaUsage.Quotas.Count: > 0 }
+            || regions.FindSame(report.Region) is not { Descriptor: { } region })
         {
-            _usage[region.Descriptor.Id] = (region.Descriptor.Epoch.Version, report.QuotaUsage);
+            return;
         }
+
+        if (_usage.TryGetValue(region.Id, out (ulong Version, QuotaList Usage) before)
+            && before.Version != region.Epoch.Version)
+        {
+            AwaitParts(before.Usage.Quotas);
+        }
+
+        _usage[region.Id] = (region.Epoch.Version, report.QuotaUsage);
     }
 
     /// <summary>Called in each round in which all stores have reported.</summary>
-    public void Refresh()
+    public void Refresh(Instant now)
     {
+        _now = now;
         AddUp();
         HasUsage = true;
     }
@@ -99,12 +115,14 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Sto
             if (parts.Length == 0 || regions.Find(id)?.Descriptor.Epoch.Version != version)
             {
                 _usage.Remove(id);
+                AwaitParts(parts);
                 continue;
             }
 
             Array.ForEach(parts, part => byPrefix[part.Prefix].UsedBytes += part.UsedBytes);
         }
 
+        KeepUsage(byPrefix);
         HashSet<ByteString> reached = [.. All.Where(QuotaRules.IsReached).Select(static quota => quota.Prefix)];
         foreach (Quota quota in quotas.Where(quota => QuotaRules.IsReached(quota) != reached.Contains(quota.Prefix)))
         {
@@ -112,5 +130,28 @@ internal sealed class ClusterQuotas(RecordWriter records, RegionMap regions, Sto
         }
 
         All = quotas;
+    }
+
+    private void AwaitParts(IEnumerable<Quota> outdated)
+    {
+        foreach (Quota part in outdated.Where(part => All.Any(quota => quota.Prefix == part.Prefix)))
+        {
+            _keptUntil[part.Prefix] = _now.PlusMs(MeasuringMs);
+        }
+    }
+
+    private void KeepUsage(Dictionary<ByteString, Quota> sums)
+    {
+        foreach (Quota before in All.Where(quota => _keptUntil.ContainsKey(quota.Prefix)))
+        {
+            if (_now < _keptUntil[before.Prefix] && sums.TryGetValue(before.Prefix, out Quota? sum))
+            {
+                sum.UsedBytes = Math.Max(sum.UsedBytes, before.UsedBytes);
+            }
+            else
+            {
+                _keptUntil.Remove(before.Prefix);
+            }
+        }
     }
 }

@@ -48,7 +48,7 @@ internal sealed class ScheduleRounds(Leadership lead)
         if (lead.Liveness.CheckComplete())
         {
             lead.Operators.Resume();
-            lead.Quotas.Refresh();
+            lead.Quotas.Refresh(lead.Now);
             _patrol.Walk();
             lead.GivenUp.NoteLost();
             lead.GivenUp.RemoveEmpty();
