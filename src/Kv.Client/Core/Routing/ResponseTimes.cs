@@ -22,7 +22,7 @@ internal sealed class ResponseTimes
     /// <summary>A measurement says little about a greater load.</summary>
     private const int GrowthMax = 2;
 
-    /// <summary>A slow disk may take seconds for a load above both, and its first results would come too late.</summary>
+    /// <summary>A slow disk may take seconds for more of both, and its first results would come too late.</summary>
     private const int UnmeasuredCountMax = 128;
     private const int UnmeasuredBytesMax = 1024 * 1024;
 
@@ -61,7 +61,8 @@ internal sealed class ResponseTimes
         double growth = load.Bytes / _meanBytes;
         if (!IsQueueing || IsLight(load))
         {
-            return growth <= GrowthMax || load.Count <= UnmeasuredCountMax || load.Bytes <= UnmeasuredBytesMax;
+            long bytesMax = Math.Max(UnmeasuredBytesMax, (long)UnmeasuredCountMax * call.CostBytes);
+            return growth <= GrowthMax || load.Count <= UnmeasuredCountMax || load.Bytes <= bytesMax;
         }
 
         double leftMs = call.Deadline.MsSince(now);
