@@ -151,6 +151,7 @@ def limited_cluster(side: str, client: str, kind: str, limits_cpu: bool) -> Iter
 
 
 def plot(points: list[Point], path: Path) -> None:
+    points = sorted(points, key=lambda point: (point.kind, point.side, point.client, point.offered))
     kinds = list(dict.fromkeys(point.kind for point in points))
     script = [f"set terminal svg size {300 * len(kinds)},560 background 'white' noenhanced font 'sans,11'"]
     script += [f"set multiplot layout 2,{len(kinds)}", "set xlabel 'offered / capacity'", "set xtics 1", "set grid"]

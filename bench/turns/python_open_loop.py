@@ -28,15 +28,16 @@ class OpenLoop:
         numbers = [float(word) for word in words]
         self._calls = []
         try:
-            async with self._client.lock(b"\0", ttl=2 * self._timeout), asyncio.TaskGroup() as calls:
+            async with self._client.lock(b"\0", ttl=2 * self._timeout) as lock:
                 self._began = time.monotonic()
                 if command == "offer":
-                    await self._offer(calls, kind, numbers)
+                    async with asyncio.TaskGroup() as calls:
+                        await self._offer(calls, kind, numbers)
                 else:
                     await asyncio.gather(*(self._repeat(kind, numbers[0]) for _ in range(int(count))))
+                return [int(not lock.is_held), *self._calls]
         except kvstore.LockLostError:
             return [1, *self._calls]
-        return [0, *self._calls]
 
     def _now(self) -> float:
         return time.monotonic() - self._began
