@@ -38,7 +38,7 @@ internal sealed class UserCommands
         CustomParser = static result => CommandArguments.Parse(result, static text =>
             text is [.. var digits, ('K' or 'M' or 'G') and var unit, 'i', 'B']
                 ? CommandArguments.Number(digits, 0L, int.MaxValue) << (10 * " KMG".IndexOf(unit))
-                : text.EndsWith('B') ? SizeText.Parse(text)
+                : text.Any(char.IsLetter) ? SizeText.Parse(text)
                 : CommandArguments.Number(text, 0L, int.MaxValue)),
     };
 

@@ -114,7 +114,7 @@ public sealed class SharingPageTests : IDisposable
         string watcher = await AddUserAsync(cluster, "watcher", "monitor");
         await RunAsync(cluster, $"access mode on {ann}");
 
-        await RunAsync(cluster, $"user limit watcher --bytes 1.5MB {ann}");
+        await RunAsync(cluster, $"user limit watcher --bytes 1.5mb {ann}");
         Assert.Contains("1500000", await RunAsync(cluster, $"user list -o json {ann}"));
         await RunAsync(cluster, $"{Example("user limit importer --requests 2000 --bytes 5MiB")} {ann}");
 
