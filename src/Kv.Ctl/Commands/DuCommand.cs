@@ -26,6 +26,7 @@ internal static class DuCommand
             CustomParser = static result => CommandArguments.Parse(result, ByteText.Parse),
         };
         Option<byte[]?> separator = CommandArguments.KeyOption("--separator", "What ends a level (default: /).");
+        separator.CustomParser = static result => CommandArguments.Parse(result, ParseSeparator);
         Option<int> limit = CommandArguments.RowLimit("prefixes", SizeSums.LevelsMax);
         var command = new Command("du", "Estimates the size below each next level of keys, the largest first.")
         {
@@ -45,6 +46,10 @@ internal static class DuCommand
         });
         return command;
     }
+
+    private static byte[] ParseSeparator(string text) => ByteText.Parse(text) is { Length: > 0 } separator
+        ? separator
+        : throw new FormatException("it is empty; name the characters that end a level, such as :");
 
     private static Report ReportOf(PrefixSize total, PrefixSize[] levels)
     {

@@ -20,6 +20,7 @@ public sealed class CommandLineTests
     [InlineData("get a --seeds ,", "no seed")]
     [InlineData("scan --limit -1", "--limit: '-1'")]
     [InlineData("import f --concurrency 0", "--concurrency: '0'")]
+    [InlineData("du --separator text:", "--separator: it is empty")]
     [InlineData("cluster init", "--founders")]
     [InlineData("cluster init --founders a:1,b:2", "2 stores")]
     [InlineData("cluster init --founders a:1,a:1,b:2", "each once")]
