@@ -70,14 +70,9 @@ public sealed class ComparisonTests : IDisposable
 
     private static Task<(int ExitCode, string Output)> CompareAsync(params string[] targets)
     {
-        DirectoryInfo root = new(AppContext.BaseDirectory);
-        while (!File.Exists($"{root}/KvStore.sln"))
-        {
-            root = root.Parent!;
-        }
-
         string[] options = ["--regions", "8", "--kinds", "put", "--callers", "64", "--rounds", "4"];
-        return OwnProcess.RunAsync(new ProcessStartInfo($"{root}/bench/compare/run.sh", [.. options, .. targets]));
+        string script = BenchFolder.PathOf("compare/run.sh");
+        return OwnProcess.RunAsync(new ProcessStartInfo(script, [.. options, .. targets]));
     }
 
     private async Task<string> ProgramAsync(string name, string script)
