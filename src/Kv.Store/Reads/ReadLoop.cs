@@ -415,7 +415,7 @@ internal sealed class ReadLoop : Pump
             {
                 value = scan.KeysOnly ? default : value;
                 bytes += rows.Key.Length + value.Length;
-                if (!read.TryFitPage(bytes, page.Rows.Count, bytesMax))
+                if (!read.TryFitPage(bytes, page.Rows.Count, bytesMax, rowsMax))
                 {
                     return true;
                 }

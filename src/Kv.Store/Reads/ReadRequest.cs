@@ -63,9 +63,9 @@ internal sealed class ReadRequest
 
     /// <inheritdoc cref="RequestMemory.TryFitPage"/>
     /// <returns>False = the read has failed.</returns>
-    public bool TryFitPage(long bytes, int rowCount, long bytesMax)
+    public bool TryFitPage(long bytes, int rowCount, long bytesMax, int rowsMax)
     {
-        if (Sink.Memory is not { } memory || memory.TryFitPage(bytes, rowCount, bytesMax))
+        if (Sink.Memory is not { } memory || memory.TryFitPage(bytes, rowCount, bytesMax, rowsMax))
         {
             return true;
         }

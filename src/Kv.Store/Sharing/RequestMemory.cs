@@ -88,8 +88,21 @@ public sealed class RequestMemory(Shares shares, bool isPaid = false)
     }
 
     /// <summary>Reserves a page of rows, which ends with the row that reaches its bound.</summary>
-    public bool TryFitPage(long bytes, int rowCount, long bytesMax) =>
-        TryFit(bytes + ((long)rowCount * MessageCost.ResponseItemBytes), bytesMax - bytes);
+    /// <param name="bytes">Of the keys and values, with the next row.</param>
+    /// <param name="rowCount">The rows before that one.</param>
+    /// <param name="bytesMax">The page's bound.</param>
+    /// <param name="rowsMax">Its other bound. Further rows are expected to be as large as those so far.</param>
+    public bool TryFitPage(long bytes, int rowCount, long bytesMax, int rowsMax = int.MaxValue)
+    {
+        long pageBytes = bytes + ((long)rowCount * MessageCost.ResponseItemBytes);
+        if (pageBytes <= _responseBytes)
+        {
+            return Rejection is null;
+        }
+
+        long furtherRowsBytes = pageBytes / (rowCount + 1) * (rowsMax - rowCount - 1);
+        return TryFit(pageBytes, Math.Min(bytesMax - bytes, furtherRowsBytes));
+    }
 
     /// <summary>
     /// Releases the request's memory, and returns the response to send. A response to a read that was built without a

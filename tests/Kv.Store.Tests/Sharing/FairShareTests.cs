@@ -120,6 +120,19 @@ public sealed class FairShareTests
         Assert.Equal(5_000u, requests[0].Rejection!.ServerIsBusy.ResponseBytes);
     }
 
+    [Theory]
+    [InlineData(100, 35_000, 40_000)]
+    [InlineData(10_000, 1 << 20, 1_100_000)]
+    public void Page_NamesTheSizeThatItsLimitsAllow(int rowsMax, uint least, uint most)
+    {
+        var memory = new RequestMemory(new Shares(StoreOptions.Default, new StoppedClock()));
+        memory.Begin(_ann, new Request { Scan = new(), ResponseBytesMax = 16_000 });
+
+        Assert.False(memory.TryFitPage(bytes: 50 * 270, rowCount: 49, bytesMax: 1 << 20, rowsMax));
+
+        Assert.InRange(memory.Rejection!.ServerIsBusy.ResponseBytes, least, most);
+    }
+
     private int TakeAll(Tenant tenant, Priority priority = Priority.Normal)
     {
         int taken = 0;
