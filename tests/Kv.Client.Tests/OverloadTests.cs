@@ -159,6 +159,20 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void Read_ThatWaitsForTheMemoryOfItsResponse_IsNotSentMeanwhile()
+    {
+        var budget = new EndlessBudget("shop") { IsTaken = true };
+        _rig.Submit(new GetOperation(Messages.Bytes("a")) { Budget = budget });
+        _rig.ReplyError(1, _rig.Expect(1), new RegionError { ServerIsBusy = new() { ResponseBytes = 100_000 } });
+
+        _rig.AdvanceMs(500);
+        _rig.ExpectNothing();
+
+        budget.IsTaken = false;
+        Assert.InRange(_rig.ExpectSoon(1).ResponseBytesMax, 100_000u, 200_000u);
+    }
+
+    [Fact]
     public void StoreThatStalls_GetsNoMoreRequestsThanBefore()
     {
         Offer(5 * Capacity, ms: 6_000);
@@ -261,7 +275,9 @@ public sealed class OverloadTests
     {
         public bool MayWait => true;
 
-        public bool TryReserve(long bytes) => true;
+        public bool IsTaken { get; set; }
+
+        public bool TryReserve(long bytes) => !IsTaken;
 
         public void Release(long bytes)
         {

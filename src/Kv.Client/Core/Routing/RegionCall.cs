@@ -72,6 +72,12 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     /// <summary>Its newest attempt in <see cref="LateAttempts"/>; 0 = none.</summary>
     public ulong LateRequestId { get; set; }
 
+    /// <summary>The size that the leader has named for the response; 0 = none, or it is reserved.</summary>
+    public uint UnreservedBytes { get; set; }
+
+    /// <summary>How often the memory for a response was not free.</summary>
+    public int MemoryWaitCount { get; private set; }
+
     public override bool Wanted => Operation.Wants(this);
 
     public override Activity? Span => Operation.Span;
@@ -146,17 +152,19 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     }
 
     /// <summary>
-    /// Reserves a response of about this size, and somewhat more: it may grow until the next attempt.
+    /// Reserves <see cref="UnreservedBytes"/>, and somewhat more: the response may grow until the next attempt.
     /// </summary>
-    public bool TryReserveResponse(uint bytes)
+    public bool TryReserveResponse()
     {
         ReleaseResponse();
-        uint wanted = (uint)Math.Min(bytes + (bytes / 4L), uint.MaxValue);
+        uint wanted = (uint)Math.Min(UnreservedBytes + (UnreservedBytes / 4L), uint.MaxValue);
         if (Operation.Budget?.TryReserve(wanted) != true)
         {
+            MemoryWaitCount++;
             return false;
         }
 
+        UnreservedBytes = 0;
         _reservedBytes = wanted;
         return true;
     }

@@ -17,9 +17,9 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     private const uint ExploreEvery = 32;
 
     /// <summary>
-    /// An operation without a deadline waits for memory for so many attempts, which take some seconds.
+    /// An operation without a deadline waits for memory so many times, which take some seconds.
     /// </summary>
-    private const int LargeResponseAttemptsMax = 12;
+    private const int MemoryWaitsMax = 12;
 
     private uint _nearestCount;
 
@@ -27,6 +27,12 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     {
         if (!call.Wanted)
         {
+            return;
+        }
+
+        if (call.UnreservedBytes > 0 && !call.TryReserveResponse())
+        {
+            OnNoMemory(call);
             return;
         }
 
@@ -211,22 +217,22 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
 
     private void OnLargeResponse(RegionCall call, uint bytes)
     {
-        if (!call.Wanted)
-        {
-            return;
-        }
-
-        if (call.TryReserveResponse(bytes))
+        call.UnreservedBytes = bytes;
+        if (call.Wanted)
         {
             Hop(call, BackoffKind.ServerBusy);
         }
-        else if (!MayWaitForMemory(call))
+    }
+
+    private void OnNoMemory(RegionCall call)
+    {
+        if (MayWaitForMemory(call))
         {
-            call.Operation.OnCallFailed(pump, call, new KvTimeoutException("no memory was free for a large response"));
+            Wait(call, BackoffKind.ServerBusy);
         }
         else
         {
-            Wait(call, BackoffKind.ServerBusy);
+            call.Operation.OnCallFailed(pump, call, new KvTimeoutException("no memory was free for a large response"));
         }
     }
 
@@ -234,7 +240,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
     {
         if (call.Deadline == Instant.Never)
         {
-            return call.AttemptCount < LargeResponseAttemptsMax;
+            return call.MemoryWaitCount < MemoryWaitsMax;
         }
 
         // Only a write of one call that is not in doubt is known to have no effect.
