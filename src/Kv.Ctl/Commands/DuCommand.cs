@@ -49,7 +49,7 @@ internal static class DuCommand
 
     private static byte[] ParseSeparator(string text) => ByteText.Parse(text) is { Length: > 0 } separator
         ? separator
-        : throw new FormatException("it is empty; name the characters that end a level, such as :");
+        : throw new FormatException("it is empty; name the characters that end a level, such as ':'");
 
     private static Report ReportOf(PrefixSize total, PrefixSize[] levels)
     {

@@ -107,7 +107,7 @@ internal static class Errors
     /// <summary>The caller has to reserve more memory, and ask again.</summary>
     public static RegionError ResponseTooLarge(long bytes)
     {
-        RegionError error = Busy("the response would be larger than response_bytes_max", 0);
+        RegionError error = Busy("a large response needs memory where it is routed (memory.bytesMax)", 0);
         error.ServerIsBusy.ResponseBytes = (uint)Math.Min(bytes, uint.MaxValue);
         return error;
     }
