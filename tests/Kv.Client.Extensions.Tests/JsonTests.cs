@@ -58,36 +58,107 @@ public sealed partial class JsonTests : IDisposable
             }));
 
     [Fact]
-    public async Task Update_ThatCannotPlaceAnUnreadField_WritesNothing()
+    public async Task ListItem_WithoutItsId_KeepsItsUnknownFields_OnlyWhileItIsUnchanged()
     {
-        JsonException list = await Assert.ThrowsAsync<JsonException>(
-            () => UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 0)]));
-        JsonException hidden = await Assert.ThrowsAsync<JsonException>(
-            () => UpdateAsync<Counter>("{'count':7}", counter => counter.Increment()));
+        const string A = "{'zipCode':1,'note':'a'}", B = "{'zipCode':2,'note':'b'}";
 
-        Assert.Contains("'note'", list.Message);
-        Assert.Contains("'count'", hidden.Message);
-        Assert.Equal("""{"count":7}""", await Kv.GetTextAsync("k"));
+        Assert.Equal($"[{B},{A}]", await UpdateAsync<Place[]>($"[{A},{B}]", both => [both[1], both[0]]));
+        Assert.Equal($"[{A},{{'zipCode':3}}]", await UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]));
+        Assert.Equal(
+            "[{'id':'b','itemCount':0}]", await UpdateAsync<Line[]>("[{'id':'a','note':1}]", _ => [new("b", 0)]));
+        Assert.Equal(
+            $"{{'Monday':{A}}}", await UpdateAsync<Dictionary<DayOfWeek, Place>>($"{{'monday':{A}}}", same => same));
     }
 
     [Fact]
-    public async Task Update_ThatMayHaveMovedAnObjectWithUnreadFields_WritesNothing()
+    public async Task NestedObject_KeepsTheUnknownFieldsOfItsPath_UnlessItsIdChanges()
     {
-        const string A = "{'zipCode':1,'note':'a'}", B = "{'zipCode':2,'note':'b'}";
-        Func<Task>[] updates =
-        [
-            () => UpdateAsync<Place[]>($"[{A},{B}]", _ => [new(1), new(3)]),
-            () => UpdateAsync<Place[]>($"[{A},{B.Replace('2', '1')}]", twins => twins[1..]),
-            () => UpdateAsync<Two<Place>>($"{{'a':{A},'b':{B}}}", two => new(two.B, two.A)),
-            () => UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 0) }),
-            () => UpdateAsync<Two<Line[]>>("{'a':[{'id':'a','note':1}],'b':[]}", _ => new([], [new("a", 5)])),
-            () => UpdateAsync<Two<Place[]>>($"{{'a':[{A}],'b':[]}}", two => new(two.B, two.A)),
-        ];
+        Assert.Equal(
+            "{'a':{'zipCode':2,'x':1},'b':{'zipCode':1}}",
+            await UpdateAsync<Two<Place>>("{'a':{'zipCode':1,'x':1},'b':{'zipCode':2}}", two => new(two.B, two.A)));
+        Assert.Equal(
+            "{'a':{'id':'new','itemCount':0},'b':null}",
+            await UpdateAsync<Two<Line>>("{'a':{'id':'old','note':1}}", two => two with { A = new("new", 0) }));
+    }
 
-        await Assert.AllAsync(updates, Assert.ThrowsAsync<JsonException>);
+    [Fact]
+    public async Task ValueThatTheTypeCannotSet_IsKept_UntilTheFunctionChangesIt()
+    {
+        Assert.Equal("{'count':7,'hasName':false}", await UpdateAsync<Counter>("{'count':7}", same => same));
+        Assert.Equal("{'count':1,'hasName':false}", await UpdateAsync<Counter>("{'count':7}", one => one.Increment()));
+        Assert.Equal("{'all':[1,2],'even':[2]}", await UpdateAsync<Numbers>("{'all':[1,2],'even':[]}", same => same));
+    }
+
+    [Fact]
+    public async Task Field_HasOneSpelling_AndStaysCleared()
+    {
+        const string Both = "{'itemCount':1,'couponCode':null,'coupon_code':'OLD'}";
 
         Assert.Equal(
-            $"{{'Monday':{A}}}", await UpdateAsync<Dictionary<DayOfWeek, Place>>($"{{'monday':{A}}}", same => same));
+            "{'item_count':1,'coupon_code':null}", await UpdateAsync<Sale>("{'item_count':1}", same => same));
+        Assert.Equal("{'itemCount':1,'coupon_code':'OLD'}", await UpdateAsync<Sale>(Both, same => same));
+        Assert.Equal(
+            "{'itemCount':1,'coupon_code':null}", await UpdateAsync<Sale>(Both, one => one with { CouponCode = null }));
+        Assert.Equal("{'zip_code':1}", await UpdateAsync<Place>("{'zipCode':1,'zip_code':2}", same => same));
+    }
+
+    [Theory]
+    [InlineData("{'zip_code' \n:7}")]
+    [InlineData("{'zip\\u005fcode':7}")]
+    [InlineData("{'text':'\\':','ZIP-CODE':7}")]
+    [InlineData("{'text':': ','Zip_Code':7}")]
+    public async Task OtherSpelling_IsFound_InAnyLayout(string stored)
+    {
+        await Kv.PutAsync("k", stored.Replace('\'', '"'));
+
+        Assert.Equal(new Place(7), await Kv.GetJsonAsync<Place>("k"));
+    }
+
+    [Fact]
+    public async Task ReplaceDocument_WritesWhatTheFunctionReturns()
+    {
+        var exactly = new PutOptions { ReplaceDocument = true };
+        await Kv.BatchAsync(new WriteBatch().Put("a", """{"zip_code":1,"x":1}""").Put("b", """{"zipCode":1,"x":1}"""));
+
+        await Kv.UpdateJsonAsync<Place>("a", place => new(place.ZipCode + 1), exactly);
+        await Kv.TransactAsync(tx => tx.UpdateJsonAsync<Place>("b", place => new(place.ZipCode + 1), options: exactly));
+
+        Assert.All(await Kv.ScanAsync().ToListAsync(), row => Assert.Equal("""{"zipCode":2}""", row.ValueText));
+    }
+
+    [Fact]
+    public async Task DroppedFields_AreLoggedOncePerType_AndThoseOfARemovedItemNever()
+    {
+        using var log = new LogLines();
+        await using var fake = new KvFake(options => options.LoggerFactory = log);
+        await fake.Client.PutAsync("k", """[{"n":1,"old":1},{"n":2,"old":2},{"n":3,"old":3}]""");
+
+        await fake.Client.UpdateJsonAsync<Noted[]>("k", items => items![1..]);
+        Assert.Empty(log.Warnings);
+        await fake.Client.TransactAsync(tx => tx.UpdateJsonAsync<Noted[]>("k", items => [new(4), items![1]]));
+        Assert.Matches("Noted.* old", Assert.Single(log.Warnings));
+        await fake.Client.UpdateJsonAsync<Noted[]>("k", _ => [new(5)]);
+
+        Assert.Single(log.Warnings);
+    }
+
+    [Fact]
+    public async Task Read_OfExactNames_AllocatesLittleMoreThanTheSerializer()
+    {
+        await Kv.PutJsonAsync("k", Enumerable.Repeat(Sample, 100));
+        KeyValueEntry row = await Kv.ScanAsync().SingleAsync();
+
+        long own = BytesOf(() => JsonSerializer.Deserialize<Order[]>(row.Value.Span, JsonSerializerOptions.Web));
+
+        Assert.InRange(BytesOf(() => row.ReadJson<Order[]>()), own / 2, own + 1_024);
+
+        static long BytesOf(Func<object?> read)
+        {
+            read();
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            read();
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
     }
 
     [Fact]
@@ -103,7 +174,7 @@ public sealed partial class JsonTests : IDisposable
 
         Assert.DoesNotContain("'x'", await UpdateAsync<Shop[]>(stored, _ => [new(Guid.AllBitsSet, new(2))]));
         Assert.Contains("'zipCode':2,'x':1", await UpdateAsync<Shop[]>(stored, _ => [new(new(Id), new(2))]));
-        await Assert.ThrowsAsync<JsonException>(() => UpdateAsync<Shop[]>("[{'x':1}]", _ => [new(new(Id), new(2))]));
+        Assert.DoesNotContain("'x'", await UpdateAsync<Shop[]>("[{'x':1}]", _ => [new(new(Id), new(2))]));
     }
 
     [Fact]
@@ -216,6 +287,15 @@ public sealed partial class JsonTests : IDisposable
     private sealed record Shop(Guid Id, Place Place);
 
     private sealed record Two<T>(T A, T B);
+
+    private sealed record Noted(int N);
+
+    private sealed record Sale(int ItemCount, string? CouponCode);
+
+    private sealed record Numbers(int[] All)
+    {
+        public IEnumerable<int> Even => All.Where(number => number % 2 == 0);
+    }
 
     private sealed class Odd
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
 using static Kv.Client.Core.JsonValues;
 
 namespace Kv.Client;
@@ -70,7 +71,8 @@ public static partial class KvJsonExtensions
 
     /// <summary>
     /// Replaces a JSON value with the result of a function, using compare-and-swap. The function runs again after a
-    /// conflict, so it must have no side effects. Stored fields that the type does not read are kept.
+    /// conflict, so it must have no side effects. Stored fields that the type does not read are kept; see
+    /// <see cref="PutOptions.ReplaceDocument"/>.
     /// </summary>
     /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="client">The client.</param>
@@ -125,7 +127,8 @@ public static partial class KvJsonExtensions
 
         // The change is a part of the transaction's function, so it runs in that function's context.
         byte[]? held = await transaction.GetAsync(key);
-        transaction.Put(key, Update(held, value => changed = change(value), type), options);
+        transaction.Put(
+            key, Update(held, value => changed = change(value), type, options, transaction.Loggers), options);
         return changed;
     }
 
@@ -147,11 +150,13 @@ public static partial class KvJsonExtensions
     {
         ArgumentNullException.ThrowIfNull(change);
         ArgumentNullException.ThrowIfNull(type);
+        ArgumentNullException.ThrowIfNull(options);
+        ILoggerFactory? loggers = KvClient.Inside(client)?.Options.LoggerFactory;
         T changed = default!;
         await client.UpdateAsync(
             key,
-            held => Update(held, value => changed = change(value), type),
-            options,
+            held => Update(held, value => changed = change(value), type, options, loggers),
+            options with { ReplaceDocument = false },
             cancellationToken).ConfigureAwait(false);
         return changed;
     }

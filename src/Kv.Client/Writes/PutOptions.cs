@@ -17,4 +17,10 @@ public sealed record PutOptions
     /// Requires protocol 7 on every store.
     /// </summary>
     public bool KeepTimeToLive { get; init; }
+
+    /// <summary>
+    /// Gets whether <c>UpdateJsonAsync</c> writes exactly what its function returns, as a put does. Otherwise it keeps
+    /// the stored names, and the fields that its type does not read.
+    /// </summary>
+    public bool ReplaceDocument { get; init; }
 }

@@ -25,6 +25,8 @@ public sealed partial class DocExampleTests
 
         public record Shop(IKvClient Kv);
         public record Order(int Id, string Status);
+        public record Person(string Name);
+        public record Ticket(Person Assignee);
         public class Mailer : IKvJobHandler
         {
             public Task HandleAsync(KvJob job, CancellationToken token) => Task.CompletedTask;

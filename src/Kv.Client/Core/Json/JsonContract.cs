@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
@@ -50,31 +51,45 @@ internal static class JsonContract
             _ => [],
         };
 
-    /// <summary>
-    /// The naming rule: a field belongs to the property of the same name. Otherwise it belongs to one that has no field
-    /// of its own, and differs only in case, or in underscores and hyphens between words.
-    /// </summary>
-    public static JsonPropertyInfo? Match(JsonElement owner, string name, JsonTypeInfo type)
+    /// <summary>Of a repeated name the last value counts, as for the serializer.</summary>
+    public static OrderedDictionary<string, JsonElement> FieldsOf(JsonElement value)
+    {
+        var fields = new OrderedDictionary<string, JsonElement>();
+        if (value.ValueKind == JsonValueKind.Object)
+        {
+            foreach (JsonProperty field in value.EnumerateObject())
+            {
+                fields[field.Name] = field.Value;
+            }
+        }
+
+        return fields;
+    }
+
+    /// <summary>The properties that have a name in a document.</summary>
+    public static IEnumerable<JsonPropertyInfo> PropertiesOf(JsonTypeInfo type) =>
+        type.Properties.Where(static one => !one.IsExtensionData && (one.Get is not null || one.Set is not null));
+
+    /// <summary>The property to which the serializer itself gives a field.</summary>
+    public static JsonPropertyInfo? Named(string name, JsonTypeInfo type)
     {
         StringComparison comparison = type.Options.PropertyNameCaseInsensitive
             ? StringComparison.OrdinalIgnoreCase
             : StringComparison.Ordinal;
-        IEnumerable<JsonPropertyInfo> properties = type.Properties
-            .Where(static one => !one.IsExtensionData && (one.Get is not null || one.Set is not null));
-        if (properties.FirstOrDefault(one => one.Name.Equals(name, comparison)) is { } exact)
-        {
-            return exact;
-        }
+        return PropertiesOf(type).FirstOrDefault(one => one.Name.Equals(name, comparison));
+    }
+
+    /// <summary>
+    /// The naming rule: a field belongs to the property of the same name, or else to one that differs only in case, or
+    /// in underscores and hyphens between words.
+    /// </summary>
+    public static JsonPropertyInfo? Match(string name, JsonElement value, JsonTypeInfo type)
+    {
+        return Named(name, type) ?? PropertiesOf(type).FirstOrDefault(Resembles);
 
         // Extension data loses nothing, and its users look for other names there.
-        bool keepsUnknown = KeepsUnknown(type);
-        return properties.FirstOrDefault(one => Resembles(one) && !HasOwnField(one));
-
         bool Resembles(JsonPropertyInfo property) => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)
-            || (!keepsUnknown && IsAlike(property.Name, name) && MayHold(Of(property), owner.GetProperty(name)));
-
-        bool HasOwnField(JsonPropertyInfo property) =>
-            owner.EnumerateObject().Any(field => field.Name.Equals(property.Name, comparison));
+            || (IsAlike(property.Name, name) && !KeepsUnknown(type) && MayHold(Of(property), value));
     }
 
     /// <summary>Whether the serializer gives the property its stored value.</summary>
@@ -88,15 +103,19 @@ internal static class JsonContract
     /// <summary>Whether the property holds state, and is not computed from others.</summary>
     public static bool HoldsState(JsonPropertyInfo property)
     {
-        if (Of(property)?.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
+        if (property.AttributeProvider is not PropertyInfo { GetMethod: { } getter } declared)
         {
             return true;
         }
 
-        return property.AttributeProvider is PropertyInfo { GetMethod: { } getter } declared
-            && (declared.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute))
-                || FieldsOf(property.DeclaringType, BindingFlags.NonPublic)
-                    .Any(field => IsAlike(field.Name.TrimStart('_'), declared.Name)));
+        return declared.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute))
+            || FieldsOf(property.DeclaringType, BindingFlags.NonPublic).Any(MayBack);
+
+        bool MayBack(FieldInfo field) => IsAlike(field.Name.TrimStart('_'), declared.Name)
+            || (IsCollection(field.FieldType) && IsCollection(declared.PropertyType)
+                && !field.Name.EndsWith("__BackingField", StringComparison.Ordinal));
+
+        static bool IsCollection(Type type) => type != typeof(string) && type.IsAssignableTo(typeof(IEnumerable));
     }
 
     /// <summary>Rejects a type, such as a tuple, whose whole state the serializer would leave out.</summary>
@@ -179,7 +198,7 @@ internal static class JsonContract
     }
 
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A field that was trimmed holds no data.")]
-    private static FieldInfo[] FieldsOf(Type type, BindingFlags access) =>
+    public static FieldInfo[] FieldsOf(Type type, BindingFlags access) =>
         type.GetFields(access | BindingFlags.Instance);
 
     private static bool IsAlike(string one, string other) =>

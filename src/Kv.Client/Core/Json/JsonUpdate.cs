@@ -1,19 +1,20 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using static Kv.Client.Core.UnreadFields;
+using Microsoft.Extensions.Logging;
+using static Kv.Client.Core.JsonContract;
 
 namespace Kv.Client.Core;
 
 /// <summary>
-/// Writes a changed document together with the stored fields that its type did not read, and with the stored names. It
-/// throws where it cannot tell what should become of such a field.
+/// Writes a changed document with the stored names. It keeps each stored field that the type does not read, in the
+/// object at the same path. <see cref="JsonIdentity"/> says which objects are new.
 /// </summary>
-internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf8JsonWriter writer)
+internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8JsonWriter writer)
 {
     private const int MetadataMax = 2;
 
-    public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type)
+    public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type, ILoggerFactory? loggers)
     {
         if (type.Kind == JsonTypeInfoKind.None)
         {
@@ -21,6 +22,12 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
         }
 
         using JsonDocument before = StoredJson.Parse(stored.Bytes, type);
+        var unread = new UnreadFields(before.RootElement, type);
+        if (!unread.Exist && !stored.HasOtherSpellings)
+        {
+            return changed;
+        }
+
         using JsonDocument after = StoredJson.Parse(changed, type);
         var merged = new ArrayBufferWriter<byte>(changed.Length);
         var layout = new JsonWriterOptions
@@ -32,22 +39,22 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
             NewLine = type.Options.NewLine,
             MaxDepth = type.Options.MaxDepth,
         };
-        var unread = new UnreadFields(before.RootElement, type);
         using (var output = new Utf8JsonWriter(merged, layout))
         {
             new JsonUpdate(stored, unread, output).Write(before.RootElement, after.RootElement, type);
         }
 
-        unread.CheckNoneMoved();
+        unread.LogDropped(loggers);
         return merged.WrittenSpan.ToArray();
     }
 
     /// <summary>The stored value is undefined if the changed one is new.</summary>
     private void Write(JsonElement stored, JsonElement changed, JsonTypeInfo? declared)
     {
-        JsonTypeInfo? type = JsonContract.Of(changed, declared);
-        if (stored.ValueKind != changed.ValueKind || JsonContract.Of(stored, declared) != type
-            || (writer.CurrentDepth > 0 && type?.Kind == JsonTypeInfoKind.Object && HaveOtherIds(stored, changed)))
+        JsonTypeInfo? type = Of(changed, declared);
+        bool isNestedObject = writer.CurrentDepth > 0 && type?.Kind == JsonTypeInfoKind.Object;
+        if (!unread.Exist || stored.ValueKind != changed.ValueKind || Of(stored, declared) != type
+            || (isNestedObject && JsonIdentity.HasOtherId(stored, changed, type!)))
         {
             stored = default;
         }
@@ -61,7 +68,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
                 WriteList(stored, changed, type!);
                 break;
             case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
-                WriteEntries(stored, changed, JsonContract.OfItems(type!));
+                WriteEntries(stored, changed, OfItems(type!));
                 break;
             case (JsonTypeInfoKind.Enumerable, JsonValueKind.Object):
                 // With preserved references, a list is an object that has its items in $values.
@@ -76,56 +83,77 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
     private void WriteObject(JsonElement stored, JsonElement changed, JsonTypeInfo type)
     {
         OrderedDictionary<string, JsonElement> before = FieldsOf(stored);
-        OrderedDictionary<string, JsonElement> unread = UnreadFields.Of(stored, type);
-        if (accounts.Exist)
-        {
-            accounts.OnWritten(stored, changed, type, hasUnread: unread.Count > 0);
-        }
+        OrderedDictionary<string, JsonElement> after = FieldsOf(changed);
+        OrderedDictionary<string, JsonElement> kept = FindKept(stored, after, type);
 
         // Metadata, such as $type and $id, must come first: this writer's, or else that of an earlier one.
-        string? first = FieldsOf(changed).Keys.FirstOrDefault();
-        bool hasMetadata = first is not null && JsonContract.Match(changed, first, type) is null;
+        bool hasMetadata = after.Count > 0 && Named(after.GetAt(0).Key, type) is null;
+        string[] leading = [.. before.Keys.Take(hasMetadata ? 0 : MetadataMax)
+            .TakeWhile(name => kept.ContainsKey(name) && !after.ContainsKey(name))];
         writer.WriteStartObject();
-        foreach (string name in before.Keys.Take(hasMetadata ? 0 : MetadataMax)
-            .TakeWhile(name => unread.ContainsKey(name) && !changed.TryGetProperty(name, out _)))
+        WriteKept(leading);
+        foreach ((string name, JsonElement value) in after)
         {
-            writer.WritePropertyName(name);
-            unread[name].WriteTo(writer);
-            unread.Remove(name);
-        }
-
-        foreach (JsonProperty field in changed.EnumerateObject())
-        {
-            JsonPropertyInfo? property = JsonContract.Match(changed, field.Name, type);
-            string spelling = property is null ? field.Name : document.SpellingOf(property);
-
-            // In this object, the spelling of others may name a different field.
-            writer.WritePropertyName(before.ContainsKey(spelling) ? field.Name : spelling);
-            if (!unread.Remove(field.Name, out JsonElement kept) || property is null)
+            JsonPropertyInfo? property = Named(name, type);
+            writer.WritePropertyName(property is null ? name : SpellingOf(property, value));
+            if (property is not null && kept.TryGetValue(name, out JsonElement unchanged))
             {
-                Write(
-                    before.GetValueOrDefault(field.Name), field.Value,
-                    property is null ? null : JsonContract.Of(property));
-            }
-            else if (IsReadAs(stored, type, field.Name, field.Value))
-            {
-                kept.WriteTo(writer);
+                unchanged.WriteTo(writer);
             }
             else
             {
-                throw new JsonException(
-                    $"the update would overwrite the field '{field.Name}', which {type.Type.Name} cannot read: give "
-                        + "the property a public setter, or its private one [JsonInclude]. Nothing was written");
+                Write(before.GetValueOrDefault(name), value, property is null ? null : Of(property));
             }
         }
 
-        foreach ((string name, JsonElement value) in unread)
+        WriteKept(kept.Keys.Except(leading).Except(after.Keys));
+        writer.WriteEndObject();
+
+        void WriteKept(IEnumerable<string> names)
         {
-            writer.WritePropertyName(name);
-            value.WriteTo(writer);
+            foreach (string name in names)
+            {
+                writer.WritePropertyName(name);
+                kept[name].WriteTo(writer);
+            }
         }
 
-        writer.WriteEndObject();
+        // The document's spelling may name a different field in this object.
+        string SpellingOf(JsonPropertyInfo property, JsonElement value)
+        {
+            string spelling = document.SpellingOf(property);
+            bool isFree = !kept.ContainsKey(spelling) && !after.ContainsKey(spelling);
+            return isFree && Match(spelling, value, type) == property ? spelling : property.Name;
+        }
+    }
+
+    /// <summary>The unread fields, except those whose value the function has changed.</summary>
+    private OrderedDictionary<string, JsonElement> FindKept(
+        JsonElement stored, OrderedDictionary<string, JsonElement> after, JsonTypeInfo type)
+    {
+        OrderedDictionary<string, JsonElement> kept = UnreadFields.Of(stored, type);
+        if (stored.ValueKind == JsonValueKind.Undefined)
+        {
+            unread.OnWrittenNew(type);
+        }
+        else if (kept.Keys.Any(name => Named(name, type) is not null || !after.ContainsKey(name)))
+        {
+            unread.OnContinued(type);
+        }
+
+        OrderedDictionary<string, JsonElement>? seen = null;
+        foreach (string name in kept.Keys.Where(name => Named(name, type) is not null).ToArray())
+        {
+            seen ??= FieldsOf(JsonIdentity.AsRead(stored, type));
+            bool wasSeen = seen.TryGetValue(name, out JsonElement old);
+            bool isWritten = after.TryGetValue(name, out JsonElement now);
+            if (wasSeen != isWritten || (isWritten && !JsonElement.DeepEquals(old, now)))
+            {
+                kept.Remove(name);
+            }
+        }
+
+        return kept;
     }
 
     private void WriteEntries(JsonElement stored, JsonElement changed, JsonTypeInfo? valueType)
@@ -135,7 +163,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
 
         // A new key may be an old one that was renamed, or that the serializer spells differently.
         string[] added = [.. after.Keys.Except(before.Keys)];
-        JsonElement[] origins = FindOrigins(
+        JsonElement[] origins = JsonIdentity.FindOrigins(
             [.. before.Keys.Except(after.Keys).Select(key => before[key])], [.. added.Select(key => after[key])],
             valueType);
         foreach ((string key, JsonElement origin) in added.Zip(origins))
@@ -155,9 +183,9 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
 
     private void WriteList(JsonElement stored, JsonElement changed, JsonTypeInfo type)
     {
-        JsonTypeInfo? itemType = JsonContract.OfItems(type);
+        JsonTypeInfo? itemType = OfItems(type);
         JsonElement[] items = [.. changed.EnumerateArray()];
-        JsonElement[] origins = FindOrigins([.. JsonContract.ItemsOf(stored, type)], items, itemType);
+        JsonElement[] origins = JsonIdentity.FindOrigins([.. ItemsOf(stored, type)], items, itemType);
         writer.WriteStartArray();
         foreach ((JsonElement origin, JsonElement item) in origins.Zip(items))
         {
@@ -166,47 +194,4 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields accounts, Utf
 
         writer.WriteEndArray();
     }
-
-    /// <summary>Finds each item among the stored ones: unchanged, or else by an id that only it has.</summary>
-    private JsonElement[] FindOrigins(JsonElement[] stored, JsonElement[] items, JsonTypeInfo? type)
-    {
-        var origins = new JsonElement[items.Length];
-        if (!accounts.Exist || type is null or { Kind: JsonTypeInfoKind.None })
-        {
-            return origins;
-        }
-
-        ILookup<string, JsonElement> byText = stored.ToLookup(item => TextOf(AsRead(item, type)));
-        IEnumerable<int> places = Enumerable.Range(0, items.Length);
-        foreach (IGrouping<string, int> equal in places.GroupBy(place => TextOf(items[place])))
-        {
-            JsonElement[] twins = [.. byText[equal.Key]];
-            if (twins.Length > equal.Count() && twins.DistinctBy(TextOf).Count() > 1
-                && twins.Select(twin => new UnreadFields(twin, type)).FirstOrDefault(one => one.Exist) is { } unread)
-            {
-                // The application could not tell these apart, and has removed some of them.
-                throw Ambiguous(unread.FirstName(), type);
-            }
-
-            foreach ((int place, JsonElement twin) in equal.Zip(twins))
-            {
-                origins[place] = twin;
-            }
-        }
-
-        ILookup<string?, JsonElement> byId = stored.ToLookup(item => IdAsRead(item, type));
-        foreach (IGrouping<string?, int> same in places.GroupBy(place => IdOf(items[place])))
-        {
-            if (same.Key is not null && same.Count() == 1 && byId[same.Key].Count() == 1)
-            {
-                origins[same.Single()] = byId[same.Key].Single();
-            }
-        }
-
-        return origins;
-    }
-
-    private static bool HaveOtherIds(JsonElement stored, JsonElement changed) =>
-        IdOf(stored) is { } before && IdOf(changed) is { } after
-        && !before.Equals(after, StringComparison.OrdinalIgnoreCase);
 }

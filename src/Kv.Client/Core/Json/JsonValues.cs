@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Core;
 
@@ -43,16 +44,17 @@ internal static class JsonValues
         return JsonSerializer.Deserialize(new StoredJson(value, type).Bytes.Span, type);
     }
 
-    public static byte[] Update<T>(byte[]? held, Func<T?, T> change, JsonTypeInfo<T> type)
+    public static byte[] Update<T>(
+        byte[]? held, Func<T?, T> change, JsonTypeInfo<T> type, PutOptions? options, ILoggerFactory? loggers)
     {
-        if (held is null)
+        if (held is null || options is { ReplaceDocument: true })
         {
-            return Write(change(default), type);
+            return Write(change(Read(held, type)), type);
         }
 
         var stored = new StoredJson(held, type);
         T changed = change(JsonSerializer.Deserialize(stored.Bytes.Span, type));
-        return JsonUpdate.Merge(stored, Write(changed, type), type);
+        return JsonUpdate.Merge(stored, Write(changed, type), type, loggers);
     }
 
     [RequiresUnreferencedCode(Reflects)]

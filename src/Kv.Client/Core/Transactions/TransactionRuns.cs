@@ -51,8 +51,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
             try
             {
                 await ReserveAsync(keys).ConfigureAwait(false);
-                var state = new TransactionState(
-                    ReadAsync, ReadPageAsync, late => TransactionFunction.LogLate(client.Options, late));
+                var state = new TransactionState(ReadAsync, ReadPageAsync, client.Options);
                 T result;
                 try
                 {

@@ -1,15 +1,16 @@
 using Google.Protobuf;
 using Kv.Protocol.V1;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Core;
 
 /// <summary>The values that one run of a transaction has read and written. Safe for use from several threads.</summary>
 /// <param name="read">Reads a key from its store.</param>
 /// <param name="readPage">Reads the next page of a scan.</param>
-/// <param name="onLateUse">Gets the error of a call that comes after the function has returned normally.</param>
+/// <param name="options">Has the log, for a call that comes after the function has returned normally.</param>
 internal sealed class TransactionState(
     Func<ByteString, ValueTask<ValueWithRevision?>> read, Func<TransactionScan, ValueTask> readPage,
-    Action<Exception> onLateUse)
+    KvClientOptions options)
 {
     private readonly Lock _lock = new();
     private readonly TransactionDraft _draft = new();
@@ -18,6 +19,8 @@ internal sealed class TransactionState(
     private bool _isOver;
     private bool _isAbandoned;
     private int _reading;
+
+    public ILoggerFactory? Loggers => options.LoggerFactory;
 
     public async ValueTask<byte[]?> GetAsync(ByteString key)
     {
@@ -178,7 +181,7 @@ internal sealed class TransactionState(
             nameof(KvTransaction), "the transaction has ended: await all work that uses it inside its function");
         if (!_isAbandoned)
         {
-            onLateUse(error);
+            TransactionFunction.LogLate(options, error);
         }
 
         throw error;
