@@ -70,12 +70,16 @@ public sealed class KvOutputCacheStore : IOutputCacheStore
 
         try
         {
-            await _breaker.RunBrieflyAsync(key, operation, cancellationToken).ConfigureAwait(false);
+            await _breaker.RunBrieflyAsync(key, operation, OutageBreaker.FallbackPatience, cancellationToken)
+                .ConfigureAwait(false);
         }
-        catch (KvException cause) when (!cancellationToken.IsCancellationRequested
-            && (OutageBreaker.IsOutage(cause) || cause is KvAccessDeniedException))
+        catch (KvAccessDeniedException denial) when (!cancellationToken.IsCancellationRequested)
         {
-            _breaker.Open(key, cause);
+            _breaker.Open(key, denial);
+        }
+        catch (KvException cause) when (!cancellationToken.IsCancellationRequested && OutageBreaker.IsOutage(cause))
+        {
+            // The breaker has noticed it.
         }
         catch (KvException cause) when (cause.GetBaseException() is KvReadOnlyException)
         {

@@ -13,8 +13,9 @@ namespace Kv.Client.Extensions;
 /// Expiration follows the clocks of the client processes, which should agree. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// A read or a synchronous call throws a <see cref="KvException"/> after 2 s without a response. Until the cluster
-/// responds again, all calls but <see cref="RemoveAsync"/> then throw <see cref="KvUnavailableException"/> at once.
+/// A read or a synchronous call throws a <see cref="KvException"/> after <see cref="KvCacheOptions.FailFastAfter"/>
+/// without a response. Until the cluster responds again, all calls but <see cref="RemoveAsync"/> then throw
+/// <see cref="KvUnavailableException"/> at once.
 /// </remarks>
 public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, IDisposable
 {
@@ -29,6 +30,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     private readonly IKvClient _client;
     private readonly KvCacheOptions _options;
     private readonly OutageBreaker _breaker;
+    private readonly TimeSpan _patience;
     private readonly TimeProvider _clock;
     private readonly ILogger? _log;
     private readonly CancellationTokenSource _stop = new();
@@ -53,6 +55,9 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.DefaultSlidingExpiration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.SweepInterval, TimeSpan.Zero);
         _breaker = new OutageBreaker(client, "distributed cache", _options.Prefix);
+        _patience = _options.FailFastAfter ?? _breaker.Patience;
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_patience, TimeSpan.Zero, "FailFastAfter");
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(_patience, TimeSpan.FromDays(1), "FailFastAfter");
         _clock = clock ?? TimeProvider.System;
         _log = loggers?.CreateLogger("Kv.Client.Cache");
     }
@@ -65,8 +70,8 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
     {
         string row = RowOf(key);
         byte[]? value = null;
-        await _breaker
-            .RunBrieflyAsync(row, async until => value = await UseAsync(row, until).ConfigureAwait(false), token)
+        await _breaker.RunBrieflyAsync(
+            row, async until => value = await UseAsync(row, until).ConfigureAwait(false), _patience, token)
             .ConfigureAwait(false);
         return value;
     }
@@ -96,7 +101,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         string row = RowOf(key);
         byte[]? value = null;
         _breaker.RunBriefly(
-            row, async until => value = await UseAsync(row, until).ConfigureAwait(false), isWrite: false);
+            row, async until => value = await UseAsync(row, until).ConfigureAwait(false), _patience, isWrite: false);
         return value;
     }
 
@@ -109,7 +114,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentNullException.ThrowIfNull(value);
         ArgumentNullException.ThrowIfNull(options);
         string row = RowOf(key);
-        _breaker.RunBriefly(row, until => StoreAsync(row, value, options, until), isWrite: true);
+        _breaker.RunBriefly(row, until => StoreAsync(row, value, options, until), _patience, isWrite: true);
     }
 
     /// <summary>
@@ -120,7 +125,8 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
 
     /// <summary>Removes an entry, blocking the calling thread. Prefer <see cref="RemoveAsync"/>.</summary>
     /// <param name="key">The key.</param>
-    public void Remove(string key) => _breaker.RunBriefly(RowOf(key), until => RemoveAsync(key, until), isWrite: true);
+    public void Remove(string key) =>
+        _breaker.RunBriefly(RowOf(key), until => RemoveAsync(key, until), _patience, isWrite: true);
 
     /// <summary>
     /// Deletes all expired entries now. Only entries without a TTL need this: those that version 0.2.0 wrote, or that

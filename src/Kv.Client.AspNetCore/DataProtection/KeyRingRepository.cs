@@ -1,6 +1,6 @@
 // Owns the stored key ring: one key for each XML element, which is written once and never replaced. Data Protection
-// calls it synchronously, under a lock that every request with a cookie may wait for. So while the host serves, no
-// call waits long, and in an outage a watched key ring is read from memory.
+// calls it synchronously, under a lock that every request with a cookie may wait for. So in an outage, a watched key
+// ring is soon read from memory.
 using System.Xml;
 using System.Xml.Linq;
 using Kv.Client.Core;
@@ -100,7 +100,9 @@ internal sealed class KeyRingRepository(IKvClient client, string prefix, Cancell
     {
         if (applicationStarted.IsCancellationRequested)
         {
-            _breaker.RunBriefly(prefix, operation, isWrite);
+            bool hasCopy = !isWrite && _isWatched && _latestRows is not null;
+            _breaker.RunBriefly(
+                prefix, operation, hasCopy ? OutageBreaker.FallbackPatience : _breaker.Patience, isWrite);
         }
         else
         {

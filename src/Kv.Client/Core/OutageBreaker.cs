@@ -7,20 +7,25 @@ namespace Kv.Client.Core;
 /// <param name="name">The integration's prefix.</param>
 internal sealed class OutageBreaker(IKvClient client, string kind, string name)
 {
-    private const int BurstItemsMin = 32;
+    /// <summary>For a caller that loses nothing without the cluster.</summary>
+    public static readonly TimeSpan FallbackPatience = TimeSpan.FromSeconds(2);
 
     /// <summary>Longer than a failover.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PatienceDefault = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan BurstTimeMax = TimeSpan.FromSeconds(30);
+    /// <summary>A blocked caller reads the clock so often.</summary>
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
+    private readonly PoolWatch _pool = new();
+    private readonly KvClientOptions? _options = KvClient.Inside(client)?.Options;
     private readonly TimeProvider _clock = KvLocks.ClockOf(client, KvLockOptions.Default);
     private readonly Task _storeStarted = KvClient.Inside(client)?.Options.StoreStarted ?? Task.CompletedTask;
 
     // Null = closed.
     private Exception? _cause;
 
-    private long _burstSeenAt = long.MinValue;
+    /// <summary>For a caller without a fallback: the timeout that the application has set, or else a default.</summary>
+    public TimeSpan Patience => _options?.ConfiguredTimeout ?? PatienceDefault;
 
     public bool IsOpen => Volatile.Read(ref _cause) is not null;
 
@@ -32,32 +37,49 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     public async Task RunAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)
     {
         CheckClosed();
+        using PoolWatch.WatchedCall call = _pool.Watch();
         try
         {
             await operation(cancellationToken).ConfigureAwait(false);
         }
         catch (KvException cause) when (!cancellationToken.IsCancellationRequested && IsOutage(cause))
         {
-            Open(key, cause);
+            bool hasStarved = call.TakeStall() > _options?.OperationTimeout / 2;
+            if (!hasStarved)
+            {
+                Open(key, cause);
+            }
+
             throw;
         }
     }
 
-    /// <summary>Runs an operation whose caller has a fallback, for at most <see cref="Patience"/>.</summary>
+    /// <summary>Runs an operation for a limited time, to which the stalls of the thread pool are added.</summary>
     public async Task RunBrieflyAsync(
-        string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken)
+        string key, Func<CancellationToken, Task> operation, TimeSpan patience, CancellationToken cancellationToken)
     {
-        using var patience =
-            new CancellationTokenSource(_storeStarted.IsCompleted ? Patience : Timeout.InfiniteTimeSpan, _clock);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-        try
+        const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
+        using PoolWatch.WatchedCall call = _pool.Watch();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        TimeSpan limit = _storeStarted.IsCompleted ? patience : Timeout.InfiniteTimeSpan;
+        Task running = RunAsync(key, operation, ending.Token);
+        await running.WaitAsync(limit, _clock, CancellationToken.None).ConfigureAwait(Quietly);
+        while (!running.IsCompleted && call.TakeStall() is { Ticks: > 0 } stall)
         {
-            await RunAsync(key, operation, ending.Token).ConfigureAwait(false);
+            await running.WaitAsync(stall, CancellationToken.None).ConfigureAwait(Quietly);
         }
-        catch (Exception) when (patience.IsCancellationRequested)
+
+        if (!running.IsCompleted)
         {
-            throw OnNoResponse(key, isWrite: false);
+            await ending.CancelAsync().ConfigureAwait(false);
+            await running.ConfigureAwait(Quietly);
+            if (!running.IsCompletedSuccessfully)
+            {
+                throw OnNoResponse(key, patience, isWrite: false);
+            }
         }
+
+        await running.ConfigureAwait(false);
     }
 
 #pragma warning disable VSTHRD002 // For the interfaces of ASP.NET Core that are synchronous.
@@ -70,32 +92,37 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     }
 
     /// <summary>
-    /// Blocks for an operation, for at most <see cref="Patience"/> after a burst of callers. The caller's own thread
-    /// keeps the time: the client and all timers need the thread pool, whose threads may all be blocked here.
+    /// Blocks for an operation for a limited time, to which the stalls of the thread pool are added. The caller's own
+    /// thread keeps the time: the client and all timers need the pool, whose threads may all be blocked here.
     /// </summary>
-    public void RunBriefly(string key, Func<CancellationToken, Task> operation, bool isWrite)
+    public void RunBriefly(string key, Func<CancellationToken, Task> operation, TimeSpan patience, bool isWrite)
     {
         CheckClosed();
         using var spare = new SpareThread();
+        using PoolWatch.WatchedCall call = _pool.Watch();
         using var ending = new CancellationTokenSource();
         long began = _clock.GetTimestamp();
-        if (ThreadPool.PendingWorkItemCount >= BurstItemsMin)
+        Task running = StartAsync(key, operation, ending.Token);
+
+        // It never throws. The pool replaces a thread that blocks in Task.Wait sooner than any other.
+        Task ended = running.ContinueWith(
+            static one => one.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        while (!ended.IsCompleted && _clock.GetElapsedTime(began) < patience)
         {
-            Volatile.Write(ref _burstSeenAt, began);
+            ended.Wait(Tick);
+            began = _storeStarted.IsCompleted ? began : _clock.GetTimestamp();
         }
 
-        Task running = StartAsync(key, operation, ending.Token);
-        TimeSpan left = Patience;
-        while (Task.WaitAny([running], left) < 0)
+        while (!ended.IsCompleted && call.TakeStall() is { Ticks: > 0 } stall)
         {
-            began = _storeStarted.IsCompleted ? began : _clock.GetTimestamp();
-            left = TimeLeft(began);
-            if (left <= TimeSpan.Zero)
-            {
-                ending.Cancel();
-                _ = running.ContinueWith(static abandoned => abandoned.Exception, TaskScheduler.Default);
-                throw OnNoResponse(key, isWrite);
-            }
+            ended.Wait(stall);
+        }
+
+        if (!running.IsCompleted)
+        {
+            ending.Cancel();
+            throw OnNoResponse(key, patience, isWrite);
         }
 
         running.GetAwaiter().GetResult();
@@ -115,16 +142,6 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     private Task StartAsync(string key, Func<CancellationToken, Task> operation, CancellationToken cancellationToken) =>
         Task.Run(() => RunAsync(key, operation, cancellationToken), cancellationToken);
 
-    /// <summary>
-    /// The client waits in the pool's queue behind a burst, and that time says nothing about the cluster.
-    /// </summary>
-    private TimeSpan TimeLeft(long began)
-    {
-        bool mayExtend = _clock.GetElapsedTime(began) < BurstTimeMax;
-        long since = mayExtend ? Math.Max(began, Volatile.Read(ref _burstSeenAt)) : began;
-        return Patience - _clock.GetElapsedTime(since);
-    }
-
     private void CheckClosed()
     {
         if (Volatile.Read(ref _cause) is { } cause)
@@ -134,9 +151,9 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
         }
     }
 
-    private KvException OnNoResponse(string key, bool isWrite)
+    private KvException OnNoResponse(string key, TimeSpan patience, bool isWrite)
     {
-        string message = $"the {kind} {name} got no response within {Patience.TotalSeconds} s";
+        string message = $"the {kind} {name} got no response within {patience.TotalSeconds} s";
         KvException cause = isWrite ? new KvUndeterminedException(message) : new KvTimeoutException(message);
         Open(key, cause);
         return cause;

@@ -25,7 +25,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// </summary>
     public new TimeSpan OperationTimeout
     {
-        get => OperationTimeoutHeld;
+        get => base.OperationTimeout;
         set => OperationTimeoutHeld = value;
     }
 
@@ -39,6 +39,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>Gets or sets a file that holds the access token. A change takes effect within a second.</summary>
     public string? TokenFile { get; set; }
+
+    /// <summary>The <see cref="OperationTimeout"/> that the application has set; null = it has set none.</summary>
+    internal TimeSpan? ConfiguredTimeout => OperationTimeoutHeld;
 
     /// <summary>For the client inside a store.</summary>
     internal Func<string>? TokenSource { get; init; }

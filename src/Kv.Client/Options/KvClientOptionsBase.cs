@@ -12,7 +12,7 @@ namespace Kv.Client;
 public abstract record KvClientOptionsBase
 {
     private protected IReadOnlyList<string> SeedsHeld = [];
-    private protected TimeSpan OperationTimeoutHeld = TimeSpan.FromSeconds(10);
+    private protected TimeSpan? OperationTimeoutHeld;
     private protected TimeSpan AttemptTimeoutHeld = TimeSpan.FromMilliseconds(1500);
     private protected int OperationsMaxHeld = 64 * 1024;
     private protected int InFlightPerStoreMaxHeld = 1024;
@@ -35,7 +35,7 @@ public abstract record KvClientOptionsBase
     /// <inheritdoc cref="KvClientOptions.OperationTimeout"/>
     public TimeSpan OperationTimeout
     {
-        get => OperationTimeoutHeld;
+        get => OperationTimeoutHeld ?? TimeSpan.FromSeconds(10);
         init => OperationTimeoutHeld = value;
     }
 

@@ -20,7 +20,11 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(Patience);
+        if (context.Registration is not { Timeout.Ticks: > 0 })
+        {
+            patience.CancelAfter(Patience);
+        }
+
         try
         {
             return OfBackgroundWork(await ProbeAsync(patience.Token).ConfigureAwait(false));

@@ -31,7 +31,33 @@ public sealed class BlockingCallTests
         Assert.Equal(before, PoolMinimum);
     }
 
-    /// <summary>Time passes with the calls, so the burst outlasts the cache's 2 s on a machine of any speed.</summary>
+    [Long]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task StarvedPool_IsNoOutage(bool isBlocking)
+    {
+        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromMinutes(2));
+        await using var cache = new KvDistributedCache(fake.Client, new() { FailFastAfter = TimeSpan.FromSeconds(1) });
+        await cache.SetAsync("k", [1], new());
+
+        byte[]? value = await Task.Factory.StartNew(ReadWhileStarved, TaskCreationOptions.LongRunning).Unwrap();
+
+        Assert.Equal([1], value);
+
+        Task<byte[]?> ReadWhileStarved()
+        {
+            long endMs = Environment.TickCount64 + 3_000;
+            for (int item = 0; item < PoolMinimum + ThreadPool.ThreadCount + 1_000; item++)
+            {
+                ThreadPool.QueueUserWorkItem(_ => Thread.Sleep((int)Math.Max(0, endMs - Environment.TickCount64)));
+            }
+
+            return isBlocking ? Task.FromResult(cache.Get("k")) : cache.GetAsync("k");
+        }
+    }
+
+    /// <summary>Time passes with the calls, so the burst is long on a machine of any speed.</summary>
     [Long]
     [Fact]
     public async Task Burst_OnAHealthyCluster_Succeeds()

@@ -12,6 +12,8 @@ namespace Kv.Client.Extensions.Tests.Caching;
 /// </summary>
 public sealed class CacheOutageTests : IAsyncDisposable
 {
+    private static readonly KvCacheOptions Quick = new() { FailFastAfter = TimeSpan.FromSeconds(2) };
+
     private readonly FakeTimeProvider _clock = new();
     private readonly KvFake _fake;
     private readonly KvDistributedCache _cache;
@@ -19,7 +21,7 @@ public sealed class CacheOutageTests : IAsyncDisposable
     public CacheOutageTests()
     {
         _fake = NewFake(_clock);
-        _cache = new KvDistributedCache(_fake.Client);
+        _cache = new KvDistributedCache(_fake.Client, Quick);
     }
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
@@ -50,6 +52,37 @@ public sealed class CacheOutageTests : IAsyncDisposable
         Assert.Equal([1], await _cache.GetAsync("k", Ct));
     }
 
+    [Theory]
+    [InlineData(null, 5)]
+    [InlineData(10, 10)]
+    [InlineData(30, 30)]
+    public async Task Read_OutlastsAPause_OfAlmostTheTimeoutThatTheApplicationHasSet(int? configured, int seconds)
+    {
+        await using var fake = new KvFake(options =>
+        {
+            options.Clock = _clock;
+            options.AttemptTimeout = TimeSpan.FromMilliseconds(10);
+            if (configured is { } timeout)
+            {
+                options.OperationTimeout = TimeSpan.FromSeconds(timeout);
+            }
+        });
+        await using var cache = new KvDistributedCache(fake.Client);
+        await cache.SetAsync("k", [1], new(), Ct);
+        fake.IsSilent = true;
+
+        Task<byte[]?> reading = cache.GetAsync("k", Ct);
+        _clock.Advance(TimeSpan.FromSeconds(seconds - 1));
+        fake.IsSilent = false;
+        for (int step = 0; step < 90 && !reading.IsCompleted; step++)
+        {
+            await Task.Delay(20, Ct);
+            _clock.Advance(TimeSpan.FromMilliseconds(10));
+        }
+
+        Assert.Equal([1], await reading);
+    }
+
     [Fact]
     public async Task AsynchronousWrites_OutlastAShortOutage()
     {
@@ -74,8 +107,8 @@ public sealed class CacheOutageTests : IAsyncDisposable
         var clock = new ClockWithoutTimers(_clock);
         await using var fake = NewFake(clock);
         fake.IsSilent = true;
-        using var reader = new KvDistributedCache(fake.Client);
-        using var writer = new KvDistributedCache(fake.Client);
+        using var reader = new KvDistributedCache(fake.Client, Quick);
+        using var writer = new KvDistributedCache(fake.Client, Quick);
 
         await _clock.PassUntilAsync(Task.WhenAll(
             Task.Run(() => Assert.Throws<KvTimeoutException>(() => reader.Get("k")), Ct),
