@@ -20,22 +20,9 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
     /// </summary>
     public bool IsHandshakeUnanswered => _newest is { IsAnswered: false };
 
-    public SocketsHttpHandler Create() => new()
-    {
-        UseProxy = false,
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        AutomaticDecompression = DecompressionMethods.None,
-        ActivityHeadersPropagator = null,
-        ConnectTimeout = options.ConnectTimeout,
-        PooledConnectionIdleTimeout = options.IdleTimeout,
-        PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
-        KeepAlivePingDelay = options.KeepAlivePingDelay,
-        KeepAlivePingTimeout = options.KeepAlivePingTimeout,
-        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-        InitialHttp2StreamWindowSize = options.StreamWindowBytes,
-        ConnectCallback = ConnectAsync,
-    };
+    public HttpMessageHandler Create() => options.OnBytesReceived is { } onBytes
+        ? new ResponseBytesHandler(CreateSockets(), onBytes)
+        : CreateSockets();
 
     /// <summary>
     /// Connects and exchanges the prefaces of a framed stream. Null = what listens there does not speak it, or the TLS
@@ -52,7 +39,7 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         try
         {
             string serverName = options.Tls?.ServerName ?? address.IdnHost;
-            stream = await OpenAsync(socket, serverName, timeout.Token).ConfigureAwait(false);
+            stream = await OpenAsync(socket, serverName, options.OnBytesReceived, timeout.Token).ConfigureAwait(false);
             await stream.WriteAsync(opening, timeout.Token).ConfigureAwait(false);
             if (await EchoesPrefaceAsync(stream, timeout.Token).ConfigureAwait(false))
             {
@@ -89,6 +76,23 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         return true;
     }
 
+    private SocketsHttpHandler CreateSockets() => new()
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        AutomaticDecompression = DecompressionMethods.None,
+        ActivityHeadersPropagator = null,
+        ConnectTimeout = options.ConnectTimeout,
+        PooledConnectionIdleTimeout = options.IdleTimeout,
+        PooledConnectionLifetime = Timeout.InfiniteTimeSpan,
+        KeepAlivePingDelay = options.KeepAlivePingDelay,
+        KeepAlivePingTimeout = options.KeepAlivePingTimeout,
+        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+        InitialHttp2StreamWindowSize = options.StreamWindowBytes,
+        ConnectCallback = ConnectAsync,
+    };
+
     private async ValueTask<Socket> DialAsync(CancellationToken timeout)
     {
         try
@@ -114,16 +118,18 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         // Not the call's authority, which may be the name in the server's certificate.
         Socket socket = await HostDialer.ConnectAsync(address.IdnHost, address.Port, options.Machine, cancellationToken)
             .ConfigureAwait(false);
-        Stream stream = await OpenAsync(socket, context.DnsEndPoint.Host, cancellationToken).ConfigureAwait(false);
+        Stream stream = await OpenAsync(socket, context.DnsEndPoint.Host, onBytes: null, cancellationToken)
+            .ConfigureAwait(false);
         _newest = stream as TlsConnection;
         return stream;
     }
 
-    private async ValueTask<Stream> OpenAsync(Socket socket, string serverName, CancellationToken cancellationToken)
+    private async ValueTask<Stream> OpenAsync(
+        Socket socket, string serverName, Action? onBytes, CancellationToken cancellationToken)
     {
         try
         {
-            Stream stream = Watch(socket);
+            Stream stream = Watch(socket, onBytes);
             if (address.Scheme != Uri.UriSchemeHttps)
             {
                 return stream;
@@ -139,7 +145,7 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         }
     }
 
-    private NetworkStream Watch(Socket socket)
+    private NetworkStream Watch(Socket socket, Action? onBytes)
     {
         if (options.UnsentBytesMax is { } bytes)
         {
@@ -153,6 +159,6 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
 
         // Where nothing is sent the system asks by itself, often enough that some lost answers end no connection.
         ThisSystem.Sockets.KeepAlive(socket, idleSeconds: 1, probes: Math.Max(ProbesMin, (int)timeout.TotalSeconds));
-        return new WatchedStream(socket, timeout, options.OnSegmentsSent, options.OnBytesReceived);
+        return new WatchedStream(socket, timeout, options.OnSegmentsSent, onBytes);
     }
 }

@@ -32,7 +32,7 @@ public sealed record GrpcChannelOptions
     public Action<uint, uint>? OnSegmentsSent { get; init; }
 
     /// <summary>
-    /// Is called whenever bytes arrive, and only with <see cref="AcknowledgeTimeout"/>.
+    /// Is called when bytes of a response arrive; for a framed stream, only with <see cref="AcknowledgeTimeout"/>.
     /// </summary>
     public Action? OnBytesReceived { get; init; }
 

@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 
 from ._credentials import Headers, Tls, TokenSource, read_pem_files
 from ._errors import AccessDeniedError, InDoubtError, InvalidRequestError, KvError, UnavailableError
-from ._failure import INTERRUPTED, Failure
+from ._failure import INTERRUPTED, LOST, Failure
 from ._key_turns import KeyTurns
 from ._nearest import NEAR_SECONDS, find_nearer
 from ._process import check_not_forked
@@ -29,6 +29,10 @@ R = TypeVar("R", bound=Message)
 
 # An attempt ends after so much silence. Each round through the seeds allows twice as long.
 _ATTEMPT_SECONDS = 2.5
+
+# A load balancer may give each attempt to its frozen store, so a call makes many short ones there.
+_LOSSY_ATTEMPT_SECONDS = 0.55
+_LOSSY_ATTEMPTS_MAX = 16
 
 _LAST_ATTEMPT_SECONDS = 0.5  # A shorter one could time out, and replace a store's definite error with doubt.
 
@@ -125,7 +129,7 @@ class Connection:
                 seed = self.current
                 began = time.monotonic()
                 left = retries.deadline - began
-                outcome = await seed.call(method, body, identity, credentials, retries.attempt_seconds(), left)
+                outcome = await seed.call(method, body, identity, credentials, retries.silence_at(seed), left)
                 seconds = time.monotonic() - began if isinstance(outcome, bytes) else None
             finally:
                 window.leave(turn, seconds)
@@ -202,6 +206,13 @@ class Retries:
         rounds = min(self.count // len(self._connection.seeds), 5)
         return min(self.deadline - time.monotonic(), min(_ATTEMPT_SECONDS, self.timeout / 2) * 2.0**rounds)
 
+    def silence_at(self, seed: Seed) -> float:
+        """A store that has responded with a failure may need the whole time."""
+        last = self._failures.get(str(seed))
+        if not seed.loses_attempts or self.count >= _LOSSY_ATTEMPTS_MAX:
+            return self.attempt_seconds()
+        return min(self.attempt_seconds(), _ATTEMPT_SECONDS if last and last.trailers else _LOSSY_ATTEMPT_SECONDS)
+
     def record_own(self, failure: Failure) -> None:
         self._failures["this client"] = failure
 
@@ -230,6 +241,8 @@ class Retries:
             raise failure.to_error()
 
     async def pause(self, failure: Failure, deadline: float) -> None:
+        if failure is LOST:
+            return
         pushback = int(failure.trailers.get("grpc-retry-pushback-ms", 0)) / 1000
         await self._connection.closed.wait(min(pushback + back_off(self.count), deadline - time.monotonic()))
 

@@ -40,6 +40,9 @@ class Failure:
 
 NO_RESPONSE = Failure("in_doubt", "no response in time")
 
+# The address is that of a load balancer, and one of its stores is silent.
+LOST = Failure("in_doubt", "no response in time, although other calls to this address got one")
+
 # The client has ended the attempt itself, so it says nothing about the store.
 INTERRUPTED = Failure("in_doubt", "an attempt was interrupted together with another task's cancelled write")
 

@@ -56,30 +56,24 @@ class Multiplexer:
     """Of one seed. Each group is used only by its own event loop."""
 
     def __init__(self) -> None:
-        self._open: dict[tuple[object, ...], _Group] = {}
+        self._open: dict[tuple[object, ...], Group] = {}
         self._streams = _Streams()
 
-    async def send(
-        self, channel: grpc.Channel, method: str, body: bytes, identity: Headers, headers: Headers, seconds: float
-    ) -> Outcome:
-        """`identity` is empty, or has the idempotency key and the time of the first attempt."""
+    def join(self, channel: grpc.Channel, headers: Headers, seconds: float) -> "Group | None":
+        """Returns the group for one call, which has to be sent at once. None = the call has to be sent alone."""
         if time.monotonic() < self._streams.paused_until:
             return None
         loop = asyncio.get_running_loop()
         key = (loop, channel, round(seconds, 1), *headers)
         group = self._open.get(key)
         if group is None or len(group.waiters) == _CALLS_MAX:
-            group = self._open[key] = _Group(loop, self._streams)
+            group = self._open[key] = Group(loop, self._streams)
             loop.call_soon(self._open.pop, key, None)
             loop.call_soon(group.start, channel, headers, seconds)
-        try:
-            return await group.add(method, body, identity)
-        except asyncio.CancelledError:
-            group.stop_if_unwanted()
-            raise
+        return group
 
 
-class _Group:
+class Group:
     def __init__(self, loop: asyncio.AbstractEventLoop, streams: _Streams) -> None:
         self.waiters: list[asyncio.Future[Outcome]] = []
         self._loop = loop
@@ -89,7 +83,20 @@ class _Group:
         self._stream: grpc.Call | None = None
         self._timer: asyncio.TimerHandle | None = None
 
-    def add(self, method: str, body: bytes, identity: Headers) -> asyncio.Future[Outcome]:
+    async def send(self, method: str, body: bytes, identity: Headers) -> Outcome:
+        """`identity` is empty, or has the idempotency key and the time of the first attempt."""
+        try:
+            return await self._add(method, body, identity)
+        except asyncio.CancelledError:
+            self._stop_if_unwanted()
+            raise
+
+    def cancel(self) -> None:
+        """Fails the calls that have no result yet. Safe from any thread."""
+        if self._stream is not None:
+            self._stream.cancel()
+
+    def _add(self, method: str, body: bytes, identity: Headers) -> asyncio.Future[Outcome]:
         call = self._request.calls.add()
         request = call.get if method == "Get" else call.write
         request.SetInParent()
@@ -116,7 +123,7 @@ class _Group:
             is_unsent = str(error).startswith("Cannot invoke RPC")
             self._fail(Failure("unreachable" if is_unsent else "in_doubt", str(error)))
 
-    def stop_if_unwanted(self) -> None:
+    def _stop_if_unwanted(self) -> None:
         if all(waiter.done() for waiter in self.waiters):
             self._end(None)
         elif self._stream is not None and any(self.waiters[index].cancelled() for index in self._unanswered_writes):

@@ -10,11 +10,11 @@ import grpc
 
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
-from ._failure import INTERRUPTED, NO_RESPONSE, Failure, to_failure
+from ._failure import INTERRUPTED, LOST, NO_RESPONSE, Failure, to_failure
 from ._multiplex import Multiplexer, may_multiplex
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
-from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Watchdog
+from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Attempt, Watchdog, count_message
 
 _OPTIONS = [
     ("grpc.max_receive_message_length", 32 << 20),
@@ -49,6 +49,10 @@ _TOO_SLOW = Failure("in_doubt", "the store responds, but the network is too slow
 
 # The store gives up a little earlier than the client, so that the client learns the reason.
 _WORK_SHARE = 0.9
+_RESPONSE_SECONDS_MIN = 0.25
+
+# For so long after it has lost an attempt, an address is expected to lose more.
+_LOSSY_SECONDS = 10
 
 
 class Seed:
@@ -57,6 +61,9 @@ class Seed:
     def __init__(self, address: str, pem_files: PemFiles | None, machine: str | None = None) -> None:
         self.address = address
         self.machine = machine
+        host, _, port = address.rpartition(":")
+        self._peer = (machine or host.strip("[]"), int(port))
+        self._lossy_until = 0.0
         self._pem_files = pem_files
         self._watchdog: Watchdog | None = None
         self._watch_channel: grpc.Channel | None = None
@@ -67,6 +74,11 @@ class Seed:
 
     def __str__(self) -> str:
         return self.address if self.machine is None else f"{self.address} at {self.machine}"
+
+    @property
+    def loses_attempts(self) -> bool:
+        """Whether the address serves some calls and not others, as a load balancer with a frozen store does."""
+        return time.monotonic() < self._lossy_until
 
     def close(self) -> None:
         self._is_closed = True
@@ -92,29 +104,38 @@ class Seed:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
         watchdog = self._open()
         path = f"/kv.v1.Gateway/{method}"
-        if silence < SILENCE_SECONDS_MIN:
+        count_message(self._peer, body)
+        is_lossy = self.loses_attempts
+        if silence < SILENCE_SECONDS_MIN and not is_lossy:
             return await _send(watchdog.channel, path, body, identity + headers, silence)
-        began = time.monotonic()
         attempt = watchdog.begin(silence)
         try:
-            headers = [*headers, ("kv-work-ms", str(int(_WORK_SHARE * silence * 1000)))]
+            work = max(min(_WORK_SHARE * silence, silence - _RESPONSE_SECONDS_MIN), silence / 2)
+            headers = [*headers, ("kv-work-ms", str(max(1, int(work * 1000))))]
             outcome = None
-            is_busy = watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN
+            is_busy = watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN and not is_lossy
             if is_busy and not is_blocking.get() and may_multiplex(method, body, identity):
-                outcome = await self._multiplexer.send(watchdog.channel, method, body, identity, headers, seconds)
+                group = self._multiplexer.join(watchdog.channel, headers, seconds)
+                if group is not None:
+                    attempt.cancel = group.cancel
+                    outcome = await group.send(method, body, identity)
             if outcome is None:
-                left = began + seconds - time.monotonic()
+                left = attempt.began + seconds - time.monotonic()
                 if left <= 0:
                     return _UNSENT
-                outcome = await _send(watchdog.channel, path, body, identity + headers, left)
+                outcome = await _send(watchdog.channel, path, body, identity + headers, left, attempt, is_lossy)
         finally:
             watchdog.end(attempt)
         if isinstance(outcome, bytes):
-            watchdog.heard = time.monotonic()
+            count_message(self._peer, outcome)
+            watchdog.on_response(attempt)
         elif outcome.kind == "in_doubt" and not outcome.trailers and outcome is not INTERRUPTED:
+            if attempt.is_lost:
+                self._lossy_until = time.monotonic() + _LOSSY_SECONDS
+                return LOST
             if watchdog.has_closed:
                 return NO_RESPONSE
-            if watchdog.heard > began + silence / 2 and time.monotonic() - began > _WORK_SHARE * seconds:
+            if attempt.since > attempt.began + silence / 2 and time.monotonic() - attempt.began > _WORK_SHARE * seconds:
                 return _TOO_SLOW
         return outcome
 
@@ -128,15 +149,15 @@ class Seed:
         channel = self._open_for_watches()
         try:
             with process.calling_grpc():
-                return Stream(channel, channel.unary_stream(f"/kv.v1.Gateway/{method}")(body, metadata=headers))
+                call = channel.unary_stream(f"/kv.v1.Gateway/{method}")(body, metadata=headers)
+                return Stream(channel, call, self._peer)
         except ValueError:
             return _CLOSED
 
     def _open(self) -> Watchdog:
         watchdog = self._watchdog
         if watchdog is None or watchdog.has_closed or not process.is_open(watchdog.channel):
-            host, _, port = self.address.rpartition(":")
-            watchdog = self._watchdog = Watchdog(self._new_channel([]), self.machine or host.strip("[]"), int(port))
+            watchdog = self._watchdog = Watchdog(self._new_channel([]), self._peer)
         return watchdog
 
     def _open_for_watches(self) -> grpc.Channel:
@@ -166,18 +187,28 @@ class Seed:
         return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._pem_files), options)
 
 
-async def _send(channel: grpc.Channel, path: str, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
+async def _send(
+    channel: grpc.Channel,
+    path: str,
+    body: bytes,
+    headers: Headers,
+    seconds: float,
+    attempt: Attempt | None = None,
+    may_be_lost: bool = False,
+) -> bytes | Failure:
     try:
         with process.calling_grpc():
             send = channel.unary_unary(path)
             # Blocking in gRPC is fastest, but would occupy one of the ten threads of gevent's pool.
-            if is_blocking.get() and not uses_gevent() and len(body) <= _BLOCKING_BYTES_MAX:
+            if is_blocking.get() and not uses_gevent() and len(body) <= _BLOCKING_BYTES_MAX and not may_be_lost:
                 return bytes(send(body, timeout=seconds, metadata=headers))
             call = outlive_exit(send.future(body, timeout=seconds, metadata=headers))
     except grpc.RpcError as error:
         return to_failure(error)
     except ValueError as error:
         return _CLOSED if str(error).startswith("Cannot invoke RPC") else Failure("in_doubt", str(error))
+    if attempt is not None:
+        attempt.cancel = call.cancel
     return await _result_of(call, seconds)
 
 
@@ -195,7 +226,8 @@ async def _result_of(call: grpc.Future, seconds: float) -> bytes | Failure:
 class Stream:
     """The responses of a call. A thread reads one ahead, because a read of gRPC blocks and takes no timeout."""
 
-    def __init__(self, channel: grpc.Channel, call: grpc.Call) -> None:
+    def __init__(self, channel: grpc.Channel, call: grpc.Call, peer: tuple[str, int]) -> None:
+        self._peer = peer
         self._channel = channel  # Only a referenced channel is closed with its client, or before a fork.
         self._call = outlive_exit(call)
         self._pid = os.getpid()
@@ -232,7 +264,9 @@ class Stream:
     def _receive(self) -> bytes | Failure:
         with process.calling_grpc():
             try:
-                return bytes(next(self._call))
+                response = bytes(next(self._call))
+                count_message(self._peer, response)
+                return response
             except grpc.RpcError as error:
                 return to_failure(error)
             except (StopIteration, ValueError):

@@ -6,6 +6,7 @@ import os
 import socket
 import struct
 import sys
+from collections import Counter
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -15,7 +16,7 @@ _TCP_INFO_OPTION = 11
 _ADDRESS_BYTES = 28
 
 # The kernel of a frozen store still acknowledges small requests.
-_TRANSFER_BYTES_MIN = 8_192
+TRANSFER_BYTES_MIN = 8_192
 
 
 class Traffic(NamedTuple):
@@ -41,11 +42,15 @@ def traffic_to(port: int) -> dict[int, Traffic]:
     return found
 
 
-def transferring_machines(before: dict[int, Traffic], after: dict[int, Traffic]) -> set[bytes]:
-    """Other clients of this process may use the same address. So one stuck connection outweighs those that move."""
+def moved_bytes(before: dict[int, Traffic], after: dict[int, Traffic]) -> Counter[bytes]:
+    """By machine. Other clients of this process may use the same address, so one stuck connection outweighs others."""
     moved = [(after[one], after[one].moved_bytes - before[one].moved_bytes) for one in before.keys() & after.keys()]
     stuck = {traffic.machine for traffic, count in moved if count == 0 and traffic.is_waiting}
-    return {traffic.machine for traffic, count in moved if count >= _TRANSFER_BYTES_MIN} - stuck
+    totals = Counter[bytes]()
+    for traffic, count in moved:
+        if count > 0 and traffic.machine not in stuck:
+            totals[traffic.machine] += count
+    return totals
 
 
 def _machine_of(libc: ctypes.CDLL, descriptor: int, port: int) -> bytes | None:
