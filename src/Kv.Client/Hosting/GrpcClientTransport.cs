@@ -24,6 +24,7 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
     private readonly GrpcChannelTls? _tls;
     private readonly IClientTransportSink _sink;
     private readonly ILogger? _log;
+    private ITimer? _storeLookups;
 
     public GrpcClientTransport(KvClientOptions options, IClientTransportSink sink)
     {
@@ -40,6 +41,7 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
     public static KvClient.OwnedTransport Open(KvClientOptions options, IClientTransportSink sink)
     {
         var transport = new GrpcClientTransport(options, sink) { ConnectsEagerly = true };
+        transport._storeLookups = sink is ClientPump pump ? StoreListLookup.Start(pump) : null;
         return new KvClient.OwnedTransport(transport, transport);
     }
 
@@ -70,6 +72,7 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await (_storeLookups?.DisposeAsync() ?? default).ConfigureAwait(false);
         foreach (StoreConnection connection in _connections.Values.Concat(_retired.Values))
         {
             await connection.DisposeAsync().ConfigureAwait(false);

@@ -133,6 +133,9 @@ internal static class StoreChangeCommands
             await using KvAdmin admin = context.OpenAdministration();
             RemoveStoreResponse answer = await admin.RemoveStoreAsync(request, cancellationToken);
             context.Print(AdminReports.StoreChanged(answer.Store, isDone: !request.DryRun));
+            context.Warn(
+                "Python, HTTP and gRPC clients reach only their seeds, as does any client when it starts. If this "
+                    + "store is one, give them a DNS name, a load balancer or new seeds");
             return ExitCode.Success;
         });
         return command;

@@ -74,6 +74,35 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
 
     [Fact]
     [Long]
+    public async Task IdleClient_OutlivesAllStoresThatItBeganWith()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 3, regions: 1);
+        await using KvClient idle = await cluster.ConnectAsync(TimeSpan.FromSeconds(30));
+        await idle.PutAsync("k", "v", Token);
+        using var folder = new TemporaryFolder();
+        await using KvServerRun fourth = Join(cluster, folder["4"]);
+        await using KvServerRun fifth = Join(cluster, folder["5"]);
+        await using KvServerRun sixth = Join(cluster, folder["6"]);
+        await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10));
+        await StoresAsync(admin, static stores => stores.Count == 6);
+
+        // Two periods of the client's lookups.
+        var lookups = Task.Delay(TimeSpan.FromSeconds(21), Token);
+        IReadOnlyList<StoreStatus> all = (await admin.StoreListAsync(Token)).Stores;
+        string[] seeds = [.. all.Select(static one => one.Store.ClientAddress)];
+        foreach (StoreStatus old in all.Where(one => cluster.Seeds.Contains(one.Store.ClientAddress)))
+        {
+            (await Kvctl.RunAsync(seeds, "store", "drain", $"{old.Store.Id}", "--wait")).Succeeded();
+        }
+
+        await lookups;
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(cluster.KillAsync));
+
+        Assert.Equal("v", await idle.GetTextAsync("k", Token));
+    }
+
+    [Fact]
+    [Long]
     public async Task LosingARack_LosesNoRegion()
     {
         const int Regions = 12;
