@@ -3,6 +3,7 @@ import json
 import logging
 import unittest
 import uuid
+from contextlib import suppress
 
 from support import PATIENCE, SEEDS
 
@@ -40,6 +41,11 @@ class Queues(unittest.IsolatedAsyncioTestCase):
                 await asyncio.sleep(0.01)
         return rows
 
+    async def until(self, condition):
+        async with asyncio.timeout(PATIENCE):
+            while not condition():
+                await asyncio.sleep(0.01)
+
     async def test_two_workers_run_each_job_once(self):
         async def handle(job):
             seen.append(job.json()["n"])
@@ -65,6 +71,67 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         header = json.loads(failed.value.removesuffix(b"\nno JSON"))
         self.assertEqual((b"[]\n", 3), (malformed.value, header["attempts"]))
         self.assertIn("JSONDecodeError", header["error"])
+
+    async def test_a_dead_letter_and_the_log_name_every_cause(self):
+        async def handle(_):
+            try:
+                raise ExceptionGroup("x" * 3000, [OSError("mailbox is full"), KeyError("ann")])
+            except ExceptionGroup as group:
+                raise RuntimeError("no mail") from group
+
+        logging.disable(logging.NOTSET)
+        with self.assertLogs("kvstore", logging.ERROR) as logs:
+            await self.queue.enqueue("job")
+            self.start(handle, attempts_max=1)
+            [dead] = await self.rows(1, "dead/")
+            await self.until(lambda: logs.output)
+        self.assertRegex(dead.value.decode(), "RuntimeError: no mail.*mailbox is full.*'ann'.*in handle")
+        self.assertIsInstance(logs.records[0].exc_info[1], RuntimeError)
+
+    async def test_a_completion_is_retried_through_an_outage(self):
+        def add(tx):
+            if failures:
+                raise failures.pop()
+            tx.add(self.name)
+
+        failures = [kvstore.ReadOnlyError("read-only"), kvstore.ConflictError("conflicts")]
+        await self.queue.enqueue("job")
+        self.start(lambda job: job.complete(add), attempts_max=1)
+        await self.until(lambda: not failures)
+        await self.rows(0)
+        self.assertEqual(b"1", await self.kv.get(self.name))
+
+    async def test_a_timeout_fails_the_attempt_although_the_handler_continues(self):
+        async def stubborn(_):
+            with suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            await done.wait()
+
+        done = asyncio.Event()
+        await self.queue.enqueue("job")
+        self.start(stubborn, attempts_max=1, handler_timeout=0.05)
+        self.addCleanup(done.set)
+        [dead] = await self.rows(1, "dead/")
+        self.assertIn(b"timeout of 0.05 s", dead.value)
+
+    async def test_after_a_crash_a_last_attempt_runs_alone_and_only_its_crash_is_final(self):
+        async def handle(job):
+            beside.append(len(running))
+            running.add(job)
+            await asyncio.sleep(0.05)
+            running.remove(job)
+
+        running, beside = set(), []
+        crashed = '{"attempts":1,"claim":"%s","claim_ms":1}\njob'
+        await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", crashed % "alone-0")
+        await self.kv.put(f"{self.name}#queue/ready/01/{1:032}", crashed % "1")
+        await self.kv.put(f"{self.name}/other#queue/ready/02/{2:032}", crashed % "2")
+        self.start(handle, attempts_max=1)
+        self.queue = AsyncQueue(self.kv, f"{self.name}/other")
+        self.start(handle, attempts_max=1)
+        await self.until(lambda: len(beside) == 2)
+        [dead] = await self.rows(1, "dead/")
+        self.assertEqual(([0, 0], True), (beside, dead.key.endswith(b"0")))
 
     async def test_a_lost_claim_cancels_the_handler_and_commits_nothing(self):
         await self.queue.enqueue("job")

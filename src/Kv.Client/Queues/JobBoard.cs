@@ -29,8 +29,8 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
     private readonly Lane[] _lanes = [.. Enumerable.Range(0, QueueKeys.LaneCount).Select(static _ => new Lane())];
     private readonly Queue<OfferedJob> _offers = new();
 
-    // The jobs that are offered or running here.
-    private readonly HashSet<KvBytes> _own = [];
+    // The jobs that are offered or running here, each with its last change since.
+    private readonly Dictionary<KvBytes, KvChange?> _own = [];
     private int _lane = RandomNumberGenerator.GetInt32(QueueKeys.LaneCount);
     private long _offeredMs;
     private OfferedJob? _suspect;
@@ -121,6 +121,10 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
                 {
                     continue;
                 }
+                else if (_own.ContainsKey(change.Key))
+                {
+                    _own[change.Key] = change;
+                }
                 else if (change.Kind == KvChangeKind.Delete)
                 {
                     _lanes[key.Lane].Claims.Remove(change.Key);
@@ -131,6 +135,27 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
                     Consider(row, key, mayOffer: isIdle && _own.Count < options.Concurrency);
                 }
             }
+        }
+    }
+
+    /// <summary>Ends the offer if the watch has shown that another worker has taken the job.</summary>
+    public bool TryDropTaken(OfferedJob job)
+    {
+        lock (_lock)
+        {
+            if (_own[job.Row.Key] is not { } change
+                || (change.Kind == KvChangeKind.Put && change.Revision <= job.Row.Revision))
+            {
+                return false;
+            }
+
+            Forget(job);
+            if (change.Kind == KvChangeKind.Put)
+            {
+                Consider(new KeyValueEntry(change.Key, change.Value, change.Revision), job.Key, mayOffer: false);
+            }
+
+            return true;
         }
     }
 
@@ -181,7 +206,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
             return false;
         }
 
-        if (_own.Contains(row.Key))
+        if (_own.ContainsKey(row.Key))
         {
             return true;
         }
@@ -207,7 +232,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
 
         var job = new OfferedJob(row, key, record);
         _suspect = IsSuspect(record) ? job : _suspect;
-        _own.Add(row.Key);
+        _own.Add(row.Key, null);
         _offers.Enqueue(job);
         _offeredMs = NowMs;
         return true;

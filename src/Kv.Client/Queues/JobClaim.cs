@@ -20,6 +20,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     private readonly CancellationTokenSource _lost = new(Timeout.InfiniteTimeSpan, queue.Clock);
     private long _renewedAt;
     private volatile bool _isCompleted;
+    private volatile bool _isUnconfirmed;
     private volatile Task _completion = Task.CompletedTask;
 
     /// <summary>Canceled when another worker may have the job.</summary>
@@ -28,7 +29,14 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     public bool IsCompleted => _isCompleted;
 
     /// <summary>The handler's last call to complete the job.</summary>
-    public Task Completion => _completion;
+    public Task Completion
+    {
+        get => _completion;
+        set => _completion = value;
+    }
+
+    /// <summary>Whether the claim is lost because the cluster did not take a renewal that was sent in time.</summary>
+    public bool IsCutOff => _isUnconfirmed && _lost.IsCancellationRequested;
 
     public TimeSpan TimeLeft => (timeToLive * UsedShare) - queue.Clock.GetElapsedTime(_renewedAt);
 
@@ -37,7 +45,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
         TryWriteAsync(KvExpectation.Revision(revision), CancellationToken.None);
 
     /// <summary>Renews the claim until the handler has ended, the job is completed, or the claim is lost.</summary>
-    public async Task RenewAsync(CancellationToken handled)
+    public async Task RenewAsync(Action onRenewal, CancellationToken handled)
     {
         TimeSpan pause = UntilRenewal();
         while (true)
@@ -48,9 +56,12 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
                 return;
             }
 
+            onRenewal();
             try
             {
+                _isUnconfirmed |= TimeLeft > TimeSpan.Zero;
                 bool isHeld = await TryWriteAsync(KvExpectation.Value(value), handled).ConfigureAwait(false);
+                _isUnconfirmed &= _lost.IsCancellationRequested;
                 pause = isHeld ? UntilRenewal() : timeToLive / RetriesPerTime;
 
                 // A completion in progress may have deleted the key.
@@ -66,8 +77,23 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
         }
     }
 
-    public Task CompleteAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken) =>
-        _completion = CommitAsync(work, cancellationToken);
+    public async Task CommitAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken)
+    {
+        await queue.Client.TransactAsync(
+            async transaction =>
+            {
+                // The job is read last, so that renewals do not conflict with a slow function.
+                await TransactionFunction.WaitAsync(work(transaction)).ConfigureAwait(false);
+                if (!await TryDeleteAsync(transaction).ConfigureAwait(false))
+                {
+                    throw new KvClaimLostException(
+                        "the job is completed already, or its claim has expired; nothing was written");
+                }
+            },
+            cancellationToken).ConfigureAwait(false);
+        _isCompleted = true;
+        LoseAfter(Timeout.InfiniteTimeSpan);
+    }
 
     public async Task<bool> TryDeleteAsync() =>
         (await queue.Client.CompareAndDeleteAsync(key, KvExpectation.Value(value)).ConfigureAwait(false)).Applied;
@@ -85,24 +111,6 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     });
 
     public void Dispose() => _lost.Dispose();
-
-    private async Task CommitAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken)
-    {
-        await queue.Client.TransactAsync(
-            async transaction =>
-            {
-                // The job is read last, so that renewals do not conflict with a slow function.
-                await TransactionFunction.WaitAsync(work(transaction)).ConfigureAwait(false);
-                if (!await TryDeleteAsync(transaction).ConfigureAwait(false))
-                {
-                    throw new KvClaimLostException(
-                        "the job is completed already, or its claim has expired; nothing was written");
-                }
-            },
-            cancellationToken).ConfigureAwait(false);
-        _isCompleted = true;
-        LoseAfter(Timeout.InfiniteTimeSpan);
-    }
 
     private async ValueTask<bool> TryDeleteAsync(KvTransaction transaction)
     {

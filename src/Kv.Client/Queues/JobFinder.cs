@@ -24,7 +24,7 @@ internal sealed class JobFinder(
     /// <summary>Waits for a job, through outages. One call runs at a time.</summary>
     public async ValueTask<OfferedJob> NextAsync(CancellationToken stop)
     {
-        while (true)
+        for (int emptyScans = 0; ; emptyScans++)
         {
             stop.ThrowIfCancellationRequested();
             if (board.Take() is { } job)
@@ -34,6 +34,12 @@ internal sealed class JobFinder(
 
             try
             {
+                // Far from the cluster, the first lane is due again before the last one is scanned.
+                if (emptyScans >= QueueKeys.LaneCount)
+                {
+                    await StartWatchAsync().ConfigureAwait(false);
+                }
+
                 await (board.BeginScan(_isWatched) is { } lane ? ScanAsync(lane, stop) : WaitAsync(stop))
                     .ConfigureAwait(false);
             }
@@ -76,13 +82,7 @@ internal sealed class JobFinder(
             writes.Report(cause: null);
         }
 
-        if (!_hasWatch)
-        {
-            await Interlocked.Exchange(ref _watch, Task.CompletedTask).ConfigureAwait(false);
-            _hasWatch = true;
-            _watch = WatchAsync();
-        }
-
+        await StartWatchAsync().ConfigureAwait(false);
         using ITimer timer =
             queue.Clock.CreateTimer(_ => Wake(), null, board.UntilNextScan(), Timeout.InfiniteTimeSpan);
 
@@ -90,6 +90,17 @@ internal sealed class JobFinder(
         if (board.UntilNextScan() > TimeSpan.Zero)
         {
             await _wake.Reader.ReadAsync(stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task StartWatchAsync()
+    {
+        if (!_hasWatch)
+        {
+            await Interlocked.Exchange(ref _watch, Task.CompletedTask).ConfigureAwait(false);
+            Volatile.Write(ref _busyChanges, 0);
+            _hasWatch = true;
+            _watch = WatchAsync();
         }
     }
 

@@ -10,8 +10,11 @@ internal sealed record JobRecord
     public const string ExpiredError = "the claim expired: its worker crashed, froze or lost the cluster";
     public const int AttemptsMax = 1_000;
     public const int ClaimMsMax = 3_600_000;
+    public const int ErrorLengthMax = 2_000;
 
-    private const int ErrorLengthMax = 2_000;
+    /// <summary>Begins the claim of an attempt that runs beside no other job.</summary>
+    public const string AloneMark = "alone-";
+
     private const int HeaderBytesMax = 32 << 10;
 
     /// <summary>The attempts that have begun.</summary>

@@ -31,6 +31,17 @@ internal sealed class JobRunner(
     KvQueue queue, Func<KvJob, CancellationToken, Task> handler, KvWorkerOptions options, BackgroundWork writes,
     ILogger? log, CancellationToken abort)
 {
+    /// <summary>A handler is logged when it has run for so many TTLs of its claim, and at each doubling.</summary>
+    private const int LongRunTimes = 10;
+
+    /// <summary>
+    /// A crash also ends the jobs beside the one that causes it. So after a crash, a job's last attempt runs alone, and
+    /// only the crash of such an attempt makes a dead letter.
+    /// </summary>
+    public bool RunsAlone(OfferedJob job) =>
+        job.Record is { Error: JobRecord.ExpiredError } record && record.Attempts >= options.AttemptsMax - 1
+        && JobRecord.Parse(job.Row.Value)?.Claim?.StartsWith(JobRecord.AloneMark, StringComparison.Ordinal) != true;
+
     public async Task<JobOutcome> RunAsync(OfferedJob job)
     {
         if (job is not { Record: { } record, Key.Id: { } id })
@@ -38,10 +49,11 @@ internal sealed class JobRunner(
             return await SetAsideAsync(job).ConfigureAwait(false);
         }
 
+        bool isAlone = RunsAlone(job);
         JobRecord claimed = record with
         {
             Attempts = Math.Min(record.Attempts + 1, JobRecord.AttemptsMax),
-            Claim = RandomNumberGenerator.GetHexString(16, lowercase: true),
+            Claim = (isAlone ? JobRecord.AloneMark : "") + RandomNumberGenerator.GetHexString(16, lowercase: true),
             ClaimMs = (int)options.ClaimTimeToLive.TotalMilliseconds,
         };
         using var claim = new JobClaim(queue, job.Row.Key, claimed.ToBytes(), options.ClaimTimeToLive);
@@ -58,9 +70,9 @@ internal sealed class JobRunner(
         }
 
         writes.Report(cause: null);
-        if (record.Attempts >= options.AttemptsMax)
+        if (record.Attempts >= options.AttemptsMax && !isAlone)
         {
-            return await FailAsync(claim, id, record, failure: null).ConfigureAwait(false);
+            return await FailAsync(claim, id, record, failure: null, mayBeLast: true).ConfigureAwait(false);
         }
 
         if (claim.TimeLeft <= TimeSpan.Zero || abort.IsCancellationRequested)
@@ -69,43 +81,65 @@ internal sealed class JobRunner(
         }
 
         QueueMetrics.OnStarted(queue, job.Key);
-        Exception? failure = await HandleAsync(claim, id, claimed).ConfigureAwait(false);
-        if (claim.IsCompleted)
-        {
-            if (failure is not null)
-            {
-                log?.LogWarning(failure, "the handler of {Queue} failed after completing job {Id}", queue.Name, id);
-            }
+        return await HandleInTimeAsync(claim, id, claimed, RecordAsync).ConfigureAwait(false);
 
-            return JobOutcome.Completed;
-        }
-
-        Task<JobOutcome> ending = failure switch
+        Task<JobOutcome> RecordAsync(Exception? failure) => failure switch
         {
+            _ when claim.IsCompleted => Task.FromResult(OnCompleted(id, failure)),
             null => EndAsync(JobOutcome.Completed, claim.TryDeleteAsync),
-            _ when abort.IsCancellationRequested => ReleaseAsync(),
+            _ when abort.IsCancellationRequested || claim.IsCutOff => ReleaseAsync(),
             OperationCanceledException when claim.Lost.IsCancellationRequested =>
-                FailAsync(claim, id, claimed.Failed(JobRecord.ExpiredError), failure: null),
-            _ => FailAsync(claim, id, claimed.Failed(failure.ToString()), failure),
+                FailAsync(claim, id, claimed.Failed(JobRecord.ExpiredError), failure: null, mayBeLast: isAlone),
+            _ => FailAsync(claim, id, claimed.Failed(JobError.Describe(failure)), failure, mayBeLast: true),
         };
-        return await ending.ConfigureAwait(false);
 
         Task<JobOutcome> ReleaseAsync() =>
             EndAsync(JobOutcome.Released, () => claim.TryMoveAsync(job.Row.Key, record.ToBytes()));
     }
 
-    /// <summary>Returns what the handler threw.</summary>
-    private async Task<Exception?> HandleAsync(JobClaim claim, string id, JobRecord record)
+    /// <summary>At the timeout the attempt fails at once. A handler that continues only keeps its slot.</summary>
+    private async Task<JobOutcome> HandleInTimeAsync(
+        JobClaim claim, string id, JobRecord claimed, Func<Exception?, Task<JobOutcome>> record)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(claim.Lost, abort);
-        using var handled = new CancellationTokenSource();
-        Task renewing = claim.RenewAsync(handled.Token);
-        using Activity? activity = QueueMetrics.StartActivity(queue, id, record);
-        long begun = queue.Clock.GetTimestamp();
+        if (options.HandlerTimeout is not { } timeout)
+        {
+            Exception? failure = await HandleAsync(claim, id, claimed, cancellation.Token).ConfigureAwait(false);
+            return await record(failure).ConfigureAwait(false);
+        }
+
+        Task<Exception?> handling = Task.Run(() => HandleAsync(claim, id, claimed, cancellation.Token));
+        Task waiting = handling.WaitAsync(timeout, queue.Clock);
+        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (handling.IsCompleted || claim.IsCompleted)
+        {
+            return await record(await handling.ConfigureAwait(false)).ConfigureAwait(false);
+        }
+
+        Task canceling = cancellation.CancelAsync();
         try
         {
-            await TransactionFunction.WaitAsync(handler(new KvJob(id, record, claim), cancellation.Token))
-                .ConfigureAwait(false);
+            var late = new TimeoutException($"the handler did not end within its timeout of {timeout.TotalSeconds} s");
+            return await record(late).ConfigureAwait(false);
+        }
+        finally
+        {
+            await Task.WhenAll(canceling, handling).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Returns what the handler threw.</summary>
+    private async Task<Exception?> HandleAsync(
+        JobClaim claim, string id, JobRecord record, CancellationToken cancellationToken)
+    {
+        long begun = queue.Clock.GetTimestamp();
+        using var handled = new CancellationTokenSource();
+        Task renewing = claim.RenewAsync(LongRunLog(id, begun), handled.Token);
+        using Activity? activity = QueueMetrics.StartActivity(queue, id, record);
+        try
+        {
+            var job = new KvJob(id, record, new JobCompletion(claim, writes, cancellationToken));
+            await TransactionFunction.WaitAsync(handler(job, cancellationToken)).ConfigureAwait(false);
 
             // A handler that did not await its completion, or swallowed its failure, must not lose those writes.
             await claim.Completion.ConfigureAwait(false);
@@ -113,7 +147,7 @@ internal sealed class JobRunner(
             // Nor is the work done if the handler has returned because it was canceled.
             if (!claim.IsCompleted)
             {
-                cancellation.Token.ThrowIfCancellationRequested();
+                cancellationToken.ThrowIfCancellationRequested();
             }
 
             return null;
@@ -133,9 +167,35 @@ internal sealed class JobRunner(
         }
     }
 
-    private async Task<JobOutcome> FailAsync(JobClaim claim, string id, JobRecord failed, Exception? failure)
+    private Action LongRunLog(string id, long begun)
     {
-        bool isLast = failed.Attempts >= options.AttemptsMax;
+        TimeSpan due = options.ClaimTimeToLive * LongRunTimes;
+        return () =>
+        {
+            TimeSpan time = queue.Clock.GetElapsedTime(begun);
+            if (time >= due)
+            {
+                due = 2 * time;
+                log?.LogWarning(
+                    "job {Id} of {Queue} has been running for {Seconds:F0} s", id, queue.Name, time.TotalSeconds);
+            }
+        };
+    }
+
+    private JobOutcome OnCompleted(string id, Exception? failure)
+    {
+        if (failure is not null)
+        {
+            log?.LogWarning(failure, "the handler of {Queue} failed after completing job {Id}", queue.Name, id);
+        }
+
+        return JobOutcome.Completed;
+    }
+
+    private async Task<JobOutcome> FailAsync(
+        JobClaim claim, string id, JobRecord failed, Exception? failure, bool mayBeLast)
+    {
+        bool isLast = mayBeLast && failed.Attempts >= options.AttemptsMax;
         string key = isLast
             ? queue.Keys.Dead(id)
             : queue.Keys.Delayed(id, queue.Clock.GetUtcNow() + options.DelayAfter(failed.Attempts));

@@ -6,14 +6,14 @@ namespace Kv.Client.Queues;
 /// <summary>One attempt at a job, as its handler sees it.</summary>
 public sealed class KvJob
 {
-    private readonly JobClaim _claim;
+    private readonly JobCompletion _completion;
 
-    internal KvJob(string id, JobRecord record, JobClaim claim)
+    internal KvJob(string id, JobRecord record, JobCompletion completion)
     {
         Id = id;
         Attempt = record.Attempts;
         Payload = record.Payload;
-        _claim = claim;
+        _completion = completion;
     }
 
     /// <summary>Gets the id, which all attempts share. Pass it to other systems as an idempotency key.</summary>
@@ -27,7 +27,7 @@ public sealed class KvJob
 
     /// <summary>
     /// Completes the job in one transaction with other writes, which therefore commit exactly once. The function runs
-    /// again after a conflict, so it must have no side effects.
+    /// again after a conflict or an outage, for as long as the claim holds, so it must have no side effects.
     /// </summary>
     /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -37,14 +37,14 @@ public sealed class KvJob
     public Task CompleteAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return _claim.CompleteAsync(work, cancellationToken);
+        return _completion.RunAsync(work, cancellationToken);
     }
 
     /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
     public Task CompleteAsync<T>(Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return _claim.CompleteAsync(
+        return _completion.RunAsync(
             async transaction =>
             {
                 T result = await work(transaction).ConfigureAwait(false);

@@ -29,6 +29,11 @@ public sealed class KvWorkerOptions
     /// </summary>
     public TimeSpan ShutdownTimeout { get; set; } = TimeSpan.FromSeconds(20);
 
+    /// <summary>
+    /// Gets or sets the time after which an attempt fails and its handler is canceled: 1 ms to 30 days; null = never.
+    /// </summary>
+    public TimeSpan? HandlerTimeout { get; set; }
+
     /// <summary>Up to a quarter shorter, so that jobs which failed together return apart.</summary>
     internal TimeSpan DelayAfter(int attempt)
     {
@@ -44,6 +49,11 @@ public sealed class KvWorkerOptions
         Check(RetryDelayMax, TimeSpan.Zero, KvQueue.DelayMax);
         Check(ClaimTimeToLive, TimeSpan.FromSeconds(1), TimeSpan.FromMilliseconds(JobRecord.ClaimMsMax));
         Check(ShutdownTimeout, TimeSpan.Zero, TimeSpan.FromDays(1));
+        if (HandlerTimeout is { } timeout)
+        {
+            Check(timeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromDays(30), nameof(HandlerTimeout));
+        }
+
         return (KvWorkerOptions)MemberwiseClone();
     }
 

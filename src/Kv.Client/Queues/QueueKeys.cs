@@ -25,21 +25,27 @@ internal sealed partial class QueueKeys(string name)
 
     public KvRange All => KvRange.Prefix(_prefix);
 
+    public KvRange ReadyJobs => KvRange.Prefix(_prefix + "ready/");
+
+    public KvRange DelayedJobs => KvRange.Prefix(_prefix + "delayed/");
+
     public KvRange DeadLetters => KvRange.Prefix(Dead(""));
 
     public static string NewId(DateTimeOffset now) =>
         $"{MsOf(now):x12}{RandomNumberGenerator.GetHexString(20, lowercase: true)}";
 
+    /// <summary>The Unix time from which a job may run.</summary>
+    public static long ReadyMsOf(string id, long dueMs) => dueMs > 0 ? dueMs : Convert.ToInt64(id[..TimeDigits], 16);
+
     /// <summary>How long a job has been ready to run.</summary>
-    public static TimeSpan AgeOf(string id, long dueMs, long nowMs)
-    {
-        long readyMs = dueMs > 0 ? dueMs : Convert.ToInt64(id[..TimeDigits], 16);
-        return TimeSpan.FromMilliseconds(Math.Max(0, nowMs - readyMs));
-    }
+    public static TimeSpan AgeOf(string id, long dueMs, long nowMs) =>
+        TimeSpan.FromMilliseconds(Math.Max(0, nowMs - ReadyMsOf(id, dueMs)));
 
     public static bool IsId(string text) => text.Length == 32 && text.All(char.IsAsciiHexDigitLower);
 
     public KvRange Lane(int lane) => KvRange.Prefix(LanePrefix(lane));
+
+    public KvRange DelayedLaneOf(string id) => Lane(LanesPerKind + LaneOf(id));
 
     public string Ready(string id) => LanePrefix(LaneOf(id)) + id;
 

@@ -12,7 +12,7 @@ internal static class QueueWorker
         KvQueue queue, Func<KvJob, CancellationToken, Task> handler, KvWorkerOptions options, ILogger? log,
         CancellationToken stop, CancellationToken abort)
     {
-        await LeaveThread();
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         Activity.Current = null;
         using var slots = new SemaphoreSlim(options.Concurrency);
         using var aborting = CancellationTokenSource.CreateLinkedTokenSource(abort);
@@ -20,6 +20,7 @@ internal static class QueueWorker
         using var writes = new BackgroundWork(queue.Client, "queue worker", queue.Name);
         var board = new JobBoard(queue.Keys, options, queue.Clock);
         var runner = new JobRunner(queue, handler, options, writes, log ?? writes.Log, aborting.Token);
+        var jobs = new JobSlot(queue, board, runner, JobGate.Of(queue.Client), writes);
         await using var finder = new JobFinder(queue, board, options.Concurrency, reads, writes);
         try
         {
@@ -52,26 +53,15 @@ internal static class QueueWorker
 
         async Task RunInSlotAsync(OfferedJob job)
         {
-            JobOutcome outcome = JobOutcome.Lost;
             try
             {
-                await LeaveThread();
-                outcome = await runner.RunAsync(job).ConfigureAwait(false);
-                QueueMetrics.OnEnded(queue, outcome);
-            }
-            catch (Exception cause) when (cause is not OutOfMemoryException)
-            {
-                await writes.BackOffAsync(cause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await jobs.RunAsync(job, stop).ConfigureAwait(false);
             }
             finally
             {
-                board.OnEnded(job, outcome);
                 finder.Wake();
                 slots.Release();
             }
         }
     }
-
-    private static System.Runtime.CompilerServices.ConfiguredTaskAwaitable LeaveThread() =>
-        Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 }

@@ -13,9 +13,11 @@ internal static class QueueCommands
     private const int ChangesInFlight = 32;
 
     public static Command Build(CommandRunner runner) =>
-        new("queue", "Shows a work queue, and retries or removes its dead letters.")
+        new("queue", "Shows a work queue, cancels its jobs, and retries or removes its dead letters.")
         {
             Status(runner),
+            Jobs(runner),
+            Cancel(runner),
             Dead(runner),
             Change(
                 runner, new Command("retry", "Makes dead letters jobs again, with all their attempts."), "retried",
@@ -40,16 +42,62 @@ internal static class QueueCommands
         });
     }
 
+    private static Command Jobs(CommandRunner runner)
+    {
+        Option<int> limit = Limit("jobs");
+        var running = new Option<bool>("--running") { Description = "Lists only the jobs that a worker has claimed." };
+        var command = new Command("jobs", "Lists the jobs that are waiting or running.") { running, limit };
+        return Attach(runner, command, async (context, queue, cancellationToken) =>
+        {
+            Column[] columns =
+            [
+                new("job", "id"), new("state", "state"), new("due", "due_unix_ms"), new("attempts", "attempts"),
+                new("payload", "payload"), new("last error", "error"),
+            ];
+            var list = new ReportList("jobs", columns) { IsText = true };
+            await foreach (KvQueuedJob job in queue.ReadJobsAsync(cancellationToken)
+                .Where(one => one.IsRunning || !context.Parsed.GetValue(running)))
+            {
+                if (list.Rows.Count == context.Parsed.GetValue(limit))
+                {
+                    context.Warn($"the queue has more than these {list.Rows.Count} jobs; see --limit");
+                    break;
+                }
+
+                list.Rows.Add(
+                [
+                    Text(job.Id), Cell.Of(job.IsRunning ? "running" : "waiting"),
+                    Cell.Time((ulong)job.Due.ToUnixTimeMilliseconds()), Cell.Of((ulong)job.Attempts),
+                    Cell.Data(job.Payload), job.Error is { } error ? Text(error) : Cell.None,
+                ]);
+            }
+
+            context.Print(new Report().List(list));
+        });
+    }
+
+    private static Command Cancel(CommandRunner runner)
+    {
+        var id = new Argument<string>("id") { Description = "The id of a job that is waiting or running." };
+        var command = new Command("cancel", "Deletes a job permanently, and cancels its handler if it is running.");
+        Attach(runner, command, async (context, queue, cancellationToken) =>
+        {
+            string job = context.Parsed.GetRequiredValue(id);
+            if (!await queue.CancelJobAsync(job, cancellationToken))
+            {
+                throw new CtlException(
+                    ExitCode.NotFound, $"{queue.Name} has no job {job}; for a dead letter, use 'queue remove'");
+            }
+
+            context.Print(new Report().Fact("canceled", "canceled", Cell.Of(job)));
+        });
+        command.Add(id);
+        return command;
+    }
+
     private static Command Dead(CommandRunner runner)
     {
-        var limit = new Option<int>("--limit")
-        {
-            Description = $"The most dead letters to list, up to {ListedMax}.",
-            HelpName = "n",
-            DefaultValueFactory = _ => ListedDefault,
-            CustomParser = result =>
-                CommandArguments.Parse(result, text => CommandArguments.Number(text, 1, ListedMax)),
-        };
+        Option<int> limit = Limit("dead letters");
         var command = new Command("dead", "Lists the dead letters with their errors, oldest first.") { limit };
         return Attach(runner, command, async (context, queue, cancellationToken) =>
         {
@@ -70,11 +118,19 @@ internal static class QueueCommands
 
             context.Print(new Report().List(list));
         });
-
-        // Applications write these texts, so only JSON gets their control characters.
-        static Cell Text(string text) =>
-            new(MessageText.OneLine(text), MessageText.OneLine(text), json => json.WriteStringValue(text));
     }
+
+    private static Option<int> Limit(string things) => new("--limit")
+    {
+        Description = $"The most {things} to list, up to {ListedMax}.",
+        HelpName = "n",
+        DefaultValueFactory = _ => ListedDefault,
+        CustomParser = result => CommandArguments.Parse(result, text => CommandArguments.Number(text, 1, ListedMax)),
+    };
+
+    /// <summary>Applications write these texts, so only JSON gets their control characters.</summary>
+    private static Cell Text(string text) =>
+        new(MessageText.OneLine(text), MessageText.OneLine(text), json => json.WriteStringValue(text));
 
     private static Command Change(
         CommandRunner runner, Command command, string done, Func<KvQueue, string, CancellationToken, Task<bool>> change)
@@ -99,7 +155,9 @@ internal static class QueueCommands
             if (named.Length > 0 && missing is not null)
             {
                 throw new CtlException(
-                    ExitCode.NotFound, $"{queue.Name} has no dead letter {missing}; {done} {count} of {named.Length}");
+                    ExitCode.NotFound,
+                    $"{queue.Name} has no dead letter {missing}; {done} {count} of {named.Length}. For other jobs, see "
+                        + "'queue jobs' and 'queue cancel'");
             }
 
             context.Print(new Report().Fact(done, done, Cell.Of(count)));

@@ -32,6 +32,26 @@ public sealed class QueueCommandTests
             (await _ctl.RunAsync("queue", "status", "mail")).Output);
     }
 
+    [Fact]
+    public async Task Jobs_AreListedAndCanceled()
+    {
+        string later = await new KvQueue(_ctl.Data.Client, "mail").EnqueueAsync("later", TimeSpan.FromDays(1));
+        await _ctl.Data.Client.PutAsync($"mail#queue/ready/01/{Ids[0]}", """{"attempts":2,"claim":"a"}""" + "\nhi");
+        await _ctl.Data.Client.PutAsync($"mail#queue/dead/{Ids[1]}", "{}\n");
+
+        Assert.Equal(
+            [$"{Ids[0]} running 2 hi", $"{later} waiting 0 later"],
+            (await JsonAsync("jobs", "mail")).AsArray()
+                .Select(job => $"{job!["id"]} {job["state"]} {job["attempts"]} {job["payload"]}"));
+        Assert.Single((await JsonAsync("jobs", "mail", "--running")).AsArray());
+        Assert.Contains("more than", (await _ctl.RunAsync("queue", "jobs", "mail", "--limit", "1")).Error);
+        Assert.Equal(later, $"{(await JsonAsync("cancel", "mail", later))["canceled"]}");
+        await JsonAsync("cancel", "mail", Ids[0]);
+        Assert.Empty((await JsonAsync("jobs", "mail")).AsArray());
+        (await _ctl.RunAsync("queue", "cancel", "mail", Ids[1])).FailedWith(3, "no job", "queue remove");
+        (await _ctl.RunAsync("queue", "cancel", "mail", "x")).FailedWith(3, "no job");
+    }
+
     [Theory]
     [InlineData("remove mail", "either")]
     [InlineData("retry mail 1 --all", "either")]

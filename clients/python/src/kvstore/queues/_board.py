@@ -39,7 +39,8 @@ class Board:
         self._earlier_claims: dict[bytes, _SeenClaim] = {}
         self._offers = deque[Offer]()
         self._offered = 0.0
-        self._own = set[bytes]()  # The jobs that are offered or running here.
+        # The jobs that are offered or running here, each with its last change since.
+        self._own: dict[bytes, Change | None] = {}
         self._lane = random.randrange(LANE_COUNT)
         self._suspect: Offer | None = None
 
@@ -79,11 +80,23 @@ class Board:
         for change in {change.key: change for change in changes}.values():
             if (key := self._keys.parse(change.key)) is None:
                 continue
-            if change.kind == "delete":
+            if change.key in self._own:
+                self._own[change.key] = change
+            elif change.kind == "delete":
                 self._claims[key.lane].pop(change.key, None)
             else:
                 row = Entry(change.key, change.value, change.revision, None)
                 self._consider(row, key, may_offer=is_idle and len(self._own) < self._options.concurrency)
+
+    def drop_if_taken(self, job: Offer) -> bool:
+        """Ends the offer if the watch has shown that another worker has taken the job."""
+        change = self._own[job.row.key]
+        if change is None or (change.kind == "put" and change.revision <= job.row.revision):
+            return False
+        self._forget(job)
+        if change.kind == "put":
+            self._consider(Entry(change.key, change.value, change.revision, None), job.key, may_offer=False)
+        return True
 
     def on_ended(self, job: Offer, outcome: str) -> None:
         """A worker that meets another in a lane leaves it, and continues at a random one."""
@@ -120,7 +133,7 @@ class Board:
         job = Offer(row, key, record)
         if self._is_suspect(record):
             self._suspect = job
-        self._own.add(row.key)
+        self._own[row.key] = None
         self._offers.append(job)
         self._offered = time.monotonic()
         return True
@@ -148,7 +161,7 @@ class Board:
             self._scan_after(job.key.lane, 0)
 
     def _forget(self, job: Offer) -> None:
-        self._own.discard(job.row.key)
+        self._own.pop(job.row.key, None)
         if self._suspect is job:
             self._suspect = None
             self.scan_all()

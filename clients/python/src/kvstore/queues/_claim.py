@@ -10,10 +10,19 @@ from typing import Any, TypeVar, overload
 
 from .. import aio
 from .._batch import WriteBatch
-from .._errors import ClaimLostError, InvalidRequestError, KvError
+from .._errors import (
+    ClaimLostError,
+    ConflictError,
+    InDoubtError,
+    InvalidRequestError,
+    KvError,
+    ReadOnlyError,
+    UnavailableError,
+)
 from .._leftovers import current_task
 from .._values import Data, Entry
 from ._layout import Record
+from ._outages import Outages
 
 T = TypeVar("T")
 
@@ -27,10 +36,17 @@ def _timeout_at(deadline: float) -> asyncio.Timeout:
     return asyncio.timeout_at(asyncio.get_running_loop().time() + deadline - time.monotonic())
 
 
+def _is_outage(cause: KvError) -> bool:
+    """A full disk has no class of its own."""
+    return type(cause) is KvError or isinstance(cause, UnavailableError | InDoubtError | ReadOnlyError | ConflictError)
+
+
 class Claim:
     def __init__(self, client: aio.Client, key: bytes, value: bytes, ttl: float) -> None:
         self.was_late = False  # It expired before the handler could start.
         self.is_completed = False
+        self.is_unconfirmed = False  # The cluster has not taken a renewal that was sent in time.
+        self.is_ended = False  # The attempt is over, or its handler is cancelled.
         self.completion: asyncio.Task[Any] | None = None  # The handler's last call to complete the job.
         self._client = client
         self._key = key
@@ -53,7 +69,7 @@ class Claim:
             self._renewed = sent
         return is_held
 
-    async def renew_during(self, handling: asyncio.Task[None]) -> bool:
+    async def renew_during(self, handling: asyncio.Task[None], on_renewal: Callable[[], None] = lambda: None) -> bool:
         """Returns when the handler has ended or has completed the job. False = the claim is lost."""
         while True:
             due = max(self._renewed + self._ttl / _RENEWALS_PER_TTL, time.monotonic() + self._ttl / _RETRIES_PER_TTL)
@@ -64,14 +80,34 @@ class Claim:
                 return True
             if self.seconds_left <= 0:
                 return False
+            on_renewal()
             with suppress(KvError, TimeoutError):
+                self.is_unconfirmed = True
                 async with _timeout_at(self._deadline):
                     is_held = await self.try_write(self._value)
+                self.is_unconfirmed = False
                 # A completion in progress may have deleted the key.
                 if not is_held and (self.completion is None or self.completion.done()):
                     return self.is_completed
 
-    async def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> T:
+    async def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T], outages: Outages) -> T:
+        """Retries while the claim holds, so that an outage does not fail work that is done."""
+        doubt: KvError | None = None
+        while True:
+            try:
+                return await self._commit(function)
+            except KvError as cause:
+                doubt = doubt or (cause if isinstance(cause, InDoubtError) else None)
+                if _is_outage(cause) and not self.is_ended:
+                    await outages.pause(cause)
+                    if not self.is_ended:
+                        continue
+                # If the job is gone now, the run that is in doubt may have completed it.
+                if doubt is not None and doubt is not cause:
+                    raise InDoubtError(f"{doubt}; then its retry failed") from cause
+                raise
+
+    async def _commit(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> T:
         async def with_job(tx: aio.Transaction) -> T:
             returned = function(tx)
             result: T = await returned if inspect.isawaitable(returned) else returned
@@ -96,12 +132,13 @@ class Claim:
 class Job:
     """One attempt at a job. All attempts share `id`, so pass it to other systems as an idempotency key."""
 
-    def __init__(self, job_id: str, record: Record, claim: Claim) -> None:
+    def __init__(self, job_id: str, record: Record, claim: Claim, outages: Outages) -> None:
         self.id = job_id
         self.attempt = record.attempts
         self.payload = record.payload
         self.traceparent = record.traceparent
         self._claim = claim
+        self._outages = outages
 
     def json(self) -> Any:
         """Parses the payload as JSON."""
@@ -116,9 +153,10 @@ class Job:
     def complete(self, function: Callable[[aio.Transaction], Awaitable[T] | T]) -> Awaitable[T]:
         """Completes the job in one transaction with the function's writes, which therefore commit exactly once.
 
+        The function runs again after a conflict or an outage, for as long as the claim holds.
         Raises ClaimLostError if the job is completed already, or another worker has it.
         """
         if current_task() is None:
             raise InvalidRequestError("await job.complete in the handler itself, and not in a thread")
-        self._claim.completion = asyncio.create_task(self._claim.complete(function))
+        self._claim.completion = asyncio.create_task(self._claim.complete(function, self._outages))
         return self._claim.completion

@@ -6,7 +6,7 @@ from contextlib import aclosing
 from .. import aio
 from .._errors import KvError
 from ._board import Board, Offer
-from ._layout import Keys
+from ._layout import LANE_COUNT, Keys
 from ._outages import Outages
 
 # The watch ends after so many changes during which the worker was never idle.
@@ -27,8 +27,13 @@ class Finder:
 
     async def next(self) -> Offer:
         """Waits for a job, through outages."""
+        empty_scans = 0
         while (job := self._board.take()) is None:
             try:
+                # Far from the cluster, the first lane is due again before the last one is scanned.
+                if empty_scans >= LANE_COUNT:
+                    await self._start_watch()
+                empty_scans += 1
                 lane = self._board.begin_scan(is_watched=self._is_watched)
                 await (self._wait() if lane is None else self._scan(lane))
             except KvError as cause:
@@ -52,13 +57,17 @@ class Finder:
             if not self._board.on_page(lane, page.rows, has_more=token is not None):
                 return
 
-    async def _wait(self) -> None:
-        self._busy_changes = 0
+    async def _start_watch(self) -> None:
         if self._watch is not None and self._watch.done():
             ended, self._watch = self._watch, None
             await ended
         if self._watch is None:
+            self._busy_changes = 0
             self._watch = asyncio.create_task(self._follow())
+
+    async def _wait(self) -> None:
+        self._busy_changes = 0
+        await self._start_watch()
         self._woken.clear()
         timer = asyncio.get_running_loop().call_later(self._board.until_next_scan(), self.wake)
         try:

@@ -13,7 +13,6 @@ from .._values import to_bytes, to_json
 
 _LANES_PER_KIND = 32
 _NAME_BYTES_MAX = 256
-_ERROR_LENGTH_MAX = 2000
 _HEADER_BYTES_MAX = 32 << 10
 _IN_LANE = re.compile(rb"(ready|delayed)/([0-2][0-9]|3[01])/(?:(?:([0-9a-f]{12})/)?([0-9a-f]{32})\Z)?")
 
@@ -22,6 +21,8 @@ PAYLOAD_BYTES_MAX = 64 << 10
 ATTEMPTS_MAX = 1000
 CLAIM_SECONDS_MAX = 3600
 DELAY_SECONDS_MAX = 3650 * 86400
+ERROR_LENGTH_MAX = 2000
+ALONE_MARK = "alone-"  # Begins the claim of an attempt that runs beside no other job.
 EXPIRED_ERROR = "the claim expired: its worker crashed, froze or lost the cluster"
 
 
@@ -86,7 +87,7 @@ class Record:
     traceparent: str | None = None
 
     def failed(self, error: str) -> "Record":
-        readable = error[:_ERROR_LENGTH_MAX].encode(errors="replace").decode()
+        readable = error[:ERROR_LENGTH_MAX].encode(errors="replace").decode()
         return replace(self, claim=None, claim_ms=0, error=readable)
 
     def to_bytes(self) -> bytes:

@@ -19,6 +19,7 @@ class WorkerOptions:
         retry_delay: the delay of the first retry. It doubles with each attempt, up to `retry_delay_max`.
         claim_ttl: the time after which the job of a dead worker returns. A living worker renews its claims.
         shutdown_timeout: how long a stopping worker waits before it cancels its handlers.
+        handler_timeout: the time after which an attempt fails and its handler is cancelled; None = never.
     """
 
     concurrency: int = 16
@@ -27,6 +28,7 @@ class WorkerOptions:
     retry_delay_max: Duration = 3600
     claim_ttl: Duration = 30
     shutdown_timeout: Duration = 20
+    handler_timeout: Duration | None = None
 
     def __post_init__(self) -> None:
         _check("concurrency", operator.index(self.concurrency), 1, 1024)
@@ -35,6 +37,8 @@ class WorkerOptions:
         _check("retry_delay_max", to_seconds(self.retry_delay_max), 0, DELAY_SECONDS_MAX)
         _check("claim_ttl", to_seconds(self.claim_ttl), 1, CLAIM_SECONDS_MAX)
         _check("shutdown_timeout", to_seconds(self.shutdown_timeout), 0, 86400)
+        if self.handler_timeout is not None:
+            _check("handler_timeout", to_seconds(self.handler_timeout), 0.001, 30 * 86400)
 
 
 def delay_after(attempt: int, options: WorkerOptions) -> float:
@@ -43,6 +47,6 @@ def delay_after(attempt: int, options: WorkerOptions) -> float:
     return min(seconds, to_seconds(options.retry_delay_max)) * random.uniform(0.75, 1)
 
 
-def _check(name: str, value: float, least: int, most: int) -> None:
+def _check(name: str, value: float, least: float, most: int) -> None:
     if not least <= value <= most:
         raise InvalidRequestError(f"{name} is from {least} to {most}, not {value}")

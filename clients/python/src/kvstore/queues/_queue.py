@@ -82,7 +82,7 @@ class AsyncQueue(_BaseQueue):
         """Runs jobs, through outages and denials. Cancelling it stops it gracefully.
 
         The handler is an `async def`. Returning completes its job, and raising fails the attempt. It is cancelled when
-        its claim is lost, or when the time for a shutdown has passed.
+        its claim is lost, at its timeout, or when the time for a shutdown has passed.
         """
         if not callable(handler) or _is_blocking(handler):
             raise TypeError("a handler is an `async def`; it can run blocking code with asyncio.to_thread")

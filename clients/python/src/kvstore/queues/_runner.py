@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import secrets
-import traceback
+import time
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
@@ -12,12 +12,16 @@ from .. import aio
 from .._errors import InDoubtError, InvalidRequestError, KvError
 from .._values import to_seconds
 from ._board import Offer
+from ._causes import describe
 from ._claim import Claim, Job
-from ._layout import ATTEMPTS_MAX, EXPIRED_ERROR, Keys, Record, new_id
+from ._layout import ALONE_MARK, ATTEMPTS_MAX, EXPIRED_ERROR, Keys, Record, new_id, parse_record
 from ._options import WorkerOptions, delay_after
 from ._outages import Outages, log
 
 Handler = Callable[[Job], Awaitable[object]]
+
+# A handler is logged when it has run for so many TTLs of its claim, and at each doubling.
+_LONG_RUN_TTLS = 10
 
 
 class Runner:
@@ -38,6 +42,17 @@ class Runner:
         for handling in self._handlers:
             handling.cancel()
 
+    def runs_alone(self, job: Offer) -> bool:
+        """A crash also ends the jobs beside the one that causes it.
+
+        So after a crash, a job's last attempt runs alone, and only the crash of such an attempt makes a dead letter.
+        """
+        record = job.record
+        if record is None or record.error != EXPIRED_ERROR or record.attempts < self._options.attempts_max - 1:
+            return False
+        stored = parse_record(job.row.value)
+        return not (stored and stored.claim and stored.claim.startswith(ALONE_MARK))
+
     async def run(self, job: Offer) -> str:
         """Returns the outcome: missed, completed, retried, dead, released or lost."""
         record, job_id = job.record, job.key.id
@@ -45,7 +60,9 @@ class Runner:
             return await self._set_aside(job)
         ttl = to_seconds(self._options.claim_ttl)
         attempt = min(record.attempts + 1, ATTEMPTS_MAX)
-        claimed = replace(record, attempts=attempt, claim=secrets.token_hex(8), claim_ms=int(ttl * 1000))
+        is_alone = self.runs_alone(job)
+        mark = (ALONE_MARK if is_alone else "") + secrets.token_hex(8)
+        claimed = replace(record, attempts=attempt, claim=mark, claim_ms=int(ttl * 1000))
         claim = Claim(self._client, job.row.key, claimed.to_bytes(), ttl)
         release = partial(self._end, "released", lambda: claim.try_move(job.row.key, record.to_bytes()))
         try:
@@ -53,35 +70,67 @@ class Runner:
                 return "missed"
         except InDoubtError:
             return await release()
-        if record.attempts >= self._options.attempts_max:
+        if record.attempts >= self._options.attempts_max and not is_alone:
             return await self._fail(claim, job_id, record)
         if self._is_aborted:
             return await release()
-        error = await self._handle(Job(job_id, claimed, claim), claim)
-        if claim.was_late:
-            return await release()
-        if claim.is_completed:
-            if error:
-                log.warning("the handler of %s failed after completing job %s: %s", self._keys.name, job_id, error)
-            return "completed"
-        if error is None:
-            return await self._end("completed", claim.try_delete)
-        return await (release() if self._is_aborted else self._fail(claim, job_id, claimed.failed(error)))
-
-    async def _handle(self, job: Job, claim: Claim) -> str | None:
-        """Returns why the attempt has failed. A handler that swallows its cancellation has not done its work."""
-        handling = asyncio.create_task(self._call(job, claim))
+        handling = asyncio.create_task(self._call(Job(job_id, claimed, claim, self._outages), claim))
         self._handlers.add(handling)
         handling.add_done_callback(self._handlers.discard)
-        is_held = await claim.renew_during(handling)
+        try:
+            error, failure = await self._supervise(handling, job_id, claim)
+            if claim.is_completed:
+                if error:
+                    message = "the handler of %s failed after completing job %s: %s"
+                    log.warning(message, self._keys.name, job_id, error, exc_info=failure)
+                return "completed"
+            if error is None and not claim.was_late:
+                return await self._end("completed", claim.try_delete)
+            is_cut_off = claim.is_unconfirmed and claim.seconds_left <= 0
+            if error is None or self._is_aborted or is_cut_off:
+                return await release()
+            may_be_last = is_alone or error != EXPIRED_ERROR
+            return await self._fail(claim, job_id, claimed.failed(error), failure, may_be_last=may_be_last)
+        finally:
+            # A handler that continues after its timeout only keeps its slot.
+            if not handling.done():
+                await asyncio.gather(handling, return_exceptions=True)
+
+    async def _supervise(
+        self, handling: asyncio.Task[None], job_id: str, claim: Claim
+    ) -> tuple[str | None, BaseException | None]:
+        """Returns why the attempt has failed. A handler that swallows its cancellation has not done its work."""
+        timeout = None if self._options.handler_timeout is None else to_seconds(self._options.handler_timeout)
+        try:
+            async with asyncio.timeout(timeout):
+                is_held = await claim.renew_during(handling, self._long_run_log(job_id))
+        except TimeoutError:
+            if not claim.is_completed and not handling.done():
+                handling.cancel()
+                return f"TimeoutError: the handler did not end within its timeout of {timeout:g} s", None
+            is_held = True
+        finally:
+            claim.is_ended = True
         if not is_held:
             handling.cancel()
         await asyncio.wait([handling])
         if not handling.cancelled() and (failure := handling.exception()):
-            return "".join([*traceback.format_exception_only(failure), *traceback.format_tb(failure.__traceback__)[1:]])
+            return describe(failure), failure
         if not is_held:
-            return EXPIRED_ERROR
-        return "the handler was cancelled" if handling.cancelled() or self._is_aborted else None
+            return EXPIRED_ERROR, None
+        return "the handler was cancelled" if handling.cancelled() or self._is_aborted else None, None
+
+    def _long_run_log(self, job_id: str) -> Callable[[], None]:
+        began = time.monotonic()
+        due = _LONG_RUN_TTLS * to_seconds(self._options.claim_ttl)
+
+        def log_if_due() -> None:
+            nonlocal due
+            if (seconds := time.monotonic() - began) >= due:
+                due = 2 * seconds
+                log.warning("job %s of %s has been running for %.0f s", job_id, self._keys.name, seconds)
+
+        return log_if_due
 
     async def _call(self, job: Job, claim: Claim) -> None:
         # Only this task can check the claim, since another may block the loop just before it starts.
@@ -93,15 +142,19 @@ class Runner:
         if claim.completion is not None:
             await claim.completion
 
-    async def _fail(self, claim: Claim, job_id: str, failed: Record) -> str:
-        if failed.attempts >= self._options.attempts_max:
+    async def _fail(
+        self, claim: Claim, job_id: str, failed: Record, cause: BaseException | None = None, *, may_be_last: bool = True
+    ) -> str:
+        if may_be_last and failed.attempts >= self._options.attempts_max:
             outcome, key = "dead", self._keys.dead(job_id)
         else:
             outcome, key = "retried", self._keys.delayed(job_id, delay_after(failed.attempts, self._options))
         outcome = await self._end(outcome, lambda: claim.try_move(key, failed.to_bytes()))
         level = logging.ERROR if outcome == "dead" else logging.WARNING
         message = "attempt %d at job %s of %s failed (%s): %s"
-        log.log(level, message, failed.attempts, job_id, self._keys.name, outcome, failed.error)
+        # The exception has the stacks.
+        reason = (failed.error or "").partition("\n  File ")[0]
+        log.log(level, message, failed.attempts, job_id, self._keys.name, outcome, reason, exc_info=cause)
         return outcome
 
     async def _set_aside(self, job: Offer) -> str:

@@ -1,0 +1,55 @@
+using Kv.Client.Core;
+
+namespace Kv.Client.Queues;
+
+/// <summary>Retries the transaction that completes a job, so that an outage does not fail work that is done.</summary>
+/// <param name="claim">The job's claim.</param>
+/// <param name="writes">Reports the failures, and spaces the retries.</param>
+/// <param name="attempt">The handler's token, which ends the retries.</param>
+internal sealed class JobCompletion(JobClaim claim, BackgroundWork writes, CancellationToken attempt)
+{
+    public Task RunAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken) =>
+        claim.Completion = RetryAsync(work, cancellationToken);
+
+    private async Task RetryAsync(Func<KvTransaction, Task> work, CancellationToken cancellationToken)
+    {
+        KvException? doubt = null;
+        while (true)
+        {
+            try
+            {
+                await claim.CommitAsync(work, cancellationToken).ConfigureAwait(false);
+                writes.Report(cause: null);
+                return;
+            }
+            catch (KvException cause)
+            {
+                doubt ??= cause.MaybeApplied ? cause : null;
+                if (await MayRetryAsync(cause, cancellationToken).ConfigureAwait(false))
+                {
+                    continue;
+                }
+
+                // If the job is gone now, the run that is in doubt may have completed it.
+                if (doubt is not null && doubt != cause)
+                {
+                    throw new KvUndeterminedException($"{doubt.Message}; then its retry failed", cause);
+                }
+
+                throw;
+            }
+        }
+    }
+
+    private async Task<bool> MayRetryAsync(KvException cause, CancellationToken cancellationToken)
+    {
+        if (!BackgroundWork.IsOutage(cause))
+        {
+            return false;
+        }
+
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(attempt, cancellationToken);
+        await writes.BackOffAsync(cause, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !stop.IsCancellationRequested;
+    }
+}
