@@ -16,7 +16,7 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// <summary>A blocked caller reads the clock so often.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
-    private readonly PoolWatch _pool = new();
+    private readonly PoolWatch _pool = new(TimeProvider.System);
     private readonly KvClientOptions? _options = KvClient.Inside(client)?.Options;
     private readonly TimeProvider _clock = KvLocks.ClockOf(client, KvLockOptions.Default);
     private readonly Task _storeStarted = KvClient.Inside(client)?.Options.StoreStarted ?? Task.CompletedTask;
@@ -66,7 +66,7 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
         await running.WaitAsync(limit, _clock, CancellationToken.None).ConfigureAwait(Quietly);
         while (!running.IsCompleted && call.TakeStall() is { Ticks: > 0 } stall)
         {
-            await running.WaitAsync(stall, CancellationToken.None).ConfigureAwait(Quietly);
+            await running.WaitAsync(stall, TimeProvider.System, CancellationToken.None).ConfigureAwait(Quietly);
         }
 
         if (!running.IsCompleted)

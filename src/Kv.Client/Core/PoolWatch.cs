@@ -2,7 +2,8 @@
 // says nothing about the cluster. It probes the pool only while a call is watched. Thread-safe.
 namespace Kv.Client.Core;
 
-internal sealed class PoolWatch
+/// <param name="clock">Real time, also where a test has given the client another clock.</param>
+internal sealed class PoolWatch(TimeProvider clock)
 {
     /// <summary>The time between two probes, and the lateness that a probe may have.</summary>
     private const int PeriodMs = 100;
@@ -14,13 +15,15 @@ internal sealed class PoolWatch
     // Null = no probe runs.
     private long? _probeDueMs;
 
+    private long NowMs => (long)clock.GetElapsedTime(startingTimestamp: 0).TotalMilliseconds;
+
     private long StalledMs
     {
         get
         {
             lock (_lock)
             {
-                long lateMs = (Environment.TickCount64 - _probeDueMs) ?? 0;
+                long lateMs = (NowMs - _probeDueMs) ?? 0;
                 return _stalledMs + (lateMs > PeriodMs ? lateMs : 0);
             }
         }
@@ -33,7 +36,7 @@ internal sealed class PoolWatch
             _callCount++;
             if (_probeDueMs is null)
             {
-                _probeDueMs = Environment.TickCount64 + PeriodMs;
+                _probeDueMs = NowMs + PeriodMs;
                 _ = ProbeAsync();
             }
 
@@ -46,12 +49,13 @@ internal sealed class PoolWatch
         while (true)
         {
             // Timers have priority in the pool, so the probe then joins the ordinary queue.
-            await Task.Delay(PeriodMs).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Task.Delay(TimeSpan.FromMilliseconds(PeriodMs), clock)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             await Task.Yield();
             lock (_lock)
             {
                 _stalledMs = StalledMs;
-                _probeDueMs = _callCount > 0 ? Environment.TickCount64 + PeriodMs : null;
+                _probeDueMs = _callCount > 0 ? NowMs + PeriodMs : null;
                 if (_probeDueMs is null)
                 {
                     return;

@@ -72,7 +72,11 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await (_storeLookups?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (_storeLookups is not null)
+        {
+            await _storeLookups.DisposeAsync().ConfigureAwait(false);
+        }
+
         foreach (StoreConnection connection in _connections.Values.Concat(_retired.Values))
         {
             await connection.DisposeAsync().ConfigureAwait(false);

@@ -26,8 +26,7 @@ internal static class JobError
     private static IEnumerable<Exception> CausesOf(Exception failure)
     {
         yield return failure;
-        IEnumerable<Exception?> inner =
-            failure is AggregateException all ? all.InnerExceptions : [failure.InnerException];
+        Exception?[] inner = failure is AggregateException all ? [.. all.InnerExceptions] : [failure.InnerException];
         foreach (Exception cause in inner.OfType<Exception>().SelectMany(CausesOf))
         {
             yield return cause;

@@ -19,7 +19,7 @@ internal sealed class JobSlot(KvQueue queue, JobBoard board, JobRunner runner, J
         TimeSpan delay = isIdle ? _delay.Next() : TimeSpan.Zero;
 
         // In real time, so that jobs run while a test's clock stands still.
-        await Task.Delay(delay, stop)
+        await Task.Delay(delay, TimeProvider.System, stop)
             .ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
         if (board.TryDropTaken(job))
         {
