@@ -20,9 +20,9 @@ public sealed class KvCacheOptions
     public TimeSpan SweepInterval { get; set; } = TimeSpan.FromMinutes(30);
 
     /// <summary>
-    /// Gets or sets how long a read or a synchronous call waits for a response, up to a day. Calls then fail at once
-    /// until the cluster is back. Null = the client's <see cref="KvClientOptions.OperationTimeout"/> if the application
-    /// has set it, or else 5 s.
+    /// Gets or sets how long a read or a synchronous call waits for a response, within the client's
+    /// <see cref="KvClientOptions.OperationTimeout"/>. Calls then fail at once until the cluster is back. Null = that
+    /// timeout if the application has set it, or else 5 s.
     /// </summary>
     public TimeSpan? FailFastAfter { get; set; }
 }

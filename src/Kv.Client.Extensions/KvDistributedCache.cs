@@ -54,7 +54,7 @@ public sealed class KvDistributedCache : IDistributedCache, IAsyncDisposable, ID
         ArgumentException.ThrowIfNullOrEmpty(_options.Prefix, "Prefix");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.DefaultSlidingExpiration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_options.SweepInterval, TimeSpan.Zero);
-        _breaker = new OutageBreaker(client, "distributed cache", _options.Prefix);
+        _breaker = new OutageBreaker(client, "distributed cache", _options.Prefix) { HasIdempotentWrites = true };
         _patience = _options.FailFastAfter ?? _breaker.Patience;
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_patience, TimeSpan.Zero, "FailFastAfter");
         ArgumentOutOfRangeException.ThrowIfGreaterThan(_patience, TimeSpan.FromDays(1), "FailFastAfter");

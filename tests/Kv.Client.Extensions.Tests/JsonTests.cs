@@ -114,6 +114,29 @@ public sealed partial class JsonTests : IDisposable
         Assert.Equal(new Place(7), await Kv.GetJsonAsync<Place>("k"));
     }
 
+    [Theory]
+    [InlineData("{'a':{'name':'n'},'b':{'name':'o','y':1}}")]
+    [InlineData("{'b':{'$id':'2','name':'n','x':1},'a':{'$ref':'2'}}")]
+    public async Task Reference_GetsNoUnknownField(string stored)
+    {
+        JsonSerializerOptions options = new(JsonSerializerOptions.Web) { ReferenceHandler = ReferenceHandler.Preserve };
+        await Kv.PutAsync("k", stored.Replace('\'', '"'));
+
+        await Kv.UpdateJsonAsync<Couple>("k", couple => new Couple { A = couple!.A, B = couple.A }, options);
+
+        Couple read = (await Kv.GetJsonAsync<Couple>("k", options))!;
+        Assert.Equal("n", read.A!.Name);
+        Assert.Same(read.A, read.B);
+    }
+
+    [Fact]
+    public async Task UnknownValue_IsKeptByteForByte()
+    {
+        const string Stored = @"{'zipCode':1,'text':'я<\ud83d'}";
+
+        Assert.Equal(Stored, await UpdateAsync<Place>(Stored, same => same));
+    }
+
     [Fact]
     public async Task ReplaceDocument_WritesWhatTheFunctionReturns()
     {
@@ -145,12 +168,12 @@ public sealed partial class JsonTests : IDisposable
     [Fact]
     public async Task Read_OfExactNames_AllocatesLittleMoreThanTheSerializer()
     {
-        await Kv.PutJsonAsync("k", Enumerable.Repeat(Sample, 100));
+        await Kv.PutJsonAsync("k", Enumerable.Repeat(new Parcel(Sample), 100));
         KeyValueEntry row = await Kv.ScanAsync().SingleAsync();
 
-        long own = BytesOf(() => JsonSerializer.Deserialize<Order[]>(row.Value.Span, JsonSerializerOptions.Web));
+        long own = BytesOf(() => JsonSerializer.Deserialize<Parcel[]>(row.Value.Span, JsonSerializerOptions.Web));
 
-        Assert.InRange(BytesOf(() => row.ReadJson<Order[]>()), own / 2, own + 1_024);
+        Assert.InRange(BytesOf(() => row.ReadJson<Parcel[]>()), own / 2, own + 1_024);
 
         static long BytesOf(Func<object?> read)
         {
@@ -288,6 +311,8 @@ public sealed partial class JsonTests : IDisposable
 
     private sealed record Two<T>(T A, T B);
 
+    private sealed record Parcel([property: JsonPropertyName("größe")] Order Order);
+
     private sealed record Noted(int N);
 
     private sealed record Sale(int ItemCount, string? CouponCode);
@@ -304,6 +329,13 @@ public sealed partial class JsonTests : IDisposable
         public IReadOnlyList<string> Tags => _list;
 
         public Guid Stamp { get; } = Guid.NewGuid();
+    }
+
+    private sealed class Couple
+    {
+        public Counter? A { get; set; }
+
+        public Counter? B { get; set; }
     }
 
     private sealed class Open

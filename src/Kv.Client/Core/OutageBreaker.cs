@@ -10,6 +10,8 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// <summary>For a caller that loses nothing without the cluster.</summary>
     public static readonly TimeSpan FallbackPatience = TimeSpan.FromSeconds(2);
 
+    private const int StarvedRunsMax = 3;
+
     /// <summary>Longer than a failover.</summary>
     private static readonly TimeSpan PatienceDefault = TimeSpan.FromSeconds(5);
 
@@ -27,6 +29,9 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     /// <summary>For a caller without a fallback: the timeout that the application has set, or else a default.</summary>
     public TimeSpan Patience => _options?.ConfiguredTimeout ?? PatienceDefault;
 
+    /// <summary>Whether a write that is in doubt may run again.</summary>
+    public bool HasIdempotentWrites { get; init; }
+
     public bool IsOpen => Volatile.Read(ref _cause) is not null;
 
     /// <summary>Whether the cluster does not respond. A full disk is a response, and leaves reads working.</summary>
@@ -38,19 +43,28 @@ internal sealed class OutageBreaker(IKvClient client, string kind, string name)
     {
         CheckClosed();
         using PoolWatch.WatchedCall call = _pool.Watch();
-        try
+        for (int run = 1; ; run++)
         {
-            await operation(cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvException cause) when (!cancellationToken.IsCancellationRequested && IsOutage(cause))
-        {
-            bool hasStarved = call.TakeStall() > _options?.OperationTimeout / 2;
-            if (!hasStarved)
+            try
             {
-                Open(key, cause);
+                await operation(cancellationToken).ConfigureAwait(false);
+                return;
             }
+            catch (KvException cause) when (!cancellationToken.IsCancellationRequested && IsOutage(cause))
+            {
+                // The client's own timeout also passes while the pool is starved.
+                bool hasStarved = call.TakeStall() > _options?.OperationTimeout / 2;
+                if (!hasStarved)
+                {
+                    Open(key, cause);
+                    throw;
+                }
 
-            throw;
+                if (run == StarvedRunsMax || (cause.MaybeApplied && !HasIdempotentWrites))
+                {
+                    throw;
+                }
+            }
         }
     }
 

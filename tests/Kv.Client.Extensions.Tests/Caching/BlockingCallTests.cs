@@ -47,13 +47,27 @@ public sealed class BlockingCallTests
 
         Task<byte[]?> ReadWhileStarved()
         {
-            long endMs = Environment.TickCount64 + 3_000;
-            for (int item = 0; item < PoolMinimum + ThreadPool.ThreadCount + 1_000; item++)
-            {
-                ThreadPool.QueueUserWorkItem(_ => Thread.Sleep((int)Math.Max(0, endMs - Environment.TickCount64)));
-            }
-
+            Starve();
             return isBlocking ? Task.FromResult(cache.Get("k")) : cache.GetAsync("k");
+        }
+    }
+
+    [Long]
+    [Fact]
+    public async Task Operation_ThatTimesOutWhileThePoolIsStarved_RunsAgain()
+    {
+        await using var fake = new KvFake(options => options.OperationTimeout = TimeSpan.FromSeconds(2));
+        var breaker = new Core.OutageBreaker(fake.Client, "cache", "c");
+        int runs = 0;
+
+        await breaker.RunAsync("k", _ => ++runs == 1 ? TimeOutAsync() : Task.CompletedTask, CancellationToken.None);
+
+        Assert.Equal((2, false), (runs, breaker.IsOpen));
+
+        static async Task TimeOutAsync()
+        {
+            await Task.Factory.StartNew(() => Thread.Sleep(Starve()), TaskCreationOptions.LongRunning);
+            throw new KvTimeoutException("timed out");
         }
     }
 
@@ -79,5 +93,18 @@ public sealed class BlockingCallTests
         })));
 
         Assert.All(values, value => Assert.Equal([1], value));
+    }
+
+    /// <summary>Blocks all threads of the pool, and returns for how many milliseconds.</summary>
+    private static int Starve()
+    {
+        const int Ms = 3_000;
+        long endMs = Environment.TickCount64 + Ms;
+        for (int item = PoolMinimum + ThreadPool.ThreadCount + 1_000; item > 0; item--)
+        {
+            ThreadPool.QueueUserWorkItem(_ => Thread.Sleep((int)Math.Max(0, endMs - Environment.TickCount64)));
+        }
+
+        return Ms;
     }
 }

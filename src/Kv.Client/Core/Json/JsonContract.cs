@@ -39,6 +39,10 @@ internal static class JsonContract
     public static bool IsObject(JsonElement value, JsonTypeInfo type) =>
         type.Kind == JsonTypeInfoKind.Object && value.ValueKind == JsonValueKind.Object;
 
+    /// <summary>Whether the value only refers to an object elsewhere. It may have no other field.</summary>
+    public static bool IsReference(JsonElement value, JsonTypeInfo? type) => type?.Options.ReferenceHandler is not null
+        && value.ValueKind == JsonValueKind.Object && value.TryGetProperty("$ref", out _);
+
     /// <summary>The elements of a list, or the values of a dictionary.</summary>
     public static IEnumerable<JsonElement> ItemsOf(JsonElement value, JsonTypeInfo type) =>
         (type.Kind, value.ValueKind) switch

@@ -26,8 +26,9 @@ internal static class JsonIdentity
             }
         }
 
-        ILookup<string?, JsonElement> byId =
-            before.Where(one => IdOf(one.Stored) is not null).ToLookup(one => IdOf(one.Read), one => one.Stored);
+        // Without a stored id, the application has seen a default.
+        ILookup<string?, JsonElement> byId = before.Where(one => !string.IsNullOrEmpty(IdOf(one.Stored)))
+            .ToLookup(one => IdOf(one.Read), one => one.Stored);
         foreach (IGrouping<string?, int> same in places.GroupBy(place => IdOf(items[place])))
         {
             if (same.Key is not null && same.Count() == 1 && byId[same.Key].Count() == 1)
@@ -41,7 +42,8 @@ internal static class JsonIdentity
 
     /// <summary>The serializer may write the same id in another form, such as a GUID in lower case.</summary>
     public static bool HasOtherId(JsonElement stored, JsonElement changed, JsonTypeInfo type) =>
-        IdOf(stored) is { } id && id != IdOf(changed) && IdOf(AsRead(stored, type)) != IdOf(changed);
+        IdOf(stored) is { } before && IdOf(changed) is { } after && before != after
+        && IdOf(AsRead(stored, type)) != after;
 
     /// <summary>What the application has seen of a stored value.</summary>
     public static JsonElement AsRead(JsonElement stored, JsonTypeInfo type)
@@ -59,7 +61,7 @@ internal static class JsonIdentity
 
     private static string? IdOf(JsonElement item) => JsonContract.FieldsOf(item)
         .Where(static field => field.Key.Equals("id", StringComparison.OrdinalIgnoreCase))
-        .Select(static field => field.Value.ToString()).FirstOrDefault(static id => id.Length > 0);
+        .Select(static field => field.Value.ToString()).FirstOrDefault();
 
     /// <summary>A text that is equal for equal values, whatever their indentation and reference numbers.</summary>
     private static string TextOf(JsonElement value) => value.ValueKind switch

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Logging;
@@ -54,6 +55,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         JsonTypeInfo? type = Of(changed, declared);
         bool isNestedObject = writer.CurrentDepth > 0 && type?.Kind == JsonTypeInfoKind.Object;
         if (!unread.Exist || stored.ValueKind != changed.ValueKind || Of(stored, declared) != type
+            || IsReference(stored, type) || IsReference(changed, type)
             || (isNestedObject && JsonIdentity.HasOtherId(stored, changed, type!)))
         {
             stored = default;
@@ -98,7 +100,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
             writer.WritePropertyName(property is null ? name : SpellingOf(property, value));
             if (property is not null && kept.TryGetValue(name, out JsonElement unchanged))
             {
-                unchanged.WriteTo(writer);
+                Copy(unchanged);
             }
             else
             {
@@ -114,7 +116,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
             foreach (string name in names)
             {
                 writer.WritePropertyName(name);
-                kept[name].WriteTo(writer);
+                Copy(kept[name]);
             }
         }
 
@@ -155,6 +157,10 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
 
         return kept;
     }
+
+    /// <summary>Byte for byte: the writer's own escapes could triple the size of a text.</summary>
+    private void Copy(JsonElement stored) =>
+        writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(stored), skipInputValidation: true);
 
     private void WriteEntries(JsonElement stored, JsonElement changed, JsonTypeInfo? valueType)
     {

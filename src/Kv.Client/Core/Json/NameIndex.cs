@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Kv.Client.Core;
@@ -83,16 +84,21 @@ internal sealed class NameIndex
         }
     }
 
+    private int AddSpelling(byte[] name)
+    {
+        int hash = HashOf(name);
+        bool isOnly = !_spellings.TryGetValue(hash, out byte[]? other) || name.AsSpan().SequenceEqual(other);
+        _spellings[hash] = isOnly ? name : null;
+        return hash;
+    }
+
     private void AddNames(JsonTypeInfo type)
     {
         HashSet<int> own = [];
         foreach (JsonPropertyInfo property in JsonContract.PropertiesOf(type))
         {
-            byte[] name = Encoding.UTF8.GetBytes(property.Name);
-            int hash = HashOf(name);
-            bool isOnly = !_spellings.TryGetValue(hash, out byte[]? other) || name.AsSpan().SequenceEqual(other);
-            _spellings[hash] = isOnly ? name : null;
-            own.Add(hash);
+            own.Add(AddSpelling(Encoding.UTF8.GetBytes(property.Name)));
+            AddSpelling(JsonEncodedText.Encode(property.Name, type.Options.Encoder).EncodedUtf8Bytes.ToArray());
         }
 
         // A document that has a field which the serializer skips is rejected.
