@@ -3,8 +3,10 @@
 import math
 import os
 import sys
+import threading
 import time
-from weakref import WeakSet
+import weakref
+from functools import partial
 
 import grpc
 
@@ -36,6 +38,7 @@ _PINGS = [
 ]
 
 _REOPEN_SECONDS_MIN = 0.5
+_READ_WAKE_SECONDS = 5
 
 # With fewer in progress, a call would rarely find others in its turn of the event loop.
 _MULTIPLEXED_ATTEMPTS_MIN = 8
@@ -67,7 +70,7 @@ class Seed:
         self._pem_files = pem_files
         self._watchdog: Watchdog | None = None
         self._watch_channel: grpc.Channel | None = None
-        self._channels_in_use = WeakSet[grpc.Channel]()
+        self._channels_in_use = weakref.WeakSet[grpc.Channel]()
         self._opened = 0.0
         self._multiplexer = Multiplexer()
         self._is_closed = False
@@ -223,6 +226,21 @@ async def _result_of(call: grpc.Future, seconds: float) -> bytes | Failure:
         call.cancel()
 
 
+def _stop_polling(call: grpc.Call) -> None:
+    """A read of grpcio wakes ten times a second to notice signals, which only the main thread gets.
+
+    That is most of the cost of an idle watch. grpcio has no option for it, so a version with other internals keeps it.
+    """
+    condition = getattr(getattr(call, "_state", None), "condition", None)
+    if isinstance(condition, threading.Condition):
+        vars(condition)["wait"] = partial(_wait_long, weakref.ref(condition))
+
+
+def _wait_long(condition: "weakref.ref[threading.Condition]", timeout: float | None = None) -> bool:
+    alive = condition()
+    return alive is not None and threading.Condition.wait(alive, max(timeout or 0, _READ_WAKE_SECONDS))
+
+
 class Stream:
     """The responses of a call. A thread reads one ahead, because a read of gRPC blocks and takes no timeout."""
 
@@ -230,6 +248,7 @@ class Stream:
         self._peer = peer
         self._channel = channel  # Only a referenced channel is closed with its client, or before a fork.
         self._call = outlive_exit(call)
+        _stop_polling(call)
         self._pid = os.getpid()
         self._next: bytes | Failure = _CLOSED
         self._arrived = Signal()
