@@ -1,9 +1,11 @@
 import asyncio
 import json
 import logging
+import threading
 import unittest
 import uuid
 from contextlib import suppress
+from unittest import mock
 
 from support import PATIENCE, SEEDS
 
@@ -122,7 +124,7 @@ class Queues(unittest.IsolatedAsyncioTestCase):
             running.remove(job)
 
         running, beside = set(), []
-        crashed = '{"attempts":1,"claim":"%s","claim_ms":1}\njob'
+        crashed = '{"attempts":1,"claim":"%s","claim_ms":0}\njob'
         await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", crashed % "alone-0")
         await self.kv.put(f"{self.name}#queue/ready/01/{1:032}", crashed % "1")
         await self.kv.put(f"{self.name}/other#queue/ready/02/{2:032}", crashed % "2")
@@ -132,6 +134,17 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         await self.until(lambda: len(beside) == 2)
         [dead] = await self.rows(1, "dead/")
         self.assertEqual(([0, 0], True), (beside, dead.key.endswith(b"0")))
+
+    async def test_a_claim_that_expires_in_an_outage_costs_no_attempt(self):
+        async def fail_once(*arguments, **options):
+            self.kv.compare_and_put = working
+            raise kvstore.ReadOnlyError("read-only")
+
+        working, self.kv.compare_and_put = self.kv.compare_and_put, fail_once
+        await self.kv.put(f"{self.name}#queue/ready/00/{0:032}", '{"attempts":1,"claim":"alone-0"}\njob')
+        self.start(self.hang, attempts_max=1)
+        job, _ = await asyncio.wait_for(self.started.get(), PATIENCE)
+        self.assertEqual(1, job.attempt)
 
     async def test_a_lost_claim_cancels_the_handler_and_commits_nothing(self):
         await self.queue.enqueue("job")
@@ -174,6 +187,18 @@ class Queues(unittest.IsolatedAsyncioTestCase):
         await self.kv.close()
         with self.assertRaisesRegex(kvstore.UnavailableError, "closed"):
             await worker
+
+    async def test_an_idle_watch_does_not_poll(self):
+        def wait(condition, timeout=None):
+            if threading.current_thread().name == "kvstore-watch":
+                timeouts.append(timeout)
+            return plain_wait(condition, timeout)
+
+        timeouts, plain_wait = [], threading.Condition.wait
+        with mock.patch("threading.Condition.wait", wait):
+            self.start(self.hang)
+            await self.until(lambda: any(timeouts))
+        self.assertGreaterEqual(min(filter(None, timeouts)), 1)
 
     async def test_limits(self):
         for arguments in ({"payload": bytes(65537)}, {"payload": "", "delay": float("nan")}):

@@ -9,7 +9,8 @@ namespace Kv.Client.Queues;
 /// <param name="Row">Its key, value and revision.</param>
 /// <param name="Key">The parts of its key.</param>
 /// <param name="Record">Without an expired claim; null = the job is malformed.</param>
-internal sealed record OfferedJob(KeyValueEntry Row, JobKey Key, JobRecord? Record);
+/// <param name="IsExcused">Its claim has expired in an outage, so that attempt does not count.</param>
+internal sealed record OfferedJob(KeyValueEntry Row, JobKey Key, JobRecord? Record, bool IsExcused = false);
 
 internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProvider clock)
 {
@@ -178,6 +179,25 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
         }
     }
 
+    /// <summary>
+    /// The cluster has failed a call, or delayed it for so long. It may have done the same to others' renewals.
+    /// </summary>
+    public void OnOutage(TimeSpan time)
+    {
+        if (time.TotalMilliseconds < FreshMs)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            foreach (SeenClaim seen in _lanes.SelectMany(lane => lane.Claims.Values.Concat(lane.EarlierClaims.Values)))
+            {
+                seen.HasMetOutage |= 2 * time.TotalMilliseconds >= seen.ClaimMs;
+            }
+        }
+    }
+
     public void ScanAll()
     {
         lock (_lock)
@@ -208,15 +228,26 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
 
         if (_own.ContainsKey(row.Key))
         {
+            // The attempt to take it may still fail.
+            if (_lanes[key.Lane].EarlierClaims.TryGetValue(row.Key, out SeenClaim? earlier))
+            {
+                _lanes[key.Lane].Claims.TryAdd(row.Key, earlier);
+            }
+
             return true;
         }
 
         JobRecord? record = key.Id is null ? null : JobRecord.Parse(row.Value);
         long waitMs = 0;
+        bool isExcused = false;
         if (record is { Claim: not null })
         {
-            waitMs = record.ClaimMs - UnchangedMs(row, _lanes[key.Lane]);
-            record = record.Failed(JobRecord.ExpiredError);
+            SeenClaim seen = SeeClaim(row, record.ClaimMs, _lanes[key.Lane]);
+            waitMs = seen.SinceMs + seen.ClaimMs - NowMs;
+            isExcused = seen.HasMetOutage;
+            record = isExcused
+                ? record with { Attempts = Math.Max(0, record.Attempts - 1), Claim = null, ClaimMs = 0 }
+                : record.Failed(JobRecord.ExpiredError);
         }
 
         if (waitMs <= 0 && _suspect is not null && IsSuspect(record))
@@ -230,7 +261,7 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
             return true;
         }
 
-        var job = new OfferedJob(row, key, record);
+        var job = new OfferedJob(row, key, record, isExcused);
         _suspect = IsSuspect(record) ? job : _suspect;
         _own.Add(row.Key, null);
         _offers.Enqueue(job);
@@ -245,17 +276,17 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
     private bool IsSuspect(JobRecord? record) =>
         record is { Error: JobRecord.ExpiredError } && record.Attempts >= Math.Min(2, options.AttemptsMax - 1);
 
-    /// <summary>How long this worker has seen the claim without a renewal. No other clock counts.</summary>
-    private long UnchangedMs(KeyValueEntry row, Lane lane)
+    /// <summary>Since when this worker has seen the claim without a renewal. No other clock counts.</summary>
+    private SeenClaim SeeClaim(KeyValueEntry row, int claimMs, Lane lane)
     {
         SeenClaim? seen = lane.Claims.GetValueOrDefault(row.Key) ?? lane.EarlierClaims.GetValueOrDefault(row.Key);
         if (seen?.Revision != row.Revision)
         {
-            seen = new SeenClaim(row.Revision, NowMs);
+            seen = new SeenClaim(row.Revision, NowMs, claimMs);
         }
 
         lane.Claims[row.Key] = seen;
-        return NowMs - seen.SinceMs;
+        return seen;
     }
 
     private void ScanAt(int lane, long dueMs) => _lanes[lane].DueMs = Math.Min(_lanes[lane].DueMs, dueMs);
@@ -279,7 +310,10 @@ internal sealed class JobBoard(QueueKeys keys, KvWorkerOptions options, TimeProv
         }
     }
 
-    private sealed record SeenClaim(ulong Revision, long SinceMs);
+    private sealed record SeenClaim(ulong Revision, long SinceMs, int ClaimMs)
+    {
+        public bool HasMetOutage { get; set; }
+    }
 
     private sealed class Lane
     {

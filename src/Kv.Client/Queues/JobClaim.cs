@@ -44,19 +44,25 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     public ValueTask<bool> TryTakeAsync(ulong revision) =>
         TryWriteAsync(KvExpectation.Revision(revision), CancellationToken.None);
 
-    /// <summary>Renews the claim until the handler has ended, the job is completed, or the claim is lost.</summary>
-    public async Task RenewAsync(Action onRenewal, CancellationToken handled)
+    /// <summary>Ticks until the handler has ended, and renews the claim until it is lost or the job completed.</summary>
+    public async Task RenewAsync(Action onTick, CancellationToken handled)
     {
         TimeSpan pause = UntilRenewal();
         while (true)
         {
             await Pause.ForAsync(pause, queue.Clock, handled).ConfigureAwait(false);
-            if (handled.IsCancellationRequested || _isCompleted || _lost.IsCancellationRequested)
+            if (handled.IsCancellationRequested)
             {
                 return;
             }
 
-            onRenewal();
+            onTick();
+            if (_isCompleted || _lost.IsCancellationRequested)
+            {
+                pause = timeToLive;
+                continue;
+            }
+
             try
             {
                 _isUnconfirmed |= TimeLeft > TimeSpan.Zero;

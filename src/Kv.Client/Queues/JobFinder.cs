@@ -45,6 +45,7 @@ internal sealed class JobFinder(
             }
             catch (KvException cause) when (BackgroundWork.MayPass(cause))
             {
+                board.OnOutage(TimeSpan.MaxValue);
                 board.ScanAll();
                 await reads.BackOffAsync(cause, stop).ConfigureAwait(false);
             }
@@ -65,9 +66,12 @@ internal sealed class JobFinder(
         KvPage page;
         do
         {
+            // In real time, since a test's clock may jump.
+            long began = TimeProvider.System.GetTimestamp();
             page = await queue.Client.ScanPageAsync(
                 queue.Keys.Lane(lane), board.PositionOf(lane), _pageRows, cancellationToken: stop)
                 .ConfigureAwait(false);
+            board.OnOutage(TimeProvider.System.GetElapsedTime(began));
         }
         while (board.OnPage(lane, page));
         reads.Report(cause: null);

@@ -1,5 +1,5 @@
 // Owns which jobs of one client run together, over all its queues. A job that may kill the process runs alone, so that
-// the crash is surely its own. No job waits here for another for longer than a minute. Thread-safe.
+// the crash is surely its own. Thread-safe.
 using System.Runtime.CompilerServices;
 
 namespace Kv.Client.Queues;
@@ -9,8 +9,10 @@ internal sealed class JobGate(TimeProvider clock)
 #pragma warning restore CA1001
 {
     private static readonly ConditionalWeakTable<IKvClient, JobGate> ByClient = [];
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>A job that has waited so long for the others runs beside them.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(1);
 
     private readonly SemaphoreSlim _entrance = new(1);
     private int _runningCount;
@@ -18,32 +20,34 @@ internal sealed class JobGate(TimeProvider clock)
     public static JobGate Of(IKvClient client) =>
         ByClient.GetValue(KvClient.Inside(client) ?? client, static _ => new JobGate(TimeProvider.System));
 
-    public async Task<JobOutcome> RunAsync(Func<Task<JobOutcome>> run, bool isAlone, CancellationToken stop)
+    /// <summary>The job is told whether it is alone.</summary>
+    public async Task<JobOutcome> RunAsync(Func<bool, Task<JobOutcome>> run, bool wantsAlone, CancellationToken stop)
     {
         await _entrance.WaitAsync(stop).ConfigureAwait(false);
         Interlocked.Increment(ref _runningCount);
+        bool holdsEntrance = true;
         try
         {
-            Task<JobOutcome>? running = null;
-            try
+            bool isAlone = wantsAlone && await WaitForOthersAsync(stop).ConfigureAwait(false);
+            if (!isAlone)
             {
-                running = isAlone ? await StartAloneAsync(run, stop).ConfigureAwait(false) : null;
-            }
-            finally
-            {
+                holdsEntrance = false;
                 _entrance.Release();
             }
 
-            return await (running ?? run()).ConfigureAwait(false);
+            return await run(isAlone).ConfigureAwait(false);
         }
         finally
         {
             Interlocked.Decrement(ref _runningCount);
+            if (holdsEntrance)
+            {
+                _entrance.Release();
+            }
         }
     }
 
-    /// <summary>Returns the job's task once other jobs may start again.</summary>
-    private async Task<Task<JobOutcome>> StartAloneAsync(Func<Task<JobOutcome>> run, CancellationToken stop)
+    private async Task<bool> WaitForOthersAsync(CancellationToken stop)
     {
         long began = clock.GetTimestamp();
         while (Volatile.Read(ref _runningCount) > 1 && clock.GetElapsedTime(began) < WaitMax)
@@ -51,9 +55,6 @@ internal sealed class JobGate(TimeProvider clock)
             await Task.Delay(LookPeriod, clock, stop).ConfigureAwait(false);
         }
 
-        var running = Task.Run(run, CancellationToken.None);
-        Task waiting = running.WaitAsync(WaitMax, clock, CancellationToken.None);
-        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return running;
+        return Volatile.Read(ref _runningCount) == 1;
     }
 }

@@ -38,18 +38,24 @@ internal sealed class JobRunner(
     /// A crash also ends the jobs beside the one that causes it. So after a crash, a job's last attempt runs alone, and
     /// only the crash of such an attempt makes a dead letter.
     /// </summary>
-    public bool RunsAlone(OfferedJob job) =>
-        job.Record is { Error: JobRecord.ExpiredError } record && record.Attempts >= options.AttemptsMax - 1
-        && JobRecord.Parse(job.Row.Value)?.Claim?.StartsWith(JobRecord.AloneMark, StringComparison.Ordinal) != true;
+    public bool WantsAlone(OfferedJob job)
+    {
+        if (job.Record is not { Error: JobRecord.ExpiredError } record || record.Attempts < options.AttemptsMax - 1)
+        {
+            return false;
+        }
 
-    public async Task<JobOutcome> RunAsync(OfferedJob job)
+        string mark = JobRecord.Parse(job.Row.Value)?.Claim ?? "";
+        return job.IsExcused || !mark.StartsWith(JobRecord.AloneMark, StringComparison.Ordinal);
+    }
+
+    public async Task<JobOutcome> RunAsync(OfferedJob job, bool isAlone = false)
     {
         if (job is not { Record: { } record, Key.Id: { } id })
         {
             return await SetAsideAsync(job).ConfigureAwait(false);
         }
 
-        bool isAlone = RunsAlone(job);
         JobRecord claimed = record with
         {
             Attempts = Math.Min(record.Attempts + 1, JobRecord.AttemptsMax),
@@ -70,7 +76,7 @@ internal sealed class JobRunner(
         }
 
         writes.Report(cause: null);
-        if (record.Attempts >= options.AttemptsMax && !isAlone)
+        if (record.Attempts >= options.AttemptsMax && !WantsAlone(job))
         {
             return await FailAsync(claim, id, record, failure: null, mayBeLast: true).ConfigureAwait(false);
         }
@@ -111,7 +117,7 @@ internal sealed class JobRunner(
         Task<Exception?> handling = Task.Run(() => HandleAsync(claim, id, claimed, cancellation.Token));
         Task waiting = handling.WaitAsync(timeout, queue.Clock);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (handling.IsCompleted || claim.IsCompleted)
+        if (handling.IsCompleted)
         {
             return await record(await handling.ConfigureAwait(false)).ConfigureAwait(false);
         }
@@ -202,10 +208,13 @@ internal sealed class JobRunner(
         JobOutcome outcome = await EndAsync(
             isLast ? JobOutcome.Dead : JobOutcome.Retried, () => claim.TryMoveAsync(key, failed.ToBytes()))
             .ConfigureAwait(false);
+        string? reason = outcome == JobOutcome.Lost && failure is null
+            ? "the job was canceled, or another worker has taken it"
+            : failure?.Message ?? failed.Error;
         log?.Log(
             outcome == JobOutcome.Dead ? LogLevel.Error : LogLevel.Warning, failure,
             "attempt {Attempt} at job {Id} of {Queue} failed ({Outcome}): {Reason}",
-            failed.Attempts, id, queue.Name, QueueMetrics.NameOf(outcome), failure?.Message ?? failed.Error);
+            failed.Attempts, id, queue.Name, QueueMetrics.NameOf(outcome), reason);
         return outcome;
     }
 

@@ -35,7 +35,7 @@ internal sealed class JobSlot(KvQueue queue, JobBoard board, JobRunner runner, J
             }
 
             long began = TimeProvider.System.GetTimestamp();
-            outcome = await gate.RunAsync(() => runner.RunAsync(job), runner.RunsAlone(job), stop)
+            outcome = await gate.RunAsync(isAlone => runner.RunAsync(job, isAlone), runner.WantsAlone(job), stop)
                 .ConfigureAwait(false);
             QueueMetrics.OnEnded(queue, outcome);
             if (isIdle && outcome == JobOutcome.Missed)
@@ -45,6 +45,7 @@ internal sealed class JobSlot(KvQueue queue, JobBoard board, JobRunner runner, J
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
+            board.OnOutage(TimeSpan.MaxValue);
             await writes.BackOffAsync(cause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally

@@ -88,26 +88,61 @@ public sealed class JobFailureTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task JobThatRunsAlone_WaitsForOthers_AndHoldsThemUp_ForAMinuteEach()
+    public async Task JobThatWantsToRunAlone_IsAloneUntilItEnds_OrIsToldThatItIsNot()
     {
         var gate = new JobGate(_clock);
-        var end = new TaskCompletionSource<JobOutcome>();
-        var starts = new ConcurrentQueue<DateTimeOffset>();
+        TaskCompletionSource<JobOutcome>[] ends = [new(), new(), new()];
+        var starts = new ConcurrentQueue<bool>();
 
-        Task[] jobs = [Enter(isAlone: false), Enter(isAlone: true), Enter(isAlone: false)];
+        Task[] jobs = [Enter(0, wantsAlone: true), Enter(1, wantsAlone: false), Enter(2, wantsAlone: true)];
+        _clock.Advance(TimeSpan.FromHours(1));
+        Assert.Equal([true], starts);
+        ends[0].SetResult(JobOutcome.Completed);
         await _clock.PassUntilAsync(Wait.UntilAsync(() => starts.Count == 3));
-        end.SetResult(JobOutcome.Completed);
+        Array.ForEach(ends, end => end.TrySetResult(JobOutcome.Completed));
         await Task.WhenAll(jobs);
 
-        Assert.True(starts.Last() - starts.First() >= TimeSpan.FromMinutes(2));
+        Assert.Equal([true, false, false], starts);
 
-        Task Enter(bool isAlone) => gate.RunAsync(Run, isAlone, CancellationToken.None);
+        Task Enter(int job, bool wantsAlone) => gate.RunAsync(
+            isAlone =>
+            {
+                starts.Enqueue(isAlone);
+                return ends[job].Task;
+            },
+            wantsAlone,
+            CancellationToken.None);
+    }
 
-        Task<JobOutcome> Run()
-        {
-            starts.Enqueue(_clock.GetUtcNow());
-            return end.Task;
-        }
+    [Fact]
+    public async Task ClaimOfAnotherWorker_ThatExpiresInAnOutage_CostsNoAttempt()
+    {
+        byte[] claimed = new JobRecord { Attempts = 1, Claim = "alone-0", ClaimMs = 1_000 }.ToBytes();
+        await _kv.PutAsync(_queue.Keys.Ready($"{0:x32}"), claimed);
+        _kv.RejectsFirstClaim = true;
+
+        Start((_, _) => Task.CompletedTask, new() { AttemptsMax = 1, ClaimTimeToLive = LongTime });
+
+        await _clock.PassUntilAsync(Wait.UntilAsync(() => !_started.IsEmpty));
+        Assert.Equal(1, _started.Single().Attempt);
+    }
+
+    [Fact]
+    public async Task Timeout_AlsoCancelsAHandlerThatHasCompletedItsJob()
+    {
+        var completed = new TaskCompletionSource();
+        await _queue.EnqueueAsync("job");
+        Start(
+            async (job, token) =>
+            {
+                await job.CompleteAsync(_ => { }, token);
+                completed.SetResult();
+                await Task.Delay(Timeout.Infinite, token);
+            },
+            new() { HandlerTimeout = TimeSpan.FromSeconds(2) });
+        await completed.Task;
+
+        await _clock.PassUntilAsync(Wait.UntilAsync(() => _log.Warnings.Any(one => one.Contains("after completing"))));
     }
 
     [Fact]
@@ -239,15 +274,17 @@ public sealed class JobFailureTests : IAsyncDisposable
 
         public bool RejectsRenewals { get; set; }
 
+        public bool RejectsFirstClaim { get; set; }
+
         public Action? OnScan { get; set; }
 
         public override async ValueTask<ConditionalReceipt> CompareAndPutAsync(
             ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
             CancellationToken cancellationToken = default)
         {
-            Interlocked.Increment(ref _claimCount);
+            bool isRejected = Interlocked.Increment(ref _claimCount) == 1 && RejectsFirstClaim;
             byte[]? held = await Inner.GetAsync(key, options: null, cancellationToken);
-            return RejectsRenewals && value.Span.SequenceEqual(held)
+            return isRejected || (RejectsRenewals && value.Span.SequenceEqual(held))
                 ? throw new KvReadOnlyException("the cluster is read-only")
                 : await base.CompareAndPutAsync(key, expected, value, cancellationToken);
         }

@@ -97,6 +97,8 @@ class Watch:
     async def _is_line_busy(self) -> bool:
         """A health check waits behind a large batch that is still arriving."""
         seconds = min(_BUSY_SECONDS_MAX, self._deadline() - time.monotonic())
+        if self._seed.loses_attempts:
+            seconds = min(seconds, self._retries.silence_at(self._seed))
         return seconds > 0 and _BUSY_SECONDS_MIN < await self._seed.round_trip(seconds) < math.inf
 
     def _read_seconds(self) -> float:
@@ -107,7 +109,9 @@ class Watch:
         if self._is_following:
             return left
         # Every stream begins with a batch. Without one, another store may do better.
-        return min(left, _RESUME_SECONDS if self._request.cursor else self._retries.attempt_seconds())
+        if self._request.cursor and not self._seed.loses_attempts:
+            return min(left, _RESUME_SECONDS)
+        return min(left, self._retries.silence_at(self._seed))
 
     def _accept(self, response: pb.WatchResponse) -> Batch:
         if self._retries.count > len(self._connection.seeds):

@@ -8,6 +8,7 @@ import math
 import random
 import time
 from collections import deque
+from dataclasses import replace
 from typing import NamedTuple
 
 from .._values import Change, Entry
@@ -22,11 +23,14 @@ class Offer(NamedTuple):
     row: Entry
     key: JobKey
     record: Record | None  # Without an expired claim; None = the job is malformed.
+    is_excused: bool = False  # Its claim has expired in an outage, so that attempt does not count.
 
 
 class _SeenClaim(NamedTuple):
     revision: int
     since: float
+    ttl: float
+    has_met_outage: bool = False
 
 
 class Board:
@@ -107,6 +111,14 @@ class Board:
             self._drop_offers()
             self._lane = random.randrange(LANE_COUNT)
 
+    def on_outage(self, seconds: float = math.inf) -> None:
+        """The cluster has failed a call, or delayed it for so long. It may have done the same to others' renewals."""
+        if seconds >= _FRESH_SECONDS:
+            for claims in (*self._claims, self._earlier_claims):
+                for key, seen in claims.items():
+                    if seconds >= seen.ttl / 2:
+                        claims[key] = seen._replace(has_met_outage=True)
+
     def scan_all(self) -> None:
         self._due = [0.0] * LANE_COUNT
 
@@ -119,18 +131,25 @@ class Board:
             self._scan_after(key.lane, min(delay, _WAIT_SECONDS_MAX))
             return False
         if row.key in self._own:
+            # The attempt to take it may still fail.
+            if seen := self._earlier_claims.get(row.key):
+                self._claims[key.lane].setdefault(row.key, seen)
             return True
         record = parse_record(row.value) if key.id else None
-        wait = 0.0
+        wait, is_excused = 0.0, False
         if record and record.claim is not None:
-            wait = record.claim_ms / 1000 - self._unchanged_seconds(row, key.lane)
-            record = record.failed(EXPIRED_ERROR)
+            seen = self._see_claim(row, key.lane, record.claim_ms / 1000)
+            wait, is_excused = seen.since + seen.ttl - time.monotonic(), seen.has_met_outage
+            if is_excused:
+                record = replace(record, attempts=max(0, record.attempts - 1), claim=None, claim_ms=0)
+            else:
+                record = record.failed(EXPIRED_ERROR)
         if wait <= 0 and self._suspect and self._is_suspect(record):
             wait = _FRESH_SECONDS
         if wait > 0 or not may_offer:
             self._scan_after(key.lane, wait)
             return True
-        job = Offer(row, key, record)
+        job = Offer(row, key, record, is_excused)
         if self._is_suspect(record):
             self._suspect = job
         self._own[row.key] = None
@@ -143,13 +162,13 @@ class Board:
         attempts = min(2, self._options.attempts_max - 1)
         return record is not None and record.error == EXPIRED_ERROR and record.attempts >= attempts
 
-    def _unchanged_seconds(self, row: Entry, lane: int) -> float:
-        """How long this worker has seen the claim without a renewal. No other clock counts."""
+    def _see_claim(self, row: Entry, lane: int, ttl: float) -> _SeenClaim:
+        """Since when this worker has seen the claim without a renewal. No other clock counts."""
         seen = self._claims[lane].get(row.key) or self._earlier_claims.get(row.key)
         if seen is None or seen.revision != row.revision:
-            seen = _SeenClaim(row.revision, time.monotonic())
+            seen = _SeenClaim(row.revision, time.monotonic(), ttl)
         self._claims[lane][row.key] = seen
-        return time.monotonic() - seen.since
+        return seen
 
     def _scan_after(self, lane: int, seconds: float) -> None:
         self._due[lane] = min(self._due[lane], time.monotonic() + seconds)

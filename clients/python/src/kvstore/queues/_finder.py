@@ -1,6 +1,7 @@
 """The reads of one worker. It scans the lanes in turn, and waits on a watch when they are empty."""
 
 import asyncio
+import time
 from contextlib import aclosing
 
 from .. import aio
@@ -37,6 +38,7 @@ class Finder:
                 lane = self._board.begin_scan(is_watched=self._is_watched)
                 await (self._wait() if lane is None else self._scan(lane))
             except KvError as cause:
+                self._board.on_outage()
                 self._board.scan_all()
                 await self._outages.pause(cause)
         return job
@@ -52,7 +54,9 @@ class Finder:
     async def _scan(self, lane: int) -> None:
         token = None
         while True:
+            began = time.monotonic()
             page = await self._client.scan_page(self._keys.lane(lane), token=token, limit=self._page_rows)
+            self._board.on_outage(time.monotonic() - began)
             token = page.token
             if not self._board.on_page(lane, page.rows, has_more=token is not None):
                 return

@@ -42,7 +42,7 @@ class Runner:
         for handling in self._handlers:
             handling.cancel()
 
-    def runs_alone(self, job: Offer) -> bool:
+    def wants_alone(self, job: Offer) -> bool:
         """A crash also ends the jobs beside the one that causes it.
 
         So after a crash, a job's last attempt runs alone, and only the crash of such an attempt makes a dead letter.
@@ -51,16 +51,15 @@ class Runner:
         if record is None or record.error != EXPIRED_ERROR or record.attempts < self._options.attempts_max - 1:
             return False
         stored = parse_record(job.row.value)
-        return not (stored and stored.claim and stored.claim.startswith(ALONE_MARK))
+        return job.is_excused or not (stored and stored.claim and stored.claim.startswith(ALONE_MARK))
 
-    async def run(self, job: Offer) -> str:
+    async def run(self, job: Offer, *, is_alone: bool = False) -> str:
         """Returns the outcome: missed, completed, retried, dead, released or lost."""
         record, job_id = job.record, job.key.id
         if record is None or job_id is None:
             return await self._set_aside(job)
         ttl = to_seconds(self._options.claim_ttl)
         attempt = min(record.attempts + 1, ATTEMPTS_MAX)
-        is_alone = self.runs_alone(job)
         mark = (ALONE_MARK if is_alone else "") + secrets.token_hex(8)
         claimed = replace(record, attempts=attempt, claim=mark, claim_ms=int(ttl * 1000))
         claim = Claim(self._client, job.row.key, claimed.to_bytes(), ttl)
@@ -70,7 +69,7 @@ class Runner:
                 return "missed"
         except InDoubtError:
             return await release()
-        if record.attempts >= self._options.attempts_max and not is_alone:
+        if record.attempts >= self._options.attempts_max and not self.wants_alone(job):
             return await self._fail(claim, job_id, record)
         if self._is_aborted:
             return await release()
@@ -101,24 +100,26 @@ class Runner:
     ) -> tuple[str | None, BaseException | None]:
         """Returns why the attempt has failed. A handler that swallows its cancellation has not done its work."""
         timeout = None if self._options.handler_timeout is None else to_seconds(self._options.handler_timeout)
+        log_if_long = self._long_run_log(job_id)
         try:
             async with asyncio.timeout(timeout):
-                is_held = await claim.renew_during(handling, self._long_run_log(job_id))
+                is_held = await claim.renew_during(handling, log_if_long)
+                claim.is_ended = True
+                if not is_held:
+                    handling.cancel()
+                while not handling.done():
+                    await asyncio.wait([handling], timeout=to_seconds(self._options.claim_ttl))
+                    log_if_long()
         except TimeoutError:
-            if not claim.is_completed and not handling.done():
-                handling.cancel()
+            claim.is_ended = is_held = True
+            if handling.cancel():
                 return f"TimeoutError: the handler did not end within its timeout of {timeout:g} s", None
-            is_held = True
-        finally:
-            claim.is_ended = True
-        if not is_held:
-            handling.cancel()
-        await asyncio.wait([handling])
         if not handling.cancelled() and (failure := handling.exception()):
             return describe(failure), failure
         if not is_held:
             return EXPIRED_ERROR, None
-        return "the handler was cancelled" if handling.cancelled() or self._is_aborted else None, None
+        is_cut_short = handling.cancelled() or (self._is_aborted and not claim.is_completed)
+        return "the handler was cancelled" if is_cut_short else None, None
 
     def _long_run_log(self, job_id: str) -> Callable[[], None]:
         began = time.monotonic()
@@ -154,6 +155,8 @@ class Runner:
         message = "attempt %d at job %s of %s failed (%s): %s"
         # The exception has the stacks.
         reason = (failed.error or "").partition("\n  File ")[0]
+        if outcome == "lost" and failed.error == EXPIRED_ERROR:
+            reason = "the job was cancelled, or another worker has taken it"
         log.log(level, message, failed.attempts, job_id, self._keys.name, outcome, reason, exc_info=cause)
         return outcome
 

@@ -38,13 +38,14 @@ class _Slots:
             self._delay.on_still_free(delay)
         outcome = "lost"
         try:
-            async with self._gate.passing(is_alone=self._runner.runs_alone(job), stopped=self.stopped) as may_start:
+            async with self._gate.passing(wants_alone=self._runner.wants_alone(job), stopped=self.stopped) as is_alone:
                 began = time.monotonic()
-                if may_start:
-                    outcome = await self._runner.run(job)
+                if not self.stopped.is_set():
+                    outcome = await self._runner.run(job, is_alone=is_alone)
             if is_idle and outcome == "missed":
                 self._delay.on_missed(time.monotonic() - began)
         except KvError as cause:
+            self._board.on_outage()
             with suppress(KvError):  # The finder reports a closed client.
                 await self._outages.pause(cause)
         finally:
