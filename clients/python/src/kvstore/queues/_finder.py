@@ -20,7 +20,7 @@ class Finder:
         self._keys = keys
         self._board = board
         self._outages = outages
-        self._page_rows = min(max(concurrency, 16), 256)
+        self._page_rows = min(max(2 * concurrency, 16), 256)  # A page begins with the jobs that run here.
         self._woken = asyncio.Event()
         self._watch: asyncio.Task[None] | None = None
         self._is_watched = False

@@ -32,6 +32,7 @@ class Runner:
         self._keys = keys
         self._handler = handler
         self._options = options
+        self._ttl = to_seconds(options.claim_ttl)
         self._outages = outages
         self._handlers = set[asyncio.Task[None]]()
         self._is_aborted = False
@@ -58,11 +59,10 @@ class Runner:
         record, job_id = job.record, job.key.id
         if record is None or job_id is None:
             return await self._set_aside(job)
-        ttl = to_seconds(self._options.claim_ttl)
         attempt = min(record.attempts + 1, ATTEMPTS_MAX)
         mark = (ALONE_MARK if is_alone else "") + secrets.token_hex(8)
-        claimed = replace(record, attempts=attempt, claim=mark, claim_ms=int(ttl * 1000))
-        claim = Claim(self._client, job.row.key, claimed.to_bytes(), ttl)
+        claimed = replace(record, attempts=attempt, claim=mark, claim_ms=int(self._ttl * 1000))
+        claim = Claim(self._client, job.row.key, claimed.to_bytes(), self._ttl)
         release = partial(self._end, "released", lambda: claim.try_move(job.row.key, record.to_bytes()))
         try:
             if not await claim.try_write(job.row):
@@ -108,7 +108,7 @@ class Runner:
                 if not is_held:
                     handling.cancel()
                 while not handling.done():
-                    await asyncio.wait([handling], timeout=to_seconds(self._options.claim_ttl))
+                    await asyncio.wait([handling], timeout=self._ttl)
                     log_if_long()
         except TimeoutError:
             claim.is_ended = is_held = True
@@ -123,7 +123,7 @@ class Runner:
 
     def _long_run_log(self, job_id: str) -> Callable[[], None]:
         began = time.monotonic()
-        due = _LONG_RUN_TTLS * to_seconds(self._options.claim_ttl)
+        due = _LONG_RUN_TTLS * self._ttl
 
         def log_if_due() -> None:
             nonlocal due
