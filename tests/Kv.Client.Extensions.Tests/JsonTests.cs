@@ -130,6 +130,26 @@ public sealed partial class JsonTests : IDisposable
     }
 
     [Fact]
+    public async Task UnknownFields_KeepTheTargetsOfTheirReferences_OrAreDropped()
+    {
+        JsonSerializerOptions options = new(JsonSerializerOptions.Web) { ReferenceHandler = ReferenceHandler.Preserve };
+        var (b, own) = (new Counter { Name = "b" }, new Counter { Name = "own" });
+        await Kv.PutJsonAsync("k", new { B = b, Same = b, Own = own, Again = own }, options);
+
+        await Kv.UpdateJsonAsync<Couple>("k", couple => new Couple { A = new(), B = couple!.B }, options);
+        Dictionary<string, Counter?> read = await ReadAsync();
+        Assert.Equal(("b", "own"), (read["same"]!.Name, read["own"]!.Name));
+        Assert.Same(read["b"], read["same"]);
+        Assert.Same(read["own"], read["again"]);
+
+        await Kv.UpdateJsonAsync<Couple>("k", _ => new Couple(), options);
+        Assert.Equal(["a", "b", "own", "again"], (await ReadAsync()).Keys);
+
+        async Task<Dictionary<string, Counter?>> ReadAsync() =>
+            (await Kv.GetJsonAsync<Dictionary<string, Counter?>>("k", options))!;
+    }
+
+    [Fact]
     public async Task UnknownValue_IsKeptByteForByte()
     {
         const string Stored = @"{'zipCode':1,'text':'я<\ud83d'}";

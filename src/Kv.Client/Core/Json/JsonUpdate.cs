@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Logging;
 using static Kv.Client.Core.JsonContract;
@@ -14,6 +15,8 @@ namespace Kv.Client.Core;
 internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8JsonWriter writer)
 {
     private const int MetadataMax = 2;
+
+    private readonly ReferenceIds _ids = new();
 
     public static byte[] Merge(StoredJson stored, byte[] changed, JsonTypeInfo type, ILoggerFactory? loggers)
     {
@@ -61,6 +64,7 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
             stored = default;
         }
 
+        _ids.OnContinued(stored, changed);
         switch (type?.Kind, changed.ValueKind)
         {
             case (JsonTypeInfoKind.Object, JsonValueKind.Object):
@@ -98,9 +102,9 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         {
             JsonPropertyInfo? property = Named(name, type);
             writer.WritePropertyName(property is null ? name : SpellingOf(property, value));
-            if (property is not null && kept.TryGetValue(name, out JsonElement unchanged))
+            if (property is not null && kept.ContainsKey(name) && BytesOf(kept[name], type) is { } unchanged)
             {
-                Copy(unchanged);
+                writer.WriteRawValue(unchanged, skipInputValidation: true);
             }
             else
             {
@@ -115,8 +119,14 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         {
             foreach (string name in names)
             {
+                if (BytesOf(kept[name], type) is not { } value)
+                {
+                    unread.OnDropped(type, name);
+                    continue;
+                }
+
                 writer.WritePropertyName(name);
-                Copy(kept[name]);
+                writer.WriteRawValue(value, skipInputValidation: true);
             }
         }
 
@@ -158,9 +168,11 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         return kept;
     }
 
-    /// <summary>Byte for byte: the writer's own escapes could triple the size of a text.</summary>
-    private void Copy(JsonElement stored) =>
-        writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(stored), skipInputValidation: true);
+    /// <summary>As stored, since the writer's escapes could triple a text. Null = it cannot be kept.</summary>
+    private byte[]? BytesOf(JsonElement kept, JsonTypeInfo owner) =>
+        owner.Options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles
+            ? _ids.Renumber(kept)
+            : JsonMarshal.GetRawUtf8Value(kept).ToArray();
 
     private void WriteEntries(JsonElement stored, JsonElement changed, JsonTypeInfo? valueType)
     {

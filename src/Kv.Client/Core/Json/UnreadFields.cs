@@ -44,6 +44,12 @@ internal sealed class UnreadFields
         }
     }
 
+    public void OnDropped(JsonTypeInfo type, string name)
+    {
+        _left[type] = (_left.GetValueOrDefault(type).Count + 1, name);
+        _writtenNew.Add(type);
+    }
+
     public void OnWrittenNew(JsonTypeInfo type) => _writtenNew.Add(type);
 
     /// <summary>An object that is gone with no new one of its type was removed on purpose.</summary>
@@ -54,8 +60,8 @@ internal sealed class UnreadFields
             if (loggers is not null && count > 0 && _writtenNew.Contains(type) && Logged.TryAdd(type.Type, name))
             {
                 loggers.CreateLogger("Kv.Client").LogWarning(
-                    "an update has written a {Type} as new, and dropped fields of a stored one, such as {Field}. To "
-                        + "keep them, give the type a constant id or [JsonExtensionData]. This is logged once",
+                    "an update has dropped fields that {Type} does not read, such as {Field}. To keep them, give the "
+                        + "type a constant id or [JsonExtensionData]. This is logged once",
                     PendingWork.NameOf(type.Type), JsonEncodedText.Encode(name));
             }
         }
