@@ -83,6 +83,9 @@ class Seed:
         """Whether the address serves some calls and not others, as a load balancer with a frozen store does."""
         return time.monotonic() < self._lossy_until
 
+    def on_lost_attempt(self) -> None:
+        self._lossy_until = time.monotonic() + _LOSSY_SECONDS
+
     def close(self) -> None:
         self._is_closed = True
         self._watchdog = self._watch_channel = None
@@ -134,7 +137,7 @@ class Seed:
             watchdog.on_response(attempt)
         elif outcome.kind == "in_doubt" and not outcome.trailers and outcome is not INTERRUPTED:
             if attempt.is_lost:
-                self._lossy_until = time.monotonic() + _LOSSY_SECONDS
+                self.on_lost_attempt()
                 return LOST
             if watchdog.has_closed:
                 return NO_RESPONSE

@@ -98,8 +98,11 @@ class Watch:
         """A health check waits behind a large batch that is still arriving."""
         seconds = min(_BUSY_SECONDS_MAX, self._deadline() - time.monotonic())
         if self._seed.loses_attempts:
-            seconds = min(seconds, self._retries.silence_at(self._seed))
-        return seconds > 0 and _BUSY_SECONDS_MIN < await self._seed.round_trip(seconds) < math.inf
+            seconds = min(seconds, 2 * _BUSY_SECONDS_MIN)
+        round_trip = await self._seed.round_trip(seconds) if seconds > 0 else math.inf
+        if round_trip <= _BUSY_SECONDS_MIN and not self._is_following:
+            self._seed.on_lost_attempt()
+        return _BUSY_SECONDS_MIN < round_trip < math.inf
 
     def _read_seconds(self) -> float:
         left = self._deadline() - time.monotonic()
