@@ -102,7 +102,8 @@ internal sealed class JsonUpdate(StoredJson document, UnreadFields unread, Utf8J
         {
             JsonPropertyInfo? property = Named(name, type);
             writer.WritePropertyName(property is null ? name : SpellingOf(property, value));
-            if (property is not null && kept.ContainsKey(name) && BytesOf(kept[name], type) is { } unchanged)
+            if (property is not null && kept.TryGetValue(name, out JsonElement old)
+                && BytesOf(old, type) is { } unchanged)
             {
                 writer.WriteRawValue(unchanged, skipInputValidation: true);
             }
