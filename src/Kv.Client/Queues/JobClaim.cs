@@ -44,7 +44,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     public ValueTask<bool> TryTakeAsync(ulong revision) =>
         TryWriteAsync(KvExpectation.Revision(revision), CancellationToken.None);
 
-    /// <summary>Ticks until the handler has ended, and renews the claim until it is lost or the job completed.</summary>
+    /// <summary>Ticks until the handler has ended, and renews the claim for as long as it holds the job.</summary>
     public async Task RenewAsync(Action onTick, CancellationToken handled)
     {
         TimeSpan pause = UntilRenewal();

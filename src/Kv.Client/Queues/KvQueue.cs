@@ -117,53 +117,6 @@ public sealed class KvQueue
         return status;
     }
 
-    /// <summary>Reads the jobs that are waiting or running, lane by lane. It is not a snapshot.</summary>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The jobs; first those that were never delayed.</returns>
-    /// <exception cref="KvException">The request timed out, or was rejected.</exception>
-    public async IAsyncEnumerable<KvQueuedJob> ReadJobsAsync(
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        long lastMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
-        await foreach (KeyValueEntry row in Client.ScanAsync(Keys.ReadyJobs, cancellationToken)
-            .Concat(Client.ScanAsync(Keys.DelayedJobs, cancellationToken)).ConfigureAwait(false))
-        {
-            if (Keys.Parse(row.Key.Span) is { Id: { } id } key)
-            {
-                JobRecord record = JobRecord.Parse(row.Value) ?? new JobRecord { Payload = row.Value };
-                var due = DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(QueueKeys.ReadyMsOf(id, key.DueMs), lastMs));
-                yield return new KvQueuedJob(
-                    id, IsRunning: record.Claim is not null, due, record.Attempts, record.Error, record.Payload);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Deletes a job that is waiting or running. Its handler can no longer complete it, and is canceled at the next
-    /// renewal of its claim.
-    /// </summary>
-    /// <param name="id">The job's id.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>False if there is no such job.</returns>
-    /// <exception cref="KvException">The request timed out, or was rejected.</exception>
-    public async Task<bool> CancelJobAsync(string id, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(id);
-        while (QueueKeys.IsId(id) && await FindAsync(id, cancellationToken).ConfigureAwait(false) is { } row)
-        {
-            // A worker may have renewed or moved the job meanwhile.
-            ConditionalReceipt receipt = await Client
-                .CompareAndDeleteAsync(row.Key, KvExpectation.Revision(row.Revision), cancellationToken)
-                .ConfigureAwait(false);
-            if (receipt.Applied)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     /// <summary>Reads the jobs that have failed permanently, oldest first.</summary>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The dead letters.</returns>
@@ -195,14 +148,6 @@ public sealed class KvQueue
     /// <exception cref="KvException">The request timed out, or was rejected.</exception>
     public Task<bool> RemoveDeadLetterAsync(string id, CancellationToken cancellationToken = default) =>
         TakeDeadLetterAsync(id, isRetried: false, cancellationToken);
-
-    /// <summary>In the order in which a job moves: it is ready, and then due later and later.</summary>
-    private ValueTask<KeyValueEntry?> FindAsync(string id, CancellationToken cancellationToken) => Client
-        .ScanAsync(KvRange.Key(Keys.Ready(id)), keysOnly: true, cancellationToken: cancellationToken)
-        .Concat(Client.ScanAsync(Keys.DelayedLaneOf(id), keysOnly: true, cancellationToken: cancellationToken))
-        .Where(row => Keys.Parse(row.Key.Span)?.Id == id)
-        .Select(static row => (KeyValueEntry?)row)
-        .FirstOrDefaultAsync(cancellationToken);
 
     private Task<bool> TakeDeadLetterAsync(string id, bool isRetried, CancellationToken cancellationToken)
     {

@@ -55,7 +55,7 @@ internal static class QueueCommands
                 new("payload", "payload"), new("last error", "error"),
             ];
             var list = new ReportList("jobs", columns) { IsText = true };
-            await foreach (KvQueuedJob job in queue.ReadJobsAsync(cancellationToken)
+            await foreach (QueuedJob job in new QueueJobs(queue).ReadAsync(cancellationToken)
                 .Where(one => one.IsRunning || !context.Parsed.GetValue(running)))
             {
                 if (list.Rows.Count == context.Parsed.GetValue(limit))
@@ -83,7 +83,7 @@ internal static class QueueCommands
         Attach(runner, command, async (context, queue, cancellationToken) =>
         {
             string job = context.Parsed.GetRequiredValue(id);
-            if (!await queue.CancelJobAsync(job, cancellationToken))
+            if (!await new QueueJobs(queue).CancelAsync(job, cancellationToken))
             {
                 throw new CtlException(
                     ExitCode.NotFound, $"{queue.Name} has no job {job}; for a dead letter, use 'queue remove'");

@@ -199,9 +199,9 @@ public sealed class JobFailureTests : IAsyncDisposable
         string id = await _queue.EnqueueAsync("job");
         Start((_, token) => Task.Delay(Timeout.Infinite, token));
         await Wait.UntilAsync(() => !_started.IsEmpty);
-        Assert.True((await _queue.ReadJobsAsync().SingleAsync()).IsRunning);
+        Assert.True((await new QueueJobs(_queue).ReadAsync().SingleAsync()).IsRunning);
 
-        Assert.True(await _queue.CancelJobAsync(id));
+        Assert.True(await new QueueJobs(_queue).CancelAsync(id));
 
         await Assert.ThrowsAsync<KvClaimLostException>(() => _started.Single().CompleteAsync(tx => tx.Put("k", "")));
         Assert.Empty(await _fake.Client.ScanAsync().ToListAsync());
