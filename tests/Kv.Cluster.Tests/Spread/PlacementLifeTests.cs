@@ -116,6 +116,8 @@ public sealed class PlacementLifeTests(ITestOutputHelper output)
                 cluster.Seeds, "store", "label", "--store", $"{store.Store.Id}", $"rack={rack}")).Succeeded();
         }
 
+        // Each region begins with five voters, and the check passes over one that still has too many.
+        await StoresAsync(admin, static all => all.Sum(static one => one.PeerCount) == 3 * (Regions + 1));
         await Wait.UntilAsync(async () =>
         {
             // In this order: what begins in between keeps the rules, and what ends may have been about to break them.
