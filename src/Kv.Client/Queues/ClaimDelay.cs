@@ -39,7 +39,10 @@ internal sealed class ClaimDelay
     {
         lock (_lock)
         {
-            _windowMs /= 2 * delay.TotalMilliseconds > _windowMs ? 2 : 1;
+            if (delay.TotalMilliseconds > _windowMs / 2)
+            {
+                _windowMs /= 2;
+            }
         }
     }
 }

@@ -65,9 +65,19 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
 
             try
             {
-                _isUnconfirmed |= TimeLeft > TimeSpan.Zero;
+                if (TimeLeft > TimeSpan.Zero)
+                {
+                    _isUnconfirmed = true;
+                }
+
                 bool isHeld = await TryWriteAsync(KvExpectation.Value(value), handled).ConfigureAwait(false);
-                _isUnconfirmed &= _lost.IsCancellationRequested;
+
+                // A response that comes after the claim was lost confirms nothing.
+                if (!_lost.IsCancellationRequested)
+                {
+                    _isUnconfirmed = false;
+                }
+
                 pause = isHeld ? UntilRenewal() : timeToLive / RetriesPerTime;
 
                 // A completion in progress may have deleted the key.

@@ -1,4 +1,4 @@
-// Owns the way of an offered job: the wait for rivals and for the gate, the attempt, and its report.
+// Owns the steps of an offered job: the claim delay, the gate, the attempt, and the report of its outcome.
 using Kv.Client.Core;
 
 namespace Kv.Client.Queues;

@@ -6,8 +6,8 @@ using System.Text.RegularExpressions;
 namespace Kv.Client.Core;
 
 /// <summary>
-/// The serializer numbers preserved references anew in each write. This gives the values that an update keeps ids
-/// that fit the new document.
+/// Rewrites $id and $ref in the fields that an update keeps. The serializer assigns new ids in each write, so the
+/// stored ones could collide with them, or refer to another object.
 /// </summary>
 internal sealed partial class ReferenceIds
 {
