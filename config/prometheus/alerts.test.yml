@@ -150,6 +150,20 @@ tests:
         eval_time: 8m
         exp_samples:
           - { labels: '{alertname="KvStandbyBroken"}', value: 1 }
+  - name: a former primary, and maintenance that was forgotten
+    interval: 1m
+    input_series:
+      - { series: 'kv_regions_demoted{job="old",instance="a"}', values: 0 2x70 }
+      - { series: 'kv_regions_maintenance{job="new",instance="b"}', values: 0 2x70 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="KvFormerPrimary"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing", job="new"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="KvReadOnly"}', value: 1 }
   - name: a remote site, and then a slow disk and bad links
     interval: 1m
     input_series:

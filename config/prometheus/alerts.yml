@@ -171,3 +171,17 @@ groups:
         annotations:
           summary: "The standby has stopped following its primary, or a promotion would fail"
           runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvstandbybroken
+      - alert: KvFormerPrimary
+        expr: max by (job) (kv_regions_demoted) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Another site has taken this cluster's place, and it still serves its old data"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvformerprimary
+      - alert: KvReadOnly
+        expr: max by (job) (kv_regions_maintenance) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has been read-only for maintenance for an hour"
+          runbook_url: file:///usr/share/doc/kvstore/docs/operate/troubleshooting.md#kvreadonly

@@ -25,6 +25,8 @@ internal static class PlacementRecords
 
     public static readonly byte[] StandbyKey = "placement/standby"u8.ToArray();
 
+    public static readonly byte[] PairingKey = "placement/pairing"u8.ToArray();
+
     public static readonly byte[] QuotasKey = "placement/quotas"u8.ToArray();
 
     public static readonly byte[] OperatorPrefix = "placement/operator/"u8.ToArray();

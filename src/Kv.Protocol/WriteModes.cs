@@ -12,16 +12,31 @@ public static class WriteModes
     /// </summary>
     public const ulong UpgradeEpoch = 1;
 
+    private const int TermShift = 32;
+
     /// <summary>The mode that counts. Null = none was ever set.</summary>
     public static WriteMode? Newer(WriteMode? current, WriteMode? other) =>
         other?.Epoch > (current?.Epoch ?? 0) ? other : current;
 
+    /// <summary>Whether the cluster has the newest data, also if it is read-only for maintenance.</summary>
+    public static bool IsPrimary(WriteMode? mode) =>
+        mode?.Kind is null or WriteModeKind.Writable or WriteModeKind.Maintenance;
+
+    /// <summary>Orders the primaries of a pair: each promotion has a higher term than all before (Site law).</summary>
+    public static ulong TermOf(WriteMode? mode) => (mode?.Epoch ?? 0) >> TermShift;
+
+    /// <summary>The first epoch of a cluster whose promotion has raised its revisions to this one.</summary>
+    public static ulong FirstEpochAt(ulong revision) => revision >> TermShift << TermShift;
+
     /// <summary>The rejection of a write. It is a denial, which clients of every release take as definite.</summary>
-    public static RegionError Rejection(string reason) => new()
+    public static RegionError Rejection(string reason, bool isPrimary) => new()
     {
         Message = reason,
-        InvalidRequest = new InvalidRequest { Denied = Denial.NoRight, ReadOnly = true },
+        InvalidRequest = new InvalidRequest { Denied = Denial.NoRight, ReadOnly = true, NotPrimary = !isPrimary },
     };
+
+    /// <summary>The same for a mode that is read-only.</summary>
+    public static RegionError Rejection(WriteMode mode) => Rejection(WhyReadOnly(mode)!, IsPrimary(mode));
 
     /// <summary>Why the cluster rejects writes; null = it accepts them.</summary>
     public static string? WhyReadOnly(WriteMode? mode) => mode?.Kind switch

@@ -143,6 +143,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     public IRequestDoor Door => _door;
 
+    /// <summary>The cluster's part in a pair of sites; null = this store has no replica with keys.</summary>
+    public Site? Site => Sites.Describe(_table);
+
     public Access.LocalPolicy Policy => _context.Policy;
 
     public SkippedRows SkippedRows => _reads.Skipped;
@@ -409,6 +412,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             GuardedMutations = _apply.MutationsByKind(),
             MarkedKeyCount = tally.MarkedKeyCount,
             ReadOnlyCount = tally.ReadOnlyCount,
+            MaintenanceCount = tally.MaintenanceCount,
+            DemotedCount = tally.DemotedCount,
             KeyWaiterCount = _door.Queues.WaitingCount,
             IntentBytes = _memories.Sum(static memory => memory.IntentBytes),
             OutcomeBytes = _memories.Sum(static memory => memory.OutcomeBytes),

@@ -55,6 +55,12 @@ public sealed record StoreStatus
     /// <summary>Peers whose write mode rejects writes.</summary>
     public int ReadOnlyCount { get; init; }
 
+    /// <summary>Those of them that an administrator has made read-only.</summary>
+    public int MaintenanceCount { get; init; }
+
+    /// <summary>Those of them that belong to a former primary.</summary>
+    public int DemotedCount { get; init; }
+
     /// <summary>Requests that wait here for a key that a transaction holds.</summary>
     public int KeyWaiterCount { get; init; }
 

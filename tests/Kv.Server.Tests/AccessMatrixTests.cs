@@ -152,7 +152,8 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                     write.Allowed && (kind is StepKind.Decide or StepKind.Settle or StepKind.Forget || Reads(anchor))),
             "ViewStep" => [(With(), Has(user, AccessRight.View))],
             "RecordBackup" => [(With(), Has(user, AccessRight.View) && Has(user, AccessRight.Read, ("", "")))],
-            "RecordStandby" => [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
+            "RecordStandby" or "Pair" =>
+                [(With(), Has(user, AccessRight.Monitor) && Has(user, AccessRight.Write, ("", "")))],
             "PrefixSizes" =>
                 from at in ((string A, string B)[])[("", ""), ("a", "b"), ("b", "c"), ("c", "d"), ("\xff", "")]
                 select (With(("prefix", B(at.A))), Has(user, AccessRight.Read, at)),

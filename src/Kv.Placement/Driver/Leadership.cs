@@ -34,6 +34,7 @@ internal sealed class Leadership
         Access = new ClusterPolicy(driver.State, Records, driver.Clock, () => IsOver);
         LastBackup = new LastBackup(Records, driver.Clock);
         Standby = new StandbyRecorder(Records);
+        Pairing = new PairingRecorder(Records);
         Stores = new StoreTable(this);
         Quotas = new ClusterQuotas(Records, Regions, Stores, Log);
         Liveness = new Liveness(this);
@@ -95,6 +96,8 @@ internal sealed class Leadership
     public ClusterQuotas Quotas { get; }
 
     public StandbyRecorder Standby { get; }
+
+    public PairingRecorder Pairing { get; }
 
     public PlacementOptions Options => Settings.Options;
 
@@ -179,6 +182,10 @@ internal sealed class Leadership
         else if (key.AsSpan().SequenceEqual(PlacementRecords.StandbyKey))
         {
             Standby.Load(StandbyRecord.Parser.ParseFrom(value));
+        }
+        else if (key.AsSpan().SequenceEqual(PlacementRecords.PairingKey))
+        {
+            Pairing.Load(Kv.Protocol.V1.Pairing.Parser.ParseFrom(value));
         }
         else if (key.AsSpan().SequenceEqual(PlacementRecords.QuotasKey))
         {

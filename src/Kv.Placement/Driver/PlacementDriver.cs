@@ -328,6 +328,10 @@ public sealed class PlacementDriver : Pump
         lead => lead.AfterRecord(
             PlacementRecords.StandbyKey, done, () => lead.Standby.Record(request, lead.Protocol.InForce, done)));
 
+    /// <summary>Reads or changes what this cluster keeps about its primary.</summary>
+    public void Ask(PairRequest request, Action<Answer<PairResponse>> done) =>
+        Post(done, lead => lead.AfterRecord(PlacementRecords.PairingKey, done, () => lead.Pairing.Pair(request, done)));
+
     private void Post<T>(Action<Answer<T>> done, Action<Leadership> ask)
         where T : class => Post(() => done(Answer<T>.Busy), ask, () => done(default));
 

@@ -31,9 +31,9 @@ internal sealed partial class CallGuard(ServiceBinderBase inner, Callers callers
                 // A user who cannot take a backup must not silence the alert for missing ones.
                 Require(caller.Admit(method.Name, new Need(AccessRight.Read, ByteString.Empty, ByteString.Empty)));
             }
-            else if (request is RecordStandbyRequest)
+            else if (request is RecordStandbyRequest or PairRequest)
             {
-                // Nor may a user who cannot apply the primary's changes silence the alert on lag.
+                // Nor may a user who cannot apply the primary's changes silence the alert on lag, or get the grant.
                 Require(caller.Admit(method.Name, RequestNeeds.WriteAll));
             }
 

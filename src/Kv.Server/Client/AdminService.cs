@@ -86,6 +86,9 @@ internal sealed class AdminService(
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
         AskAsync<RecordBackupResponse>((placement, done) => placement.Ask(request, done), context);
 
+    public override Task<PairResponse> Pair(PairRequest request, ServerCallContext context) =>
+        AskAsync<PairResponse>((placement, done) => placement.Ask(request, done), context);
+
     public override Task<RecordStandbyResponse> RecordStandby(
         RecordStandbyRequest request, ServerCallContext context) =>
         AskAsync<RecordStandbyResponse>((placement, done) => placement.Ask(request, done), context);

@@ -237,9 +237,13 @@ internal sealed class ServerProcess : IDisposable
             _access.Token);
         var router = new Router(
             _client, diagnostics.Requests.Gateway, TimeProvider.System,
-            _readiness, () => _serving?.Store.Protocol.Current ?? 0);
+            _readiness, () => _serving?.Store.Protocol.Current ?? 0)
+        {
+            ClusterId = () => _door.ClusterId,
+        };
         var endpoints = new HttpEndpoints(
-            _options, _readiness, diagnostics, dashboard, _admissions.Http(callers), new(_options, router));
+            _options, _readiness, () => _serving?.Store.Site, diagnostics, dashboard, _admissions.Http(callers),
+            new(_options, router));
         await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_entry.Founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(

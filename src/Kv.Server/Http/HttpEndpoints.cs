@@ -2,6 +2,7 @@
 // foreign host are refused, so that a page in a browser cannot reach the store by a name of its own (DNS rebinding).
 using System.Net;
 using System.Text;
+using Kv.Protocol;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 using Kv.Server.Admission;
@@ -16,10 +17,11 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Server.Http;
 
 internal sealed class HttpEndpoints(
-    ServerOptions options, Readiness readiness, StoreDiagnostics diagnostics, DashboardPages dashboard,
-    CallAdmission admission, HttpApi api)
+    ServerOptions options, Readiness readiness, Func<Site?> site, StoreDiagnostics diagnostics,
+    DashboardPages dashboard, CallAdmission admission, HttpApi api)
 {
     private const string Plain = "text/plain; charset=utf-8";
+    private const string Pages = "/healthz /readyz /primaryz /status /metrics /dashboard/\n";
 
     public async Task HandleAsync(HttpContext http)
     {
@@ -46,7 +48,7 @@ internal sealed class HttpEndpoints(
             return WriteAsync(http, StatusCodes.Status405MethodNotAllowed, Plain, "only GET\n");
         }
 
-        bool isOpen = http.Request.Path.Value is "/healthz" or "/readyz" or "/";
+        bool isOpen = http.Request.Path.Value is "/healthz" or "/readyz" or "/primaryz" or "/";
         if (options.TlsOfClients == CallerCertificate.Client && !isOpen && http.Connection.ClientCertificate is null)
         {
             return WriteAsync(http, StatusCodes.Status403Forbidden, Plain,
@@ -66,13 +68,13 @@ internal sealed class HttpEndpoints(
         return http.Request.Path.Value switch
         {
             "/healthz" => WriteAsync(http, StatusCodes.Status200OK, Plain, "ok\n"),
-            "/readyz" => ReadyAsync(http),
+            "/readyz" => ProbeAsync(http, readiness.WhyNot, "ready"),
+            "/primaryz" => ProbeAsync(http, readiness.WhyNot ?? WhyNotPrimary(), "primary"),
             "/status" => WriteAsync(http, "application/json", diagnostics.StatusAsync),
             "/metrics" => WriteAsync(http, "text/plain; version=0.0.4; charset=utf-8", diagnostics.MetricsAsync),
             _ when DashboardPages.Serves(http.Request) => dashboard.HandleAsync(http),
-            "/" => WriteAsync(http, StatusCodes.Status200OK, Plain, "/healthz /readyz /status /metrics /dashboard/\n"),
-            _ => WriteAsync(http, StatusCodes.Status404NotFound, Plain,
-                "no such page: /healthz /readyz /status /metrics /dashboard/\n"),
+            "/" => WriteAsync(http, StatusCodes.Status200OK, Plain, Pages),
+            _ => WriteAsync(http, StatusCodes.Status404NotFound, Plain, $"no such page: {Pages}"),
         };
     }
 
@@ -85,9 +87,15 @@ internal sealed class HttpEndpoints(
         || IPAddress.TryParse(host.Trim('[', ']'), out _)
         || options.HttpAddress.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase);
 
-    private Task ReadyAsync(HttpContext http) => readiness.WhyNot is { } why
-        ? WriteAsync(http, StatusCodes.Status503ServiceUnavailable, Plain, why + "\n")
-        : WriteAsync(http, StatusCodes.Status200OK, Plain, "ready\n");
+    private string? WhyNotPrimary() => site() switch
+    {
+        null => "this store has no replica with keys, so it does not know which site is the primary",
+        { Mode: var mode } => WriteModes.IsPrimary(mode) ? null : WriteModes.WhyReadOnly(mode),
+    };
+
+    private static Task ProbeAsync(HttpContext http, string? whyNot, string success) => whyNot is null
+        ? WriteAsync(http, StatusCodes.Status200OK, Plain, success + "\n")
+        : WriteAsync(http, StatusCodes.Status503ServiceUnavailable, Plain, whyNot + "\n");
 
     private static async Task WriteAsync(HttpContext http, string type, Func<Task<string>> render)
     {

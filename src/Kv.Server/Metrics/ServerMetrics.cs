@@ -55,6 +55,8 @@ internal sealed class ServerMetrics
             "Replicas on this store that know no leader.");
         Gauge("kv.regions.awake", static s => s.AwakeCount, "Replicas on this store that are not asleep.");
         Gauge("kv.regions.read.only", static s => s.ReadOnlyCount, "Replicas on this store that reject writes.");
+        Gauge("kv.regions.maintenance", static s => s.MaintenanceCount, "Those that are read-only for maintenance.");
+        Gauge("kv.regions.demoted", static s => s.DemotedCount, "Those that belong to a former primary.");
         Gauge("kv.regions.stopped", static s => s.Stopped.Count,
             "Replicas on this store that are stopped or quarantined.");
         Counter("kv.regions.split", static s => s.SplitCount, "Replicas that splits created on this store.");

@@ -36,6 +36,7 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
 {
     public const string ReadOnlyHeader = "kv-read-only";
 
+    private const string NotPrimaryTrailer = "kv-not-primary";
     private const uint DiskFullRetryMs = 1_000;
 
     public Failure Kind => kind;
@@ -51,6 +52,9 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
 
     /// <summary>For <see cref="Failure.FirstSent"/>: the cluster's time.</summary>
     public ulong UnixMs { get; init; }
+
+    /// <summary>This store's cluster, if the caller has asked for another; 0 = it has not.</summary>
+    public ulong OwnCluster { get; init; }
 
     public (StatusCode Grpc, int Http) Status => kind switch
     {
@@ -107,7 +111,8 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         KvException { MaybeApplied: true } => new(Failure.InDoubt, cause.Message),
         KvInvalidRequestException or KvSeveralRegionsException => Invalid(cause.Message),
         KvValueException => new(Failure.WrongValue, cause.Message),
-        KvReadOnlyException or { InnerException: KvReadOnlyException } => From(WriteModes.Rejection(cause.Message)),
+        KvReadOnlyException own => From(WriteModes.Rejection(cause.Message, own.IsPrimary)),
+        { InnerException: KvReadOnlyException inner } => From(WriteModes.Rejection(cause.Message, inner.IsPrimary)),
         KvDiskFullException full => From(ErrorOf(full)),
         KvDataDamagedException damaged => From(ErrorOf(damaged, cause.Message)),
         { InnerException: KvDataDamagedException damaged } => From(ErrorOf(damaged, cause.Message)),
@@ -128,6 +133,16 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
         if (IsReadOnly)
         {
             trailers.Add(ReadOnlyHeader, "true");
+        }
+
+        if (Error?.InvalidRequest?.NotPrimary == true)
+        {
+            trailers.Add(NotPrimaryTrailer, "true");
+        }
+
+        if (OwnCluster != 0)
+        {
+            trailers.Add("kv-cluster", new Base.ClusterId(OwnCluster).ToString());
         }
 
         if (UnixMs > 0)

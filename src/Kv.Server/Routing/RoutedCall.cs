@@ -3,6 +3,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
@@ -25,6 +26,8 @@ internal sealed class RoutedCall(
     public const int TimeoutMsMax = 60_000;
 
     private const int KeyCharsMax = 255;
+    private const string ClusterHeader = "Kv-Cluster";
+    private const string PrimaryHeader = "Kv-Primary";
 
     /// <summary>Outcomes with stamps in the future would push those of other callers out of a region.</summary>
     private const ulong AheadMsMax = 10_000;
@@ -47,6 +50,9 @@ internal sealed class RoutedCall(
     public string? FirstSentHeader { get; init; } = http.Request.Headers["Kv-First-Sent"];
 
     public Caller User => Port.User;
+
+    /// <summary>A standby or a former primary must not serve it.</summary>
+    public bool IsPrimaryOnly => http.Request.Headers.ContainsKey(PrimaryHeader);
 
     public int TimeoutMs { get; set; } = TimeoutMsDefault;
 
@@ -89,6 +95,7 @@ internal sealed class RoutedCall(
             GatewayException.ThrowIf(new() { Message = $"this store does not serve: {why}", NotReady = new() });
         }
 
+        RequireCluster();
         _isCounted = true;
         GatewayException.ThrowIf(await User.AdmitAsync(request, LeftMs, cancellationToken));
 
@@ -102,6 +109,7 @@ internal sealed class RoutedCall(
     {
         work.Span = _span;
         work.Budget = Port;
+        work.IsPrimaryOnly = IsPrimaryOnly;
         try
         {
             await router.Client.RunAsync(work, cancellationToken);
@@ -196,6 +204,28 @@ internal sealed class RoutedCall(
         }
 
         StoreSpans.End(_span, [], _error);
+    }
+
+    /// <summary>Another site lacks the outcomes of idempotency keys, and would apply a retry again.</summary>
+    private void RequireCluster()
+    {
+        string? text = http.Request.Headers[IsPrimaryOnly ? PrimaryHeader : ClusterHeader];
+        if (text is null)
+        {
+            return;
+        }
+
+        if (!ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong wanted))
+        {
+            throw GatewayException.Invalid($"{ClusterHeader} and {PrimaryHeader} are a cluster's id, in hex digits");
+        }
+
+        var own = new ClusterId(router.ClusterId());
+        if (wanted != own.Value)
+        {
+            string why = $"this store belongs to cluster {own}, not to {new ClusterId(wanted)}";
+            throw new GatewayException(Failure.Unavailable, why) { OwnCluster = own.Value };
+        }
     }
 
     /// <summary>Whether an operation ran out of time while it waited for the memory of its response.</summary>

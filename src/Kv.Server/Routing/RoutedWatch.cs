@@ -43,6 +43,7 @@ internal static class RoutedWatch
                 KeysOnly = watch.KeysOnly,
                 BufferBytes = BufferBytes,
                 Budget = call.Port,
+                IsPrimaryOnly = call.IsPrimaryOnly,
                 OnStall = cause => Volatile.Write(ref stall, cause),
             };
             var range = new KvRange(watch.StartKey.Memory, watch.EndKey.Memory);

@@ -17,6 +17,9 @@ internal sealed record Router(
 
     private const string WorkHeader = "kv-work-ms";
 
+    /// <summary>Of this store; 0 = it belongs to none yet.</summary>
+    public Func<ulong> ClusterId { get; init; } = static () => 0;
+
     /// <summary>Runs a gRPC call as a routed call.</summary>
     /// <exception cref="GatewayException">It has failed.</exception>
     public async Task<T> RunAsync<T>(string operation, ServerCallContext context, Func<RoutedCall, ValueTask<T>> run)

@@ -141,7 +141,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
         }
 
         (_, Identity who, UserLimits? limits, _) = Resolve();
-        if (who.Rights.FindMissing(request) is { } missing)
+        if (who.Rights.FindMissing(request) is { } missing && !DemotionGrants.IsValid(request, who, UnixMs()))
         {
             // A transaction asks for its status when its commit is in doubt, and stays so.
             RegionError? denial = Deny(who, NameOf(request), missing);

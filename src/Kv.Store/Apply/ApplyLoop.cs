@@ -503,7 +503,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
                 write.Fail(Errors.KeyNotInRegion(region, default));
                 break;
             case CommandStatus.ReadOnly:
-                write.Fail(Protocol.WriteModes.Rejection(Protocol.WriteModes.WhyReadOnly(result.Mode!.Mode)!));
+                write.Fail(Protocol.WriteModes.Rejection(result.Mode!.Mode));
                 break;
             case CommandStatus.Merging:
                 write.Fail(Errors.Merging(region));

@@ -25,7 +25,7 @@ internal sealed partial class RegionApplier
 
     public const ulong FloorStep = 1_000_000;
 
-    public const int PrefetchedBytesBefore = 440;
+    public const int PrefetchedBytesBefore = 448;
 
     private readonly long _outcomeBytesMax;
     private readonly ulong _outcomeAge;
@@ -105,7 +105,12 @@ internal sealed partial class RegionApplier
         Handle.StampTime = _state.StampTime;
         Handle.KeptUntil = Kept.Until;
         Handle.OutcomesDue = _state.Keyed.Exist ? _state.Keyed.OldestStamp + _outcomeAge + FloorStep : 0;
-        Handle.WriteMode = _state.Site?.Mode;
+        if (Handle.WriteMode?.Kind != _state.Site?.Mode?.Kind)
+        {
+            Handle.WriteModeSince = _state.RegionTime;
+        }
+
+        Handle.Site = _state.Site;
         Handle.SetApplied(_state.Index, _state.Term);
     }
 

@@ -38,6 +38,9 @@ internal sealed class DueKeys(
     /// <summary>A slice rests so long after a read, so that its keys are removed together.</summary>
     private const ulong RestMicroseconds = 100_000;
 
+    /// <summary>Between two looks at a lock in a read-only region.</summary>
+    private const ulong ReadOnlyMicroseconds = 1_000_000;
+
     /// <summary>After a read that met corruption, which others repair.</summary>
     private const ulong DamagedMicroseconds = 60_000_000;
 
@@ -47,6 +50,7 @@ internal sealed class DueKeys(
     // The header of the value that was read last.
     private ulong _revision;
     private ulong _expiry;
+    private bool _isLock;
 
     public List<DueValue> Keys { get; } = [];
 
@@ -149,8 +153,16 @@ internal sealed class DueKeys(
             return;
         }
 
+        if (_isLock && region.WriteMode is { Kind: not Protocol.V1.WriteModeKind.Writable })
+        {
+            // No holder can renew, as in an outage.
+            Keep(read, _now + ReadOnlyMicroseconds);
+            return;
+        }
+
         ulong leaseMicroseconds = (_expiry & ~StoredValue.Lease) * 1_000;
-        ulong end = Math.Max(since.RegionTime, clock.PutForwardTo) + leaseMicroseconds;
+        ulong begin = Math.Max(since.RegionTime, clock.PutForwardTo);
+        ulong end = Math.Max(begin, _isLock ? region.WriteModeSince : 0) + leaseMicroseconds;
         if (end <= _now)
         {
             Remove(new DueValue(key, _revision, noted));
@@ -168,7 +180,7 @@ internal sealed class DueKeys(
         Cost += DueKeyCost;
         return view.TryRead(ColumnFamily.Data, key, this, static (stored, keys) =>
         {
-            StoredValue.Read(stored, out keys._revision, out keys._expiry);
+            keys._isLock = LockMarks.HasMark(StoredValue.Read(stored, out keys._revision, out keys._expiry));
             keys.Cost += stored.Length / BytesPerCost;
         });
     }

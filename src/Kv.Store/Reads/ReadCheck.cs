@@ -28,6 +28,9 @@ internal enum ReadValidity : byte
 
     /// <summary>The view may have one key of a transaction without another (Verdict law). Read again.</summary>
     OtherIntents = 6,
+
+    /// <summary>Another site may have overwritten what the view has (Site law).</summary>
+    NotPrimary = 7,
 }
 
 /// <summary>What a reader saw of its region before it took its view.</summary>
@@ -36,13 +39,15 @@ internal readonly struct ReadCheck
     private readonly RegionHandle _region;
     private readonly ulong _version;
     private readonly bool _isConfirmed;
+    private readonly bool _isPrimaryOnly;
     private readonly int _copyCount;
     private readonly ReadGate? _gate;
 
-    private ReadCheck(RegionHandle region, ulong version, bool isConfirmed)
+    private ReadCheck(RegionHandle region, ulong version, bool isConfirmed, bool isPrimaryOnly)
     {
         _region = region;
         _isConfirmed = isConfirmed;
+        _isPrimaryOnly = isPrimaryOnly;
         _copyCount = region.CopyCount;
 
         // The intents come last: those of earlier terms are published before the gate opens, and those of a merged
@@ -77,8 +82,10 @@ internal readonly struct ReadCheck
     /// <param name="region">The region to read.</param>
     /// <param name="version">The version that the read was routed by; 0 = any.</param>
     /// <param name="isConfirmed">The read needs no lease: see <see cref="ReadRequest.Confirmed"/>.</param>
-    public static ReadCheck Begin(RegionHandle region, ulong version, bool isConfirmed = false) =>
-        new(region, version, isConfirmed);
+    /// <param name="isPrimaryOnly">See <see cref="ReadRequest.IsPrimaryOnly"/>.</param>
+    public static ReadCheck Begin(
+        RegionHandle region, ulong version, bool isConfirmed = false, bool isPrimaryOnly = false) =>
+        new(region, version, isConfirmed, isPrimaryOnly);
 
     /// <summary>Whether a lease shows that this peer has all that was acknowledged before the call.</summary>
     public static bool HasLease(RegionHandle region, TimeProvider clock, ulong version = 0) =>
@@ -110,6 +117,11 @@ internal readonly struct ReadCheck
         if (_region.Descriptor.Epoch.Version != _version)
         {
             return ReadValidity.OtherRange;
+        }
+
+        if (_isPrimaryOnly && !WriteModes.IsPrimary(_region.WriteMode))
+        {
+            return ReadValidity.NotPrimary;
         }
 
         if (_region.WasCopiedSince(_copyCount))

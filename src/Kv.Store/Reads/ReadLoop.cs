@@ -135,7 +135,7 @@ internal sealed class ReadLoop : Pump
 
     private void Read(ReadRequest read)
     {
-        var check = ReadCheck.Begin(read.Region, read.Version, read.Confirmed);
+        var check = ReadCheck.Begin(read.Region, read.Version, read.Confirmed, read.IsPrimaryOnly);
         if (!Passes(read, check.AtBegin))
         {
             return;
@@ -233,6 +233,9 @@ internal sealed class ReadLoop : Pump
                 break;
             case ReadValidity.OtherRange:
                 read.Fail(Errors.EpochNotMatch(read.Region));
+                break;
+            case ReadValidity.NotPrimary:
+                read.Fail(Sites.WhyNotPrimary(read.Region) ?? Errors.Busy("the write mode has just changed", 1));
                 break;
             case ReadValidity.PartialBatch:
                 read.Fail(Errors.Copying(read.Region));

@@ -29,6 +29,9 @@ internal sealed class ReadRequest
     /// <summary>A get, or multi-get, that leaves values out.</summary>
     public bool ExistsOnly { get; init; }
 
+    /// <summary>A standby or a former primary must not serve it.</summary>
+    public bool IsPrimaryOnly { get; init; }
+
     public ScanRequest? Scan { get; init; }
 
     /// <summary>

@@ -206,8 +206,22 @@ internal sealed class RegionHandle(RegionDescriptor descriptor, PeerDescriptor s
         set => Volatile.Write(ref _stampTime, (long)value);
     }
 
-    /// <summary>For reports only, since apply enforces it. Written by the apply loop; null = none was set.</summary>
-    public Protocol.V1.WriteMode? WriteMode { get; set; }
+    /// <summary>Written by the apply loop, before the applied index; null = the region has none.</summary>
+    public Protocol.Raft.V1.SiteState? Site
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Null = none was set.</summary>
+    public Protocol.V1.WriteMode? WriteMode => Site?.Mode;
+
+    /// <summary>The region time from which this peer has had its write mode. Written before the mode.</summary>
+    public ulong WriteModeSince
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>The last entry that apply has begun. No client has seen a later one here (Read law).</summary>
     public LogIndex Applying

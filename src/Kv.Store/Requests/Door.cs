@@ -50,7 +50,7 @@ internal sealed class Door : IRequestDoor
 
     private void Admit(Request request, IResponseSink sink)
     {
-        RegionError? error = request.CommandCase switch
+        RegionError? error = WhyNotPrimary(request) ?? request.CommandCase switch
         {
             Request.CommandOneofCase.Get => Reads.Get(request, sink),
             Request.CommandOneofCase.Write => Writes.Write(request, sink),
@@ -69,6 +69,13 @@ internal sealed class Door : IRequestDoor
             sink.OnResponse(new Response { Id = request.Id, Error = error });
         }
     }
+
+    /// <summary>Other reads are checked once they are confirmed, and writes when they are applied.</summary>
+    private RegionError? WhyNotPrimary(Request request) =>
+        request.PrimaryOnly && Sites.ReadsThroughLog(request)
+            && _table.Find(new RegionId(request.RegionId)) is { } region && region.Leader.Peer == region.Self
+            ? Sites.WhyNotPrimary(region)
+            : null;
 
     private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
         leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region

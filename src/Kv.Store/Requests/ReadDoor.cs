@@ -86,7 +86,7 @@ internal sealed class ReadDoor(
 
             if (request.Get.Mode == ReadMode.Lease)
             {
-                LeaseGet outcome = TryLeaseGet(request.Id, region, version, key, existsOnly, sink);
+                LeaseGet outcome = TryLeaseGet(request, region, version, key, sink);
                 switch (outcome)
                 {
                     case LeaseGet.Answered:
@@ -122,10 +122,9 @@ internal sealed class ReadDoor(
     /// key was looked up in the region of <paramref name="version"/>. A read loop handles whatever is unusual.
     /// </summary>
     private LeaseGet TryLeaseGet(
-        ulong requestId, RegionHandle region, ulong version, ReadOnlySpan<byte> key, bool existsOnly,
-        IResponseSink sink)
+        Request request, RegionHandle region, ulong version, ReadOnlySpan<byte> key, IResponseSink sink)
     {
-        var check = ReadCheck.Begin(region, version);
+        var check = ReadCheck.Begin(region, version, isPrimaryOnly: request.PrimaryOnly);
         if (check.AtBegin != ReadValidity.Valid)
         {
             return LeaseGet.NoLease;
@@ -137,7 +136,7 @@ internal sealed class ReadDoor(
         }
 
         var result = new GetResult();
-        var target = new ValueTarget(result, existsOnly, sink.Memory);
+        var target = new ValueTarget(result, request.Get.ExistsOnly, sink.Memory);
         try
         {
             if (context.Engine.TryReadCached(ColumnFamily.Data, key, target, ValueTarget.Fill)
@@ -154,7 +153,7 @@ internal sealed class ReadDoor(
 
         if (target.Memory?.Rejection is { } rejection)
         {
-            sink.OnResponse(new Response { Id = requestId, Error = rejection });
+            sink.OnResponse(new Response { Id = request.Id, Error = rejection });
             return LeaseGet.Answered;
         }
 
@@ -171,7 +170,7 @@ internal sealed class ReadDoor(
 
         Interlocked.Increment(ref _leaseReads);
         region.Load.NoteReadBytes(key, result.Value.Length);
-        sink.OnResponse(new Response { Id = requestId, RegionTime = region.RegionTime, Get = result });
+        sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, Get = result });
         return LeaseGet.Answered;
     }
 
@@ -239,6 +238,7 @@ internal sealed class ReadDoor(
             Deadline = context.DeadlineOf(request.TimeoutMs),
             AnyPeer = asked.Mode == ReadMode.ReadIndex,
             Keys = keys,
+            IsPrimaryOnly = request.PrimaryOnly,
             ExistsOnly = asked.ExistsOnly,
         };
         if (asked.Mode == ReadMode.Lease && region.Gate is not null)
@@ -329,6 +329,7 @@ internal sealed class ReadDoor(
                 Scan = scan,
                 IsLocatedByEnd = request.RegionId == 0 && scan is { Reverse: true },
                 ExistsOnly = existsOnly,
+                IsPrimaryOnly = request.PrimaryOnly,
             };
 
     private RegionError? CheckKey(ReadOnlySpan<byte> key) => MutationChecks.KnownKey(key, context.Options.Limits);

@@ -28,6 +28,8 @@ internal sealed class RouteDoor(StoreContext context, RegionTable table, KnownSt
                 routes = OwnRoutes(request.Routes);
             }
 
+            routes.Site = Sites.Describe(table);
+
             // A client's first stamp: an idle region's own time may lie far back, below other regions' floors (Once
             // law).
             routes.RegionTime = Math.Max(routes.RegionTime, regionClock.Now());
@@ -44,7 +46,7 @@ internal sealed class RouteDoor(StoreContext context, RegionTable table, KnownSt
         response.Stores.AddRange(
             stores.Others().Where(static store => store.Incarnation != KnownStores.LostIncarnation));
         byte[] key = KeySpace.ToInternal(request.StartKey.Span);
-        while (response.Routes.Count < OwnRoutesMax && table.FindByKey(key) is { } region
+        while (!request.StoresOnly && response.Routes.Count < OwnRoutesMax && table.FindByKey(key) is { } region
             && region.Descriptor.Contains(key))
         {
             response.Routes.Add(Errors.Route(region));

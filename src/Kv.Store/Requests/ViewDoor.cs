@@ -1,6 +1,7 @@
 // How clients open, confirm and read views: refused by name, or handed to the loop that does it (View law).
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.Access;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
@@ -58,6 +59,15 @@ internal sealed class ViewDoor(
         if (!HasWriteModes && region.WriteMode is null)
         {
             return Errors.Invalid("command", $"a write mode needs protocol {ProtocolVersion.WriteModes}");
+        }
+
+        if (request.Grant is { } grant && !DemotionGrants.Allows(grant, region.WriteMode, asked))
+        {
+            return new RegionError
+            {
+                Message = "access denied: a standby's grant only makes its primary read-only, and undoes that",
+                InvalidRequest = new InvalidRequest { Denied = Denial.NoRight },
+            };
         }
 
         // A copy without unknown fields, since the applied state has a bounded size.

@@ -155,7 +155,10 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
     public RegionError? WhyNotHere() => region.IsGone ? Errors.RegionNotFound(region.Id.Value)
         : region.Damage is not null ? Errors.DataDamaged(region)
         : region.Descriptor.Epoch.Version != version ? Errors.EpochNotMatch(region)
-        : null;
+        : WhyNotPrimary();
+
+    /// <summary>Null = the cluster is the primary, or the watch does not ask for that.</summary>
+    public RegionError? WhyNotPrimary() => request.PrimaryOnly ? Sites.WhyNotPrimary(region) : null;
 
     /// <summary>Where the poll ends at the edge of its region, the watch may go on.</summary>
     private KeyInterval MaybeWatched() => new(

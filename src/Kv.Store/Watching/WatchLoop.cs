@@ -154,7 +154,7 @@ internal sealed class WatchLoop : Pump
         int parked = feed.Parked.Count;
         bool leads = region.Leader.Peer == region.Self && !region.IsGone;
         releasesAll |= parked > 0 && Buggify.At("store.watch.releaseEarly");
-        feed.Release(poll => releasesAll || !leads || poll.Deadline <= _now);
+        feed.Release(poll => releasesAll || !leads || poll.Deadline <= _now || poll.WhyNotPrimary() is not null);
         _parkedCount -= parked - feed.Parked.Count;
         return feed.Trim() && !region.IsGone;
     }

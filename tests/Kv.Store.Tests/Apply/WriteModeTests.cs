@@ -25,7 +25,7 @@ public sealed class WriteModeTests
             ApplyRig.Sequence("a", 1), ApplyRig.SequenceReset("a", 0),
         ];
         Assert.All(writes, write => Assert.Equal(
-            new InvalidRequest { Denied = Denial.NoRight, ReadOnly = true },
+            new InvalidRequest { Denied = Denial.NoRight, ReadOnly = true, NotPrimary = true },
             Ask(group, leader, Write(write)).Error.InvalidRequest));
 
         var check = new Mutation(ApplyRig.CompareAndDelete("a", ApplyRig.Value("1"))) { Kind = MutationKind.Check };

@@ -72,6 +72,7 @@ internal sealed class Recoveries(LoopParts loop)
                 Bytes = peer.Handle.EstimatedBytes,
                 Keys = peer.Handle.EstimatedKeys,
                 WriteMode = peer.Handle.WriteMode,
+                WriteModeMs = Sites.WriteModeMs(peer.Handle, loop.RegionClock),
                 Corrupt = peer.Handle.Damage is not null,
                 CorruptKeys = DataDamage.KeysWithoutCopy(corruptTables, peer.Handle.Descriptor),
             });

@@ -60,14 +60,16 @@ class FollowerTiming(_message.Message):
     def __init__(self, store_id: _Optional[int] = ..., nanoseconds: _Optional[int] = ...) -> None: ...
 
 class InvalidRequest(_message.Message):
-    __slots__ = ["denied", "field", "read_only"]
+    __slots__ = ["denied", "field", "not_primary", "read_only"]
     DENIED_FIELD_NUMBER: _ClassVar[int]
     FIELD_FIELD_NUMBER: _ClassVar[int]
+    NOT_PRIMARY_FIELD_NUMBER: _ClassVar[int]
     READ_ONLY_FIELD_NUMBER: _ClassVar[int]
     denied: Denial
     field: str
+    not_primary: bool
     read_only: bool
-    def __init__(self, field: _Optional[str] = ..., denied: _Optional[_Union[Denial, str]] = ..., read_only: bool = ...) -> None: ...
+    def __init__(self, field: _Optional[str] = ..., denied: _Optional[_Union[Denial, str]] = ..., read_only: bool = ..., not_primary: bool = ...) -> None: ...
 
 class KeyHeld(_message.Message):
     __slots__ = ["anchor", "is_late", "key", "transaction"]
@@ -238,6 +240,14 @@ class ServerIsBusy(_message.Message):
     staged: _containers.RepeatedCompositeFieldContainer[StagedHold]
     user_limit: bool
     def __init__(self, reason: _Optional[str] = ..., retry_after_ms: _Optional[int] = ..., disk_full: _Optional[_Union[DiskFull, _Mapping]] = ..., user_limit: bool = ..., response_bytes: _Optional[int] = ..., staged: _Optional[_Iterable[_Union[StagedHold, _Mapping]]] = ...) -> None: ...
+
+class Site(_message.Message):
+    __slots__ = ["mode", "partner_ids"]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    PARTNER_IDS_FIELD_NUMBER: _ClassVar[int]
+    mode: WriteMode
+    partner_ids: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, mode: _Optional[_Union[WriteMode, _Mapping]] = ..., partner_ids: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class Slowness(_message.Message):
     __slots__ = ["cause", "delay_ms", "is_severe", "usual_ms"]

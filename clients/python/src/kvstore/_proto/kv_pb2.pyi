@@ -128,6 +128,14 @@ class DeleteRequest(_message.Message):
     key: bytes
     def __init__(self, context: _Optional[_Union[RegionContext, _Mapping]] = ..., key: _Optional[bytes] = ..., identity: _Optional[_Union[_common_pb2.WriteIdentity, _Mapping]] = ...) -> None: ...
 
+class DemotionGrant(_message.Message):
+    __slots__ = ["standby_id", "token"]
+    STANDBY_ID_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    standby_id: int
+    token: str
+    def __init__(self, standby_id: _Optional[int] = ..., token: _Optional[str] = ...) -> None: ...
+
 class Expectation(_message.Message):
     __slots__ = ["absent", "revision", "value"]
     ABSENT_FIELD_NUMBER: _ClassVar[int]
@@ -375,13 +383,15 @@ class RegionContext(_message.Message):
     def __init__(self, region_id: _Optional[int] = ..., version: _Optional[int] = ..., cluster_id: _Optional[int] = ...) -> None: ...
 
 class Request(_message.Message):
-    __slots__ = ["changes", "cluster_id", "from_standby_service", "get", "id", "multi_get", "region_id", "response_bytes_max", "routed_for", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write", "write_mode"]
+    __slots__ = ["changes", "cluster_id", "from_standby_service", "get", "grant", "id", "multi_get", "primary_only", "region_id", "response_bytes_max", "routed_for", "routes", "scan", "step", "timeout_ms", "traceparent", "tracestate", "unreachable", "version", "view", "view_page", "wait", "write", "write_mode"]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     FROM_STANDBY_SERVICE_FIELD_NUMBER: _ClassVar[int]
     GET_FIELD_NUMBER: _ClassVar[int]
+    GRANT_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     MULTI_GET_FIELD_NUMBER: _ClassVar[int]
+    PRIMARY_ONLY_FIELD_NUMBER: _ClassVar[int]
     REGION_ID_FIELD_NUMBER: _ClassVar[int]
     RESPONSE_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
     ROUTED_FOR_FIELD_NUMBER: _ClassVar[int]
@@ -402,8 +412,10 @@ class Request(_message.Message):
     cluster_id: int
     from_standby_service: bool
     get: GetCommand
+    grant: DemotionGrant
     id: int
     multi_get: MultiGetRequest
+    primary_only: bool
     region_id: int
     response_bytes_max: int
     routed_for: str
@@ -420,7 +432,7 @@ class Request(_message.Message):
     wait: KeyWait
     write: WriteCommand
     write_mode: _common_pb2.WriteMode
-    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ..., from_standby_service: bool = ..., routed_for: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[int] = ..., region_id: _Optional[int] = ..., version: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetCommand, _Mapping]] = ..., write: _Optional[_Union[WriteCommand, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., routes: _Optional[_Union[RoutesRequest, _Mapping]] = ..., multi_get: _Optional[_Union[MultiGetRequest, _Mapping]] = ..., step: _Optional[_Union[TransactionStep, _Mapping]] = ..., view: _Optional[_Union[ViewStep, _Mapping]] = ..., view_page: _Optional[_Union[ViewPageRequest, _Mapping]] = ..., changes: _Optional[_Union[ChangesRequest, _Mapping]] = ..., write_mode: _Optional[_Union[_common_pb2.WriteMode, _Mapping]] = ..., cluster_id: _Optional[int] = ..., unreachable: _Optional[_Union[UnreachableLeader, _Mapping]] = ..., wait: _Optional[_Union[KeyWait, _Mapping]] = ..., traceparent: _Optional[str] = ..., response_bytes_max: _Optional[int] = ..., tracestate: _Optional[str] = ..., from_standby_service: bool = ..., routed_for: _Optional[str] = ..., primary_only: bool = ..., grant: _Optional[_Union[DemotionGrant, _Mapping]] = ...) -> None: ...
 
 class ReservedRange(_message.Message):
     __slots__ = ["end_key", "index"]
@@ -489,13 +501,14 @@ class RoutesRequest(_message.Message):
     def __init__(self, start_key: _Optional[bytes] = ..., end_key: _Optional[bytes] = ..., limit: _Optional[int] = ..., stores_only: bool = ..., region_id: _Optional[int] = ..., from_store: bool = ...) -> None: ...
 
 class RoutesResponse(_message.Message):
-    __slots__ = ["cluster_id", "from_store", "more", "region_error", "region_time", "routes", "stores"]
+    __slots__ = ["cluster_id", "from_store", "more", "region_error", "region_time", "routes", "site", "stores"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     FROM_STORE_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     REGION_ERROR_FIELD_NUMBER: _ClassVar[int]
     REGION_TIME_FIELD_NUMBER: _ClassVar[int]
     ROUTES_FIELD_NUMBER: _ClassVar[int]
+    SITE_FIELD_NUMBER: _ClassVar[int]
     STORES_FIELD_NUMBER: _ClassVar[int]
     cluster_id: int
     from_store: bool
@@ -503,8 +516,9 @@ class RoutesResponse(_message.Message):
     region_error: _common_pb2.RegionError
     region_time: int
     routes: _containers.RepeatedCompositeFieldContainer[_common_pb2.RegionRoute]
+    site: _common_pb2.Site
     stores: _containers.RepeatedCompositeFieldContainer[_common_pb2.StoreInfo]
-    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., routes: _Optional[_Iterable[_Union[_common_pb2.RegionRoute, _Mapping]]] = ..., stores: _Optional[_Iterable[_Union[_common_pb2.StoreInfo, _Mapping]]] = ..., region_time: _Optional[int] = ..., cluster_id: _Optional[int] = ..., more: bool = ..., from_store: bool = ...) -> None: ...
+    def __init__(self, region_error: _Optional[_Union[_common_pb2.RegionError, _Mapping]] = ..., routes: _Optional[_Iterable[_Union[_common_pb2.RegionRoute, _Mapping]]] = ..., stores: _Optional[_Iterable[_Union[_common_pb2.StoreInfo, _Mapping]]] = ..., region_time: _Optional[int] = ..., cluster_id: _Optional[int] = ..., more: bool = ..., from_store: bool = ..., site: _Optional[_Union[_common_pb2.Site, _Mapping]] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
     __slots__ = ["bytes_max", "context", "end_key", "keys_only", "limit", "mode", "plans_pages", "reverse", "start_key", "transaction"]

@@ -1,0 +1,52 @@
+// Owns what a store says about its cluster's part in a pair of sites (Site law).
+using Kv.Protocol;
+using Kv.Protocol.V1;
+
+namespace Kv.Store.Regions;
+
+internal static class Sites
+{
+    /// <summary>All regions get each mode, so a few of them stand for the rest.</summary>
+    private const int RegionsAskedMax = 16;
+
+    /// <summary>Null = this store has no replica with keys.</summary>
+    public static Site? Describe(RegionTable table)
+    {
+        RegionHandle[] regions = [.. table.All.Where(static one => !one.Descriptor.IsSystem).Take(RegionsAskedMax)];
+        if (regions.Length == 0)
+        {
+            return null;
+        }
+
+        IEnumerable<StandbyView> partners = regions.SelectMany(static region => region.Site?.Standbys ?? []);
+        return new Site
+        {
+            Mode = regions.Select(static region => region.WriteMode).Aggregate(WriteModes.Newer),
+            PartnerIds = { partners.Select(static view => view.StandbyId).Distinct() },
+        };
+    }
+
+    public static ulong WriteModeMs(RegionHandle region, RegionClock clock)
+    {
+        ulong since = region.WriteModeSince;
+        return region.WriteMode is null ? 0 : (Math.Max(clock.Now(region), since) - since) / 1_000;
+    }
+
+    /// <summary>The rejection of a read that only a primary may serve; null = it may be served.</summary>
+    public static RegionError? WhyNotPrimary(RegionHandle region) =>
+        region.WriteMode is { } mode && !WriteModes.IsPrimary(mode) ? WriteModes.Rejection(mode) : null;
+
+    /// <summary>
+    /// Whether a request goes through the log and changes nothing, so that apply would let it pass a read-only region.
+    /// </summary>
+    public static bool ReadsThroughLog(Request request) => request switch
+    {
+        { Write: { } write } => OnlyRead(write.Mutations),
+        { Step: { Kind: StepKind.Hold or StepKind.Decide } step } => OnlyRead(step.Mutations),
+        { View.Kind: ViewStepKind.Prepare } => true,
+        _ => false,
+    };
+
+    private static bool OnlyRead(IList<Mutation> mutations) => mutations.Count > 0 && mutations.All(static one =>
+        one is { Kind: MutationKind.Check or MutationKind.CheckRange } or { Kind: MutationKind.Sequence, Number: 0 });
+}
