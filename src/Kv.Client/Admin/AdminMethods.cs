@@ -74,6 +74,8 @@ internal static class AdminMethods
     public static readonly GrpcMethod<RecordStandbyRequest, RecordStandbyResponse> RecordStandby =
         new(Service, "RecordStandby");
 
+    public static readonly GrpcMethod<PairRequest, PairResponse> Pair = new(Service, "Pair");
+
     public static readonly GrpcMethod<ConfigShowRequest, ConfigShowResponse> ConfigShow = new(Service, "ConfigShow");
 
     public static readonly GrpcMethod<ConfigSetRequest, ConfigSetResponse> ConfigSet = new(Service, "ConfigSet");

@@ -122,6 +122,9 @@ public sealed partial class KvAdmin
         RecordStandbyRequest request, CancellationToken cancellationToken) =>
         CallAsync(AdminMethods.RecordStandby, request, cancellationToken);
 
+    internal ValueTask<PairResponse> PairAsync(PairRequest request, CancellationToken cancellationToken) =>
+        CallAsync(AdminMethods.Pair, request, cancellationToken);
+
     /// <summary>Gets the placement settings that can be changed while the cluster runs.</summary>
     /// <param name="history">Whether to include past changes, newest first.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Kv.Client.Core;
-using Kv.Client.Hosting;
 using Kv.Protocol.V1;
 using Kv.Rpc;
 
@@ -45,7 +44,13 @@ public sealed partial class KvAdmin : IAsyncDisposable
             }
         }
 
-        _calls = new AdminCalls([.. seeds], timeout, clock ?? TimeProvider.System, tls: null);
+        var site = new KvClientOptions
+        {
+            Seeds = [.. seeds],
+            OperationTimeout = timeout,
+            Clock = clock ?? TimeProvider.System,
+        };
+        _calls = new SiteAdminCalls([site], searchTimeout: null);
     }
 
     /// <summary>Creates an administration client, which connects with its first call.</summary>
@@ -59,15 +64,8 @@ public sealed partial class KvAdmin : IAsyncDisposable
     }
 
     /// <summary>See <see cref="AdminCalls.SearchTimeout"/>.</summary>
-    internal KvAdmin(KvClientOptions options, TimeSpan? searchTimeout)
-    {
-        options = OptionChecks.Check(options);
-        _calls = new AdminCalls([.. options.Seeds], options.OperationTimeout, options.Clock, ClientTls.Open(options))
-        {
-            Token = ClientToken.Open(options),
-            SearchTimeout = searchTimeout,
-        };
-    }
+    internal KvAdmin(KvClientOptions options, TimeSpan? searchTimeout) =>
+        _calls = new SiteAdminCalls(OptionChecks.OpenSites(OptionChecks.Check(options)), searchTimeout);
 
     /// <summary>Owns <paramref name="calls"/>.</summary>
     internal KvAdmin(IAdminCalls calls) => _calls = calls;

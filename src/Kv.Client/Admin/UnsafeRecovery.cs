@@ -22,7 +22,7 @@ public sealed class UnsafeRecovery
     /// <summary>Creates a recovery, without connecting.</summary>
     /// <param name="options">Supplies TLS, the clock and the timeout. The seeds are not used.</param>
     public UnsafeRecovery(KvClientOptions options)
-        : this(address => new KvAdmin(options with { Seeds = [address] }))
+        : this(address => new KvAdmin(options with { Seeds = [address], SitesHeld = null }))
     {
     }
 

@@ -10,15 +10,21 @@ namespace Kv.Client;
 public sealed partial class KvClient
 {
     /// <summary>The newest time that a region has reported, in microseconds.</summary>
-    internal ulong RegionTime => _pump.Session.NewestRegionTime;
+    internal ulong RegionTime => Pump.Session.NewestRegionTime;
 
-    internal KeyTurns Turns => _pump.Turns;
+    internal KeyTurns Turns => _pumps.Turns;
+
+    /// <summary>The pump of the site that the client uses now.</summary>
+    internal ClientPump Pump => _pumps.Current;
+
+    /// <inheritdoc cref="Hosting.ClientPumps.Follower"/>
+    internal SiteFollower? Sites => _pumps.Follower;
 
     /// <summary>The internal error that has stopped the client; null = none.</summary>
-    internal KvException? Fault { get; private set; }
+    internal KvException? Fault => _pumps.Fault;
 
     /// <inheritdoc cref="ClientPump.LastFailure"/>
-    internal string? LastFailure => _pump.LastFailure;
+    internal string? LastFailure => Pump.LastFailure;
 
     /// <summary>The background work that is failing now, with the causes.</summary>
     internal ConcurrentDictionary<BackgroundWork, Exception> Degraded { get; } = [];
@@ -28,7 +34,7 @@ public sealed partial class KvClient
         client is DelegatingKvClient decorator ? Inside(decorator.Inner) : client as KvClient;
 
     /// <inheritdoc cref="ClusterLimits.Current"/>
-    internal Limits Limits => _pump.Limits.Current;
+    internal Limits Limits => Pump.Limits.Current;
 
     internal ReadAhead ReadAhead => LazyInitializer.EnsureInitialized(ref field, () => new ReadAhead(Options.Clock));
 
@@ -36,7 +42,7 @@ public sealed partial class KvClient
     {
         RequireUsable(cancellationToken);
         return StoreStart.IsAwaited(this) ? StoreStart.ThenRunAsync(this, operation, cancellationToken)
-            : _pump.Limits.MayBeTooLowFor(operation) ? LearnLimitsAndRunAsync(operation, cancellationToken)
+            : Pump.Limits.MayBeTooLowFor(operation) ? LearnLimitsAndRunAsync(operation, cancellationToken)
             : SubmitAsync(operation, cancellationToken);
     }
 
@@ -63,7 +69,7 @@ public sealed partial class KvClient
             var lookup = new RoutesOperation { StoresOnly = true, AcceptsStoreRoutes = true };
             await SubmitAsync(lookup, cancellationToken).ConfigureAwait(false);
         }
-        catch (KvTimeoutException) when (_pump.Limits.AreKnown)
+        catch (KvTimeoutException) when (Pump.Limits.AreKnown)
         {
             // The limits that were reported last decide.
         }
@@ -79,7 +85,7 @@ public sealed partial class KvClient
             return RunTracedAsync(operation, cancellationToken);
         }
 
-        _pump.Submit(operation);
+        operation.Submit(Pump);
         return cancellationToken.CanBeCanceled
             ? RunCancellableAsync(operation, cancellationToken)
             : operation.WhenCompletedAsync();
@@ -91,7 +97,7 @@ public sealed partial class KvClient
         operation.Span ??= activity is { Recorded: true } ? activity : null;
         try
         {
-            _pump.Submit(operation);
+            operation.Submit(Pump);
             await RunCancellableAsync(operation, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e)

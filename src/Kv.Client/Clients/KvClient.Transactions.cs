@@ -6,8 +6,8 @@ namespace Kv.Client;
 // stores in released packages call EndTransaction too, so it has to stay.
 public sealed partial class KvClient
 {
-    internal void EndTransaction(Protocol.V1.KeyHeld held) => _pump.EndTransaction(held);
-    internal string? DescribeWait(Protocol.V1.KeyHeld held) => _pump.Abandoned.DescribeWait(held);
+    internal void EndTransaction(Protocol.V1.KeyHeld held) => Pump.EndTransaction(held);
+    internal string? DescribeWait(Protocol.V1.KeyHeld held) => Pump.Abandoned.DescribeWait(held);
 
     /// <inheritdoc/>
     public Task<T> TransactAsync<T>(

@@ -10,7 +10,7 @@ public sealed partial class KvClient
         KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
         WatchReader.ReadAsync(
             this,
-            watch => (_closing is null ? _pump : throw KvUnavailableException.Closed()).Submit(watch),
+            watch => (_closing is null ? Pump : throw KvUnavailableException.Closed()).Submit(watch),
             KeyInterval.Of(range.Start.Span, range.End.Span),
             options ?? new KvWatchOptions(),
             cancellationToken);

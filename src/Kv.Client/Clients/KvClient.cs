@@ -1,21 +1,17 @@
-using Kv.Base;
 using Kv.Client.Core;
 using Kv.Client.Hosting;
-using Kv.Protocol.Commands;
 
 namespace Kv.Client;
 
 /// <summary>
-/// A client of one cluster. It routes each request to the leader of its key's region, keeps one stream to each store,
-/// and retries until <see cref="KvClientOptions.OperationTimeout"/>. A write takes effect at most once, however often
-/// it is retried. This type is thread-safe: create one per process. Arguments are copied before a method returns its
-/// task.
+/// A client of one cluster, or of the primary among several sites. It routes each request to the leader of its key's
+/// region, keeps one stream to each store, and retries until <see cref="KvClientOptions.OperationTimeout"/>. A write
+/// takes effect at most once, however often it is retried. This type is thread-safe: create one per process. Arguments
+/// are copied before a method returns its task.
 /// </summary>
 public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 {
-    private readonly ClientPump _pump;
-    private readonly PumpHost _host;
-    private readonly IAsyncDisposable _transport;
+    private readonly ClientPumps _pumps;
     private readonly bool _cancelsAsCanceled;
     private readonly Lock _closingLock = new();
 
@@ -29,7 +25,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     /// <exception cref="KvInvalidRequestException">A seed is not an address.</exception>
     public KvClient(KvClientOptions options)
-        : this(options, GrpcClientTransport.Open)
+        : this(options, GrpcClientTransport.Open, isOnNetwork: true)
     {
     }
 
@@ -41,20 +37,12 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     {
     }
 
-    private KvClient(KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open)
+    private KvClient(
+        KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open, bool isOnNetwork)
     {
         Options = options = OptionChecks.Check(options);
         _cancelsAsCanceled = options.CancelsAsCanceled;
-        Span<byte> seed = stackalloc byte[ClientSeed.Bytes];
-        ClientSeed.Fill(seed);
-        var session = SessionId.Read(seed);
-        var random = new DeterministicRandom(BitConverter.ToUInt64(seed[SessionId.Bytes..]));
-        _pump = new ClientPump(options, random, session);
-        OwnedTransport transport = open(options, _pump);
-        _transport = transport.Owner;
-        _pump.SetTransport(transport.Transport);
-        ReleasedFakes.Adapt(_pump, transport.Owner);
-        _host = new PumpHost(_pump, options.Clock, OnFault);
+        _pumps = new ClientPumps(options, open, isOnNetwork);
     }
 
     /// <summary>
@@ -63,7 +51,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     public KvClientOptions Options { get; }
 
     /// <summary>Gets the number of operations in progress or waiting.</summary>
-    public int OutstandingCount => _pump.OutstandingCount;
+    public int OutstandingCount => Pump.OutstandingCount;
 
     /// <summary>
     /// Connects to a cluster, trying the seeds in turn. With <see cref="KvClientOptions.ConnectLazily"/> it returns at
@@ -78,7 +66,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     public static async Task<KvClient> ConnectAsync(
         KvClientOptions options, CancellationToken cancellationToken = default)
     {
-        var client = new KvClient(options, GrpcClientTransport.Open);
+        var client = new KvClient(options);
         if (client.Options.ConnectLazily)
         {
             return client;
@@ -95,7 +83,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
             await client.DisposeAsync().ConfigureAwait(false);
             throw lookup.IsPlacementMissing
                 ? KvUnavailableException.NoPlacement(e.Message, e)
-                : KvUnavailableException.NoStore(client._pump.AskedSeeds, e);
+                : KvUnavailableException.NoStore(client.Pump.AskedSeeds, e);
         }
         catch
         {
@@ -204,7 +192,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     /// <summary>Makes a client over another transport.</summary>
     internal static KvClient Create(
         KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
-        new(options, open);
+        new(options, open, isOnNetwork: false);
 
     private Task CloseOnceAsync()
     {
@@ -212,7 +200,7 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         {
             if (_closing is null)
             {
-                _closing = CloseAsync();
+                _closing = _pumps.CloseAsync();
                 TellClosed();
             }
 
@@ -222,20 +210,6 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
 
     /// <summary>On this thread, so that the simulator can run it.</summary>
     private void TellClosed() => _closed.Cancel();
-
-    private async Task CloseAsync()
-    {
-        await TransactionRuns.SettleAsync(_pump).ConfigureAwait(false);
-        _pump.Close(KvUnavailableException.Closed());
-        await _host.DisposeAsync().ConfigureAwait(false);
-
-        // A caller that has found the client open may submit its operation after the last turn.
-        _pump.Abort(Fault ?? KvUnavailableException.Closed());
-        await _transport.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private void OnFault(Exception fault) => _pump.Abort(
-        Fault = new KvException($"the client stopped on an internal error: {fault.Message}", fault));
 
     /// <summary>A transport and what to dispose to end it.</summary>
     internal readonly record struct OwnedTransport(IClientTransport Transport, IAsyncDisposable Owner);

@@ -50,6 +50,11 @@ internal static class ClientMetrics
     private static readonly Counter<long> Commits =
         Meter.CreateCounter<long>("kv.client.commits", "{transaction}", "Committed transactions, by path.");
 
+    private static readonly Counter<long> SiteChanges =
+        Meter.CreateCounter<long>("kv.client.site.changes", "{change}", "Moves to the site of a new primary.");
+
+    public static void OnSiteChanged() => SiteChanges.Add(1);
+
     public static void OnCommitted(CommitPath path, Activity? transaction)
     {
         Commits.Add(1, new KeyValuePair<string, object?>("path", NameOf(path)));

@@ -97,15 +97,24 @@ public sealed partial class ClientPump
             return;
         }
 
-        operation.SubmittedAt = Now;
-        operation.Deadline = Now.PlusMs(BudgetMs(operation));
+        if (!operation.HasMoved)
+        {
+            operation.SubmittedAt = Now;
+            operation.Deadline = Now.PlusMs(BudgetMs(operation));
+        }
+
+        operation.IsRunning = true;
         _operations.Add(operation);
         operation.Begin(this);
+        if (operation is { HasMoved: true, IsCancelAsked: true })
+        {
+            OnCancel(operation);
+        }
     }
 
     private void OnCancel(ClientOperation operation)
     {
-        if (!operation.IsCompleted)
+        if (operation.RunsIn(this))
         {
             operation.WasCancelled = true;
             EndEarly(operation, "was cancelled", new OperationCanceledException());
@@ -159,6 +168,7 @@ public sealed partial class ClientPump
                 if (response.Routes is { RegionError: null } routes)
                 {
                     OnRoutes(routes);
+                    Site.OnRoutes(lane, routes);
                 }
 
                 call.OnResponse(lane, response);
@@ -263,6 +273,7 @@ public sealed partial class ClientPump
         _lastFailure = $"{lane.Address}: {reason}";
         lane.OnFailed(Now, reason, _random);
         lane.EndDelay();
+        Site.OnSilence();
         while (lane.Ready.Current.First is { } call)
         {
             lane.Ready.Remove(call);

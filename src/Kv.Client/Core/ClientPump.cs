@@ -63,6 +63,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         Finder = new RouteFinder(this, _cache);
         Regions = new RegionCalls(this, _cache, _stores, Finder);
         Abandoned = new AbandonedTransactions(this);
+        Site = new SiteGate(this);
+        _clusterId = options.ClusterId;
         Now = Instant.Now(options.Clock);
     }
 
@@ -112,6 +114,8 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal AbandonedTransactions Abandoned { get; }
 
+    internal SiteGate Site { get; }
+
     internal LateAttempts Late { get; } = new();
 
     /// <summary>Whether any store has responded yet.</summary>
@@ -119,10 +123,10 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     internal ParallelCommits Parallel { get; } = new();
 
-    internal Dictionary<(Protocol.Watching.KeyInterval, bool, int), WatchOperation> SharedWatches { get; } = [];
+    internal Dictionary<(Protocol.Watching.KeyInterval, bool, int, bool), WatchOperation> SharedWatches { get; } = [];
 
     /// <summary>Safe from any thread.</summary>
-    internal KeyTurns Turns { get; }
+    internal KeyTurns Turns { get; init; }
 
     internal List<StoreLane> Lanes => _stores.Lanes;
 
@@ -172,11 +176,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         }
 
         // Bounded by the count above.
-        _mailbox.Post(new Mail(MailKind.Submit, operation));
-        if (_aborted is { } reason)
-        {
-            RefuseMailAfterAbort(reason);
-        }
+        PostSubmitted(operation);
     }
 
     /// <summary>
@@ -218,6 +218,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
         any |= ExpireAttempts();
         any |= ExpireOperations();
         any |= DispatchAll();
+        any |= Site.HandOver(_operations);
         any |= _window.Flush(_transport, Now, _clusterId);
         return any;
     }
@@ -225,12 +226,27 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     /// <summary>Completes an operation and lets go of all that it holds.</summary>
     internal void Finish(ClientOperation operation, Exception? error)
     {
-        Abandoned.NoteSettling(operation, -1);
-        operation.DetachCalls();
-        _operations.Remove(operation);
-        Interlocked.Decrement(ref _outstanding);
+        Release(operation);
         ClientMetrics.OnFinished(operation, (Now.Nanoseconds - operation.SubmittedAt.Nanoseconds) / 1e6, error);
         operation.Complete(error);
+    }
+
+    /// <summary>Lets go of an operation without completing it.</summary>
+    internal void Release(ClientOperation operation)
+    {
+        Abandoned.NoteSettling(operation, -1);
+        operation.DetachCalls();
+        operation.IsRunning = false;
+        _operations.Remove(operation);
+        Interlocked.Decrement(ref _outstanding);
+    }
+
+    /// <summary>Takes an operation that another pump has released, with its deadline. Safe from any thread.</summary>
+    internal void Adopt(ClientOperation operation)
+    {
+        operation.MoveTo(this);
+        Interlocked.Increment(ref _outstanding);
+        PostSubmitted(operation);
     }
 
     /// <summary>Sends the call on its way later in this turn; never deeper in the stack of the caller.</summary>
@@ -278,6 +294,15 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
 
     private static KvException AbortError(ClientOperation operation, KvException reason) =>
         operation is RegionOperation { IsWrite: true } ? new KvUndeterminedException(reason.Message, reason) : reason;
+
+    private void PostSubmitted(ClientOperation operation)
+    {
+        _mailbox.Post(new Mail(MailKind.Submit, operation));
+        if (_aborted is { } reason)
+        {
+            RefuseMailAfterAbort(reason);
+        }
+    }
 
     private void RefuseMailAfterAbort(KvException reason)
     {
@@ -350,7 +375,11 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     {
         long budgetMs = BudgetMs(operation);
         Exception error = operation.DescribeEnd(cause is null ? $"{what} after {budgetMs} ms" : what, cause);
-        if (error is KvTimeoutException && FindReplacement(operation.SubmittedAt) is { } replaced)
+        if (error is KvTimeoutException && Site.Follower?.WhyWaiting() is { } noPrimary)
+        {
+            error = new KvUnavailableException(noPrimary, error);
+        }
+        else if (error is KvTimeoutException && FindReplacement(operation.SubmittedAt) is { } replaced)
         {
             error = new KvTimeoutException($"{error.Message}; {replaced.Message}") { IsClusterReplaced = true };
         }

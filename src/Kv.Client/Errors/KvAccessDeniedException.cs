@@ -15,7 +15,7 @@ public sealed class KvAccessDeniedException(string message) : KvException(messag
     internal static KvException? Of(RegionError error) => error.InvalidRequest switch
     {
         null or { Denied: Denial.None } => null,
-        { ReadOnly: true } => new KvReadOnlyException(error.Message),
+        { ReadOnly: true } denial => new KvReadOnlyException(error.Message) { IsPrimary = !denial.NotPrimary },
         { Denied: var why } =>
             new KvAccessDeniedException(error.Message) { IsUnauthenticated = why == Denial.Unauthenticated },
     };

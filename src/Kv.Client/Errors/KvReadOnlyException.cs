@@ -5,4 +5,11 @@ namespace Kv.Client;
 /// administrator maintains it. The message says which. Nothing was written, and reads still work.
 /// </summary>
 /// <param name="message">The error message, in one line.</param>
-public sealed class KvReadOnlyException(string message) : KvException(message);
+public sealed class KvReadOnlyException(string message) : KvException(message)
+{
+    /// <summary>Whether the cause is maintenance, and not another site.</summary>
+    internal bool IsPrimary { get; init; }
+
+    /// <summary>A read of this key waits for the next primary; null = the client has no other site.</summary>
+    internal ReadOnlyMemory<byte>? WaitKey { get; init; }
+}

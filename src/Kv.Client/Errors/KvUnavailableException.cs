@@ -21,6 +21,12 @@ public sealed class KvUnavailableException : KvException
     /// <summary>Whether the client was closed, so that no retry can succeed.</summary>
     internal bool IsClosed { get; private init; }
 
+    /// <summary>Whether the client has moved to another site, where the work can start again at once.</summary>
+    internal bool IsSiteChange { get; private init; }
+
+    internal static KvUnavailableException SiteChanged() =>
+        new("the client has moved to another site") { IsSiteChange = true };
+
     internal static KvUnavailableException Closed() => new("the client was closed") { IsClosed = true };
 
     internal static KvUnavailableException Replaced(string address, string reason) => new(

@@ -6,8 +6,13 @@ namespace Kv.Client.Health;
 /// <summary>Judges a cluster's part between two sites. Every command and the dashboard use these rules.</summary>
 internal static class SiteFindings
 {
+    public const string PartlyReadOnly = "partly-read-only";
+
     /// <summary>The bound of the alert KvStandbyLags.</summary>
     public static readonly TimeSpan LagMax = TimeSpan.FromMinutes(2);
+
+    /// <summary>The bound of the alert KvReadOnly.</summary>
+    private static readonly TimeSpan MaintenanceMax = TimeSpan.FromHours(1);
 
     /// <summary>Why a promotion would fail, or would give a moment beyond the bound; null = it would not.</summary>
     public static string? WhyUnhealthy(StandbyProgress progress, DateTimeOffset now, TimeSpan lagMax)
@@ -47,27 +52,37 @@ internal static class SiteFindings
             ? [new Finding(Severity.Warning, "standby-unhealthy", why, "kvctl standby status")]
             : [];
 
-    /// <summary>A read-only cluster is no fault, but one whose regions differ is.</summary>
+    /// <summary>Neither a standby nor maintenance is a fault, unless that has been forgotten.</summary>
     public static Finding? OfWriteModes(ClusterSurvey survey)
     {
-        string?[] reasons =
+        UnsafePeer[] regions =
         [
             .. survey.Regions.Where(static region => !region.Descriptor.IsSystem && region.Reports.Count > 0)
-                .Select(static region => region.Reports.Select(peer => peer.WriteMode).MaxBy(mode => mode?.Epoch))
-                .Select(WriteModes.WhyReadOnly),
+                .Select(static region => region.Reports.MaxBy(peer => (peer.WriteMode?.Epoch, peer.WriteModeMs))!),
         ];
-        int count = reasons.Count(static reason => reason is not null);
+        int count = regions.Count(static region => WriteModes.WhyReadOnly(region.WriteMode) is not null);
         if (count == 0)
         {
             return null;
         }
 
-        return count == reasons.Length
-            ? new Finding(Severity.Info, "read-only", reasons[0]!, "")
-            : new Finding(
-                Severity.Warning,
-                "partly-read-only",
-                $"{count} of {reasons.Length} regions are read-only",
+        if (count < regions.Length)
+        {
+            return new Finding(
+                Severity.Warning, PartlyReadOnly, $"{count} of {regions.Length} regions are read-only",
                 "repeat the interrupted command, or run 'kvctl cluster read-only on' or 'off'");
+        }
+
+        string reason = WriteModes.WhyReadOnly(regions[0].WriteMode)!;
+        bool isForgotten = regions.Max(static region => region.WriteModeMs) > MaintenanceMax.TotalMilliseconds;
+        return regions[0].WriteMode.Kind switch
+        {
+            WriteModeKind.Demoted => new Finding(
+                Severity.Warning, "former-primary", reason,
+                "its data is out of date: make it a standby with 'kvctl standby init --replace', or stop it"),
+            WriteModeKind.Maintenance when isForgotten => new Finding(
+                Severity.Warning, "read-only", reason, "that has lasted for over an hour: kvctl cluster read-only off"),
+            _ => new Finding(Severity.Info, "read-only", reason, ""),
+        };
     }
 }

@@ -28,8 +28,9 @@ internal sealed class GrpcClientTransport : IClientTransport, IAsyncDisposable
 
     public GrpcClientTransport(KvClientOptions options, IClientTransportSink sink)
     {
-        _options = options with { TokenSource = ClientToken.Open(options) };
-        _tls = ClientTls.Open(options);
+        var credentials = ClientCredentials.Open(options);
+        _options = options with { TokenSource = credentials.Token };
+        _tls = credentials.Tls;
         _sink = sink;
         _log = options.LoggerFactory?.CreateLogger("Kv.Client");
     }

@@ -26,6 +26,7 @@ public sealed class KvLock : IAsyncDisposable
     private readonly IKvClient _client;
     private readonly TimeProvider _clock;
     private readonly TimeSpan _timeToLive;
+    private readonly byte[] _value;
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _released = new();
     private readonly Task _renewing;
@@ -36,9 +37,14 @@ public sealed class KvLock : IAsyncDisposable
     /// <summary>A renewal has found the key absent, or another's.</summary>
     private volatile bool _isGone;
 
+    /// <summary>The client has moved to another site, which may have a copy of the key.</summary>
+    private volatile bool _hasLeftSite;
+
     internal KvLock(
-        IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt, bool isTicket)
+        IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt, bool isTicket,
+        byte[] value)
     {
+        _value = value;
         _client = client;
         _clock = clock;
         _timeToLive = timeToLive;
@@ -84,10 +90,11 @@ public sealed class KvLock : IAsyncDisposable
 
     /// <summary>Also asks the clock, since the timer of <see cref="Lost"/> may be late. A release is no loss.</summary>
     internal bool IsLost =>
-        _isGone || Lost.IsCancellationRequested || (Left <= TimeSpan.Zero && Volatile.Read(ref _isReleased) == 0);
+        _isGone || _hasLeftSite || Lost.IsCancellationRequested
+        || (Left <= TimeSpan.Zero && Volatile.Read(ref _isReleased) == 0);
 
-    internal string WhyLost => _isGone
-        ? "its key has expired, or was deleted or overwritten"
+    internal string WhyLost => _hasLeftSite ? "another site has become the primary"
+        : _isGone ? "its key has expired, or was deleted or overwritten"
         : $"no renewal succeeded in time: {_renewalFailure?.Message ?? WhyNoResponse}";
 
     /// <summary>The key with all prefixes of its client; null if that client may map keys in its own way.</summary>
@@ -119,7 +126,7 @@ public sealed class KvLock : IAsyncDisposable
         Task leaving = LeaveQueueAsync();
         await StopRenewingAsync().ConfigureAwait(false);
         TimeSpan left = Left;
-        bool isGone = _isGone;
+        bool isGone = _isGone && !_hasLeftSite;
         if (!Lost.IsCancellationRequested && left > TimeSpan.Zero)
         {
             _lost.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -156,6 +163,10 @@ public sealed class KvLock : IAsyncDisposable
     {
         Volatile.Write(ref _renewedAt, sentAt);
         LeaseTimer.Set(_lost.CancelAfter, () => Left, _timeToLive);
+        if (_hasLeftSite)
+        {
+            _lost.CancelAfter(TimeSpan.Zero);
+        }
     }
 
     private Task StopRenewingAsync()
@@ -167,9 +178,17 @@ public sealed class KvLock : IAsyncDisposable
         static void Cancel(CancellationTokenSource source) => source.Cancel();
     }
 
-    private ValueTask<ConditionalReceipt> DeleteAsync(CancellationToken cancellationToken) =>
-        _client.CompareAndDeleteAsync(
-            TextBytes.Of(Name, nameof(Name)), KvExpectation.Revision(Token), cancellationToken);
+    /// <summary>A switchover copies the key with its value, and gives it another revision.</summary>
+    private async ValueTask<ConditionalReceipt> DeleteAsync(CancellationToken cancellationToken)
+    {
+        byte[] key = TextBytes.Of(Name, nameof(Name));
+        ConditionalReceipt receipt = await _client
+            .CompareAndDeleteAsync(key, KvExpectation.Revision(Token), cancellationToken).ConfigureAwait(false);
+        return receipt is { Applied: false, Current: { } copy } && copy.Value.AsSpan().SequenceEqual(_value)
+            ? await _client.CompareAndDeleteAsync(key, KvExpectation.Value(_value), cancellationToken)
+                .ConfigureAwait(false)
+            : receipt;
+    }
 
     /// <summary>A new leader gives each lease its full TTL again, and the next holder would wait for that.</summary>
     private async Task DeleteAfterOutageAsync()
@@ -185,6 +204,7 @@ public sealed class KvLock : IAsyncDisposable
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(until, _released.Token);
         using var work = new BackgroundWork(_client, "lock", Name);
         using CancellationTokenRegistration? closing = KvClient.Inside(_client)?.Closed.Register(OnClientClosed);
+        using CancellationTokenRegistration? leaving = KvClient.Inside(_client)?.Sites?.Left.Register(OnSiteLeft);
         TimeSpan wait = _timeToLive / RenewalsPerTime;
         while (!_isGone)
         {
@@ -213,6 +233,13 @@ public sealed class KvLock : IAsyncDisposable
     private void OnClientClosed()
     {
         _renewalFailure = KvUnavailableException.Closed();
+        _lost.CancelAfter(TimeSpan.Zero);
+    }
+
+    /// <summary>After an emergency promotion, the lock is free at the new site.</summary>
+    private void OnSiteLeft()
+    {
+        _hasLeftSite = true;
         _lost.CancelAfter(TimeSpan.Zero);
     }
 

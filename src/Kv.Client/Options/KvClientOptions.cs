@@ -40,6 +40,12 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>Gets or sets a file that holds the access token. A change takes effect within a second.</summary>
     public string? TokenFile { get; set; }
 
+    /// <summary>
+    /// Gets the sites beside that of <see cref="Seeds"/>, which may then be empty. The client uses the site that is the
+    /// primary, and follows a promotion. Sites with the same credentials can also share <see cref="Seeds"/>.
+    /// </summary>
+    public IList<KvSiteOptions> Sites => SitesHeld ??= [];
+
     /// <summary>The <see cref="OperationTimeout"/> that the application has set; null = it has set none.</summary>
     internal TimeSpan? ConfiguredTimeout => OperationTimeoutHeld;
 
@@ -48,6 +54,18 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>Its writes pass a read-only cluster.</summary>
     internal bool IsStandbyService { get; init; }
+
+    /// <summary>Null while nobody has asked for <see cref="Sites"/>, so that options without any are equal.</summary>
+    internal List<KvSiteOptions>? SitesHeld { get; set; }
+
+    /// <summary>It uses the first cluster that responds, whatever that cluster's part in a pair of sites.</summary>
+    internal bool IgnoresSites { get; init; }
+
+    /// <summary>The only cluster that the client uses; 0 = the first that responds.</summary>
+    internal ulong ClusterId { get; init; }
+
+    /// <summary>The token and the TLS files, if they are open already.</summary>
+    internal Hosting.ClientCredentials? Credentials { get; init; }
 
     /// <summary>False for the fake, whose clock may stand still.</summary>
     internal bool PausesBusyWatches { get; init; } = true;

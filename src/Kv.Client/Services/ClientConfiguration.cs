@@ -37,28 +37,65 @@ internal static class ClientConfiguration
         {
             if (setting.Key.Equals("Seeds", StringComparison.OrdinalIgnoreCase))
             {
-                options.Seeds = setting.Value is { } all
-                    ? all.Length > 0 ? [all] : []
-                    : [.. setting.GetChildren().Select(static one => one.Value ?? "")];
+                options.Seeds = SeedsOf(setting);
             }
             else if (setting.Key.Equals("Tls", StringComparison.OrdinalIgnoreCase))
             {
-                options.Tls ??= new KvTlsOptions();
-                foreach (IConfigurationSection file in setting.GetChildren())
+                options.Tls = TlsOf(setting, options.Tls);
+            }
+            else if (setting.Key.Equals("Sites", StringComparison.OrdinalIgnoreCase))
+            {
+                foreach (IConfigurationSection site in setting.GetChildren())
                 {
-                    ReadTls(file, options.Tls);
+                    options.Sites.Add(SiteOf(site));
                 }
             }
             else if (!Settings.TryGetValue(setting.Key, out var known))
             {
                 throw new InvalidOperationException(
-                    $"{setting.Path}: no such setting; there are Seeds, {string.Join(", ", Settings.Keys)}, Tls");
+                    $"{setting.Path}: no such setting; there are Seeds, {string.Join(", ", Settings.Keys)}, Tls, "
+                        + "Sites");
             }
             else if (!known.Set(options, setting.Value ?? ""))
             {
                 throw new InvalidOperationException($"{setting.Path}: '{setting.Value}' is not {known.Form}");
             }
         }
+    }
+
+    private static string[] SeedsOf(IConfigurationSection setting) => setting.Value is { } all
+        ? all.Length > 0 ? [all] : []
+        : [.. setting.GetChildren().Select(static one => one.Value ?? "")];
+
+    private static KvTlsOptions TlsOf(IConfigurationSection setting, KvTlsOptions? tls)
+    {
+        tls ??= new KvTlsOptions();
+        foreach (IConfigurationSection file in setting.GetChildren())
+        {
+            ReadTls(file, tls);
+        }
+
+        return tls;
+    }
+
+    private static KvSiteOptions SiteOf(IConfigurationSection section)
+    {
+        var site = new KvSiteOptions { Seeds = section.Value is null ? [] : SeedsOf(section) };
+        foreach (IConfigurationSection setting in section.GetChildren())
+        {
+            string? value = setting.Value is { Length: > 0 } text ? text : null;
+            site = setting.Key.ToUpperInvariant() switch
+            {
+                "SEEDS" => site with { Seeds = SeedsOf(setting) },
+                "TLS" => site with { Tls = TlsOf(setting, tls: null) },
+                "TOKEN" => site with { Token = value },
+                "TOKENFILE" => site with { TokenFile = PathOf(value, setting.Path) },
+                _ => throw new InvalidOperationException(
+                    $"{setting.Path}: no such setting; there are Seeds, Tls, Token, TokenFile"),
+            };
+        }
+
+        return site.Seeds.Count > 0 ? site : throw new InvalidOperationException($"{section.Path}: it has no Seeds");
     }
 
     private static void ReadTls(IConfigurationSection setting, KvTlsOptions tls)

@@ -103,7 +103,7 @@ public static class KvClientServiceCollectionExtensions
 
     private static KvClient Make(KvClientOptions options, string section)
     {
-        return options.Seeds.Count > 0
+        return options.Seeds.Count > 0 || options.SitesHeld is [_, ..]
             ? new KvClient(options)
             : throw new InvalidOperationException(
                 $"no seeds are configured: set {section}:Seeds or ConnectionStrings:{section} to a comma-separated "

@@ -1,10 +1,13 @@
+using Kv.Protocol;
+using Kv.Protocol.V1;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Kv.Client.Services;
 
 /// <summary>
 /// Healthy when a read is answered by the leader of the key's region, which has to prove that it still leads.
-/// Degraded while background work of the client is failing.
+/// Degraded while background work of the client is failing, or the cluster is read-only for maintenance. A former
+/// primary fails the check, since another site has newer data.
 /// </summary>
 internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
 {
@@ -27,11 +30,22 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
 
         try
         {
-            return OfBackgroundWork(await ProbeAsync(patience.Token).ConfigureAwait(false));
+            string success = await ProbeAsync(patience.Token).ConfigureAwait(false);
+            WriteMode? mode = await FindWriteModeAsync(patience.Token).ConfigureAwait(false);
+            return mode?.Kind switch
+            {
+                null or WriteModeKind.Writable => OfBackgroundWork(success),
+
+                // An application may be meant to read a standby.
+                WriteModeKind.Standby when !KvClient.Inside(client)!.Pump.Site.WasPrimary => OfBackgroundWork(success),
+                WriteModeKind.Standby or WriteModeKind.Demoted => Failed(WriteModes.WhyReadOnly(mode)!, error: null),
+                _ => HealthCheckResult.Degraded(WriteModes.WhyReadOnly(mode)),
+            };
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            string cause = KvClient.Inside(client)?.LastFailure is { } failure ? $" ({failure})" : "";
+            KvClient? inner = KvClient.Inside(client);
+            string cause = (inner?.Sites?.WhyWaiting() ?? inner?.LastFailure) is { } failure ? $" ({failure})" : "";
             return Failed($"no read succeeded within {Patience.TotalSeconds} s{cause}", error: null);
         }
         catch (KvAccessDeniedException denial) when (!denial.IsUnauthenticated)
@@ -60,6 +74,19 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
             await client.StoresAsync(cancellationToken).ConfigureAwait(false);
             return "placement responded; the user may not read the key 'health'";
         }
+    }
+
+    /// <summary>Null = the cluster has none, or does not tell it.</summary>
+    private async Task<WriteMode?> FindWriteModeAsync(CancellationToken cancellationToken)
+    {
+        if (KvClient.Inside(client) is not { Sites: not null } inner)
+        {
+            return null;
+        }
+
+        var lookup = new Core.RoutesOperation { StoresOnly = true, AsksForSite = true };
+        await inner.RunAsync(lookup, cancellationToken).ConfigureAwait(false);
+        return lookup.Routes!.Site?.Mode;
     }
 
     private HealthCheckResult OfBackgroundWork(string whyHealthy)

@@ -41,7 +41,10 @@ public static class KvWatchExtensions
         }
 
         string key = $"{service.TrimEnd('/')}/{address}";
-        var options = new KvLockOptions { TimeToLive = timeToLive };
+
+        // With one mark for all attempts, the registration recognizes the copy of its key at another site.
+        ulong mark = Core.LockProtocol.DrawMark();
+        var options = new KvLockOptions { TimeToLive = timeToLive, Random = () => mark };
         KvLock? lease;
         while ((lease = await client.TryLockAsync(key, options, cancellationToken).ConfigureAwait(false)) is null)
         {

@@ -37,6 +37,22 @@ public sealed class KvWatchOptions
     /// </summary>
     internal Action<KvException?>? OnStall { get; init; }
 
+    /// <inheritdoc cref="Core.RegionOperation.IsPrimaryOnly"/>
+    internal bool IsPrimaryOnly { get; init; }
+
     /// <summary>Counts each batch; its reader releases it. Null = nothing does.</summary>
     internal Core.IResponseBudget? Budget { get; init; }
+
+    internal KvWatchOptions StartingAt(KvCursor? cursor) => new()
+    {
+        From = cursor,
+        FromNow = FromNow,
+        KeysOnly = KeysOnly,
+        Touches = Touches,
+        RestMs = RestMs,
+        BufferBytes = BufferBytes,
+        OnStall = OnStall,
+        IsPrimaryOnly = IsPrimaryOnly,
+        Budget = Budget,
+    };
 }

@@ -85,7 +85,7 @@ internal sealed class LockAttempt
                 // After a slow write little of the time may be left: a renewal counts it from now.
                 return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
                     ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
-                    : new KvLock(_client, _clock, _name, receipt.Revision, _timeToLive, sentAt, _isTicket);
+                    : NewLock(receipt.Revision, sentAt);
             }
 
             ValueWithRevision? held = receipt is { CurrentDropped: false }
@@ -128,8 +128,11 @@ internal sealed class LockAttempt
         long sentAt = _clock.GetTimestamp();
         ConditionalReceipt renewed = await _client.TouchAsync(
             _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
-        return renewed.Applied ? new KvLock(_client, _clock, _name, token, _timeToLive, sentAt, _isTicket) : null;
+        return renewed.Applied ? NewLock(token, sentAt) : null;
     }
+
+    private KvLock NewLock(ulong token, long sentAt) =>
+        new(_client, _clock, _name, token, _timeToLive, sentAt, _isTicket, _value);
 
     /// <summary>A release wakes all waiters without a ticket. Only one of this client needs to write.</summary>
     private async ValueTask<KvLock?> TakeInTurnAsync(CancellationToken cancellationToken)

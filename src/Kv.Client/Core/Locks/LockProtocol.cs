@@ -1,8 +1,8 @@
 // Owns the keys and values of locks, which all clients share (docs/clients/grpc.md).
-using System.Buffers;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using Kv.Protocol;
 
 namespace Kv.Client.Core;
 
@@ -13,9 +13,6 @@ internal static class LockProtocol
 
     /// <summary>Above all hex digits.</summary>
     public const string QueueEnd = QueueStart + "g";
-
-    private const string MarkStart = " #";
-    private const int MarkDigits = 16;
 
     /// <summary>
     /// When the ticket before its own is gone, a waiter looks back so many numbers from there: the engine has to step
@@ -29,25 +26,17 @@ internal static class LockProtocol
     /// </summary>
     private const ulong FirstNumberStep = 0x1_0000;
 
-    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
-
     public static ulong DrawMark() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>By the mark, a call recognizes its own write when the response was lost.</summary>
-    public static string ValueOf(string owner, ulong mark) => $"{owner}{MarkStart}{mark:x16}";
-
-    /// <summary>Whether the value ends as that of a lock or a ticket does.</summary>
-    public static bool HasMark(ReadOnlySpan<byte> value) =>
-        value.Length >= MarkStart.Length + MarkDigits
-        && Ascii.Equals(value[..^MarkDigits][^MarkStart.Length..], MarkStart)
-        && !value[^MarkDigits..].ContainsAnyExcept(HexDigits);
+    public static string ValueOf(string owner, ulong mark) => $"{owner}{LockMarks.Start}{mark:x16}";
 
     /// <summary>The holder's name in the value of a lock.</summary>
     public static string OwnerOf(ReadOnlySpan<byte> value)
     {
         string text = Encoding.UTF8.GetString(value);
-        int mark = text.Length - MarkDigits - MarkStart.Length;
-        return mark >= 0 && string.CompareOrdinal(text, mark, MarkStart, 0, MarkStart.Length) == 0
+        int mark = text.Length - LockMarks.Digits - LockMarks.Start.Length;
+        return mark >= 0 && string.CompareOrdinal(text, mark, LockMarks.Start, 0, LockMarks.Start.Length) == 0
             ? text[..mark]
             : text;
     }

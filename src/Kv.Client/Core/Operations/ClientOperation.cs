@@ -18,7 +18,8 @@ public abstract class ClientOperation : IValueTaskSource
 {
     private ManualResetValueTaskSourceCore<bool> _source = new() { RunContinuationsAsynchronously = true };
     private volatile bool _isCompleted;
-    private ClientPump? _pump;
+    private volatile bool _isCancelAsked;
+    private volatile ClientPump? _pump;
     private Protocol.Limits? _passed;
 
     private protected ClientOperation()
@@ -57,7 +58,19 @@ public abstract class ClientOperation : IValueTaskSource
     /// <summary>The sampled activity that its requests belong to; null = none.</summary>
     internal Activity? Span { get; set; }
 
+    /// <summary>The only pump that may run it; null = that of the client's present site.</summary>
+    internal virtual ClientPump? BoundTo => null;
+
+    internal bool IsCancelAsked => _isCancelAsked;
+
     // --- pump ---
+    internal virtual SiteChange AfterSiteChange => SiteChange.Stays;
+
+    /// <summary>Whether it has begun at another site before.</summary>
+    internal bool HasMoved { get; private set; }
+
+    internal bool IsRunning { get; set; }
+
     internal Instant SubmittedAt { get; set; }
 
     internal Instant Deadline { get; set; }
@@ -73,7 +86,13 @@ public abstract class ClientOperation : IValueTaskSource
     internal ClientOperation? Next { get; set; }
 
     /// <summary>Asks for an early end; nothing happens when it is already completed. Safe from any thread.</summary>
-    public void Cancel() => _pump?.OnCancelled(this);
+    public void Cancel()
+    {
+        // Either a pump that adopts the operation sees the request, or this thread sees that pump.
+        _isCancelAsked = true;
+        Interlocked.MemoryBarrier();
+        _pump?.OnCancelled(this);
+    }
 
     /// <summary>
     /// Completes when the operation does and throws <see cref="Error"/> when there is one. One caller may await it,
@@ -87,6 +106,17 @@ public abstract class ClientOperation : IValueTaskSource
         Invariant.Require(_pump is null && !_isCompleted);
         _pump = pump;
     }
+
+    internal void Submit(ClientPump current) => (BoundTo ?? current).Submit(this);
+
+    internal void MoveTo(ClientPump pump)
+    {
+        Invariant.Require(!IsRunning && !_isCompleted);
+        HasMoved = true;
+        _pump = pump;
+    }
+
+    internal bool RunsIn(ClientPump pump) => _pump == pump && IsRunning;
 
     /// <summary>Sets the outcome; called once, by the pump or by the submitter of a refused operation.</summary>
     internal void Complete(Exception? error)
@@ -109,7 +139,7 @@ public abstract class ClientOperation : IValueTaskSource
         return invalid;
     }
 
-    /// <summary>Begins work; the pump's turn.</summary>
+    /// <summary>Begins work, again after each move to another site; the pump's turn.</summary>
     internal abstract void Begin(ClientPump pump);
 
     /// <summary>

@@ -45,6 +45,9 @@ public sealed class DeleteRangeOperation : RegionOperation
 
     internal override bool IsWrite => true;
 
+    internal override SiteChange AfterSiteChange =>
+        _calls is [{ IsOpenToDoubt: false }] ? SiteChange.Moves : SiteChange.Stays;
+
     internal override KvInvalidRequestException? Check(Limits limits) =>
         RequestChecks.Range(_start.Memory, _end.Memory, limits);
 
@@ -56,6 +59,8 @@ public sealed class DeleteRangeOperation : RegionOperation
             return;
         }
 
+        _calls.Clear();
+        (RestStart, _unfinished) = (_end, 0);
         AddCall(pump, _start, _end).Dispatch();
     }
 

@@ -55,6 +55,8 @@ public sealed class GetOperation : RegionOperation
 
     internal override bool IsWrite => false;
 
+    internal override SiteChange AfterSiteChange => SiteChange.Moves;
+
     internal override bool AsksNearest { get; }
 
     internal override KvInvalidRequestException? Check(Limits limits) => RequestChecks.KnownKey(_key.Length, limits);

@@ -81,6 +81,8 @@ public sealed class MultiGetOperation : RegionOperation
 
     internal override bool IsWrite => false;
 
+    internal override SiteChange AfterSiteChange => SiteChange.Moves;
+
     internal override bool AsksNearest { get; }
 
     internal override KvInvalidRequestException? Check(Limits limits)
@@ -110,6 +112,9 @@ public sealed class MultiGetOperation : RegionOperation
             return;
         }
 
+        _calls.Clear();
+        _failedKeys.Clear();
+        (_firstError, _unfinished) = (null, 0);
         AddCall(pump, first: 0, _keys.Length).Dispatch();
     }
 

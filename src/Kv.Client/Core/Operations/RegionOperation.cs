@@ -29,6 +29,12 @@ public abstract class RegionOperation : ClientOperation
     /// <summary>Whether its calls wait briefly for another request to their store, to share that one's sync.</summary>
     internal bool IsDelayed { get; init; }
 
+    /// <summary>A standby or a former primary must reject it. Set for the callers of a gateway.</summary>
+    internal bool IsPrimaryOnly { get; set; }
+
+    /// <summary>Whether its calls wait when a site rejects them as no primary.</summary>
+    internal virtual bool WaitsForPrimary => true;
+
     /// <summary>Whether it has ended at an intent, and has no result.</summary>
     internal bool WasHeld { get; private set; }
 

@@ -31,6 +31,11 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
     /// <inheritdoc cref="IRoutesAsker.AcceptsStoreRoutes"/>
     internal bool AcceptsStoreRoutes { get; init; }
 
+    /// <summary>It asks for the write mode, which only a store with replicas knows.</summary>
+    internal bool AsksForSite { get; init; }
+
+    internal override SiteChange AfterSiteChange => SiteChange.Moves;
+
     bool IRoutesAsker.AcceptsStoreRoutes => AcceptsStoreRoutes;
 
     bool IRoutesAsker.Wanted => !IsCompleted;
@@ -41,7 +46,7 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
 
     internal override void Begin(ClientPump pump)
     {
-        _call = new PlacementCall(pump, this);
+        _call = new PlacementCall(pump, this, first: AsksForSite ? pump.Site.Serving : null);
         _call.Dispatch();
     }
 
@@ -50,11 +55,12 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
         StartKey = ByteString.CopyFrom(Start.Span),
         EndKey = ByteString.CopyFrom(End.Span),
         StoresOnly = StoresOnly,
+        FromStore = AsksForSite,
     };
 
     void IRoutesAsker.OnRoutes(ClientPump pump, RoutesResponse routes)
     {
-        if (!IsCompleted)
+        if (pump.Site.Use != SiteUse.Left && !pump.Site.TryHold(_call!))
         {
             Routes = routes;
             pump.Finish(this, error: null);

@@ -65,6 +65,8 @@ public sealed class ScanPageOperation : RegionOperation
 
     internal override bool IsWrite => false;
 
+    internal override SiteChange AfterSiteChange => SiteChange.Moves;
+
     internal override KvInvalidRequestException? Check(Limits limits) => RequestChecks.Range(Start, End, limits);
 
     internal override void Begin(ClientPump pump)

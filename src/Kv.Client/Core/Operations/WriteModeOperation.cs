@@ -19,6 +19,9 @@ internal sealed class WriteModeOperation(WriteMode mode, KeyInterval keys) : Reg
     /// <summary>The newest mode of these regions. Valid once completed without error.</summary>
     public WriteMode Newest { get; private set; } = new();
 
+    /// <summary>Null = the caller has to be an administrator.</summary>
+    public DemotionGrant? Grant { get; init; }
+
     internal override bool IsUrgent => true;
 
     internal override string Kind => "write_mode";
@@ -33,7 +36,11 @@ internal sealed class WriteModeOperation(WriteMode mode, KeyInterval keys) : Reg
     internal override void OnRouted(ClientPump pump, RegionCall call, CachedRegion region) =>
         MaybeSplit(pump, call, ByteString.CopyFrom(region.End.Span));
 
-    internal override void Fill(RegionCall call, Request request) => request.WriteMode = mode;
+    internal override void Fill(RegionCall call, Request request)
+    {
+        request.WriteMode = mode;
+        request.Grant = Grant;
+    }
 
     internal override bool OnResult(ClientPump pump, RegionCall call, Response response)
     {

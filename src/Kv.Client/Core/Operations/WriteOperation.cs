@@ -71,6 +71,9 @@ public sealed class WriteOperation : RegionOperation
 
     internal override bool IsWrite => true;
 
+    internal override SiteChange AfterSiteChange =>
+        _calls.Exists(static call => call.IsOpenToDoubt) ? SiteChange.Stays : SiteChange.Moves;
+
     /// <summary>
     /// Sets one key; both are copied. See <see cref="ClientOperation.TimeoutMs"/> and
     /// <see cref="ClientOperation.Completed"/> for the rest.
@@ -185,6 +188,12 @@ public sealed class WriteOperation : RegionOperation
 
     internal override void Begin(ClientPump pump)
     {
+        if (HasMoved)
+        {
+            Resume(pump);
+            return;
+        }
+
         if (_mutations is [{ Expected: not null } check, ..]
             && pump.Turns.Reservations.TryRemove(check.Key, out ulong id))
         {
@@ -310,6 +319,17 @@ public sealed class WriteOperation : RegionOperation
 
     private static WriteOperation Single(Mutation mutation, int timeoutMs, Action<ClientOperation>? completed) =>
         new([mutation], isBatch: false) { TimeoutMs = timeoutMs, Completed = completed };
+
+    /// <summary>The parts that the old site has applied are copied to this one, so only the others are sent.</summary>
+    private void Resume(ClientPump pump)
+    {
+        foreach (RegionCall old in _calls.FindAll(static call => !call.IsSettled))
+        {
+            _calls.Remove(old);
+            _unfinished--;
+            pump.DispatchSoon(AddCall(pump, old.First, old.MutationCount));
+        }
+    }
 
     private RegionCall AddCall(ClientPump pump, int first, int count)
     {

@@ -7,12 +7,17 @@ using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
 
-internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(costBytes: 64)
+/// <param name="pump">Of the cluster.</param>
+/// <param name="asker">Gets the routes.</param>
+/// <param name="first">The store to ask first; null = placement's.</param>
+internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker, StoreLane? first = null) : Call(costBytes: 64)
 {
     private const int HopsMax = 3;
     private const int AttemptTimeoutCapMs = 500;
 
-    private StoreLane? _named;
+    private readonly bool _seeksPlacement = first is null;
+    private StoreLane? _named = first;
+    private bool _isDetached;
     private bool _isElsewhere;
     private bool _isFound;
     private bool _hasFailed;
@@ -20,7 +25,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
     /// <summary>Stores answered, and each of them that placement runs on another one.</summary>
     public bool IsPlacementMissing => _isElsewhere && !_isFound;
 
-    public override bool Wanted => asker.Wanted;
+    public override bool Wanted => !_isDetached && asker.Wanted;
 
     public override Instant Deadline => asker.Deadline;
 
@@ -58,17 +63,26 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
         request.Routes = asker.Ask();
 
         // A new client saves the round trips to the store that runs placement.
-        request.Routes.FromStore = (_hasFailed || !pump.HasHeard) && asker.AcceptsStoreRoutes;
+        request.Routes.FromStore |= (_hasFailed || !pump.HasHeard) && asker.AcceptsStoreRoutes;
     }
 
     public override void OnResponse(StoreLane lane, Response response)
     {
+        if (_isDetached)
+        {
+            return;
+        }
+
         RegionError? error =
             response.ResultCase == Response.ResultOneofCase.Error ? response.Error : response.Routes?.RegionError;
         if (error is null && response.Routes is { } routes)
         {
             // If a store's own routes help nobody, the next attempt asks another store.
-            pump.PlacementLane = routes.FromStore ? null : lane;
+            if (_seeksPlacement)
+            {
+                pump.PlacementLane = routes.FromStore ? null : lane;
+            }
+
             Rotation += routes.FromStore ? 1 : 0;
             asker.OnRoutes(pump, routes);
             return;
@@ -81,6 +95,11 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
             CultureInfo.InvariantCulture,
             $"routes at {lane.Address}: {error?.KindCase}: {error?.Message ?? "a response of the wrong kind"}");
         if (error is not null && DenialRetry.TryStart(pump, this, error))
+        {
+            return;
+        }
+
+        if (error?.InvalidRequest is not null && pump.Site.TryHoldDenied(this))
         {
             return;
         }
@@ -117,6 +136,7 @@ internal sealed class PlacementCall(ClientPump pump, IRoutesAsker asker) : Call(
 
     public void Detach()
     {
+        _isDetached = true;
         if (!InFlight)
         {
             List?.Remove(this);

@@ -18,6 +18,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     private WriteTicket? _ticket;
     private ulong _stamp;
+    private bool _isDetached;
 
     /// <summary>What the operation's budget has reserved for the response.</summary>
     private uint _reservedBytes;
@@ -69,6 +70,9 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
 
     public bool IsSettled { get; private set; }
 
+    /// <summary>Whether a write may still take effect, or have taken it unknown.</summary>
+    public bool IsOpenToDoubt => !IsSettled && (MaybeExecuted || InFlight);
+
     /// <summary>Its newest attempt in <see cref="LateAttempts"/>; 0 = none.</summary>
     public ulong LateRequestId { get; set; }
 
@@ -78,7 +82,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     /// <summary>How often the memory for a response was not free.</summary>
     public int MemoryWaitCount { get; private set; }
 
-    public override bool Wanted => Operation.Wants(this);
+    public override bool Wanted => !_isDetached && Operation.Wants(this);
 
     public override Activity? Span => Operation.Span;
 
@@ -107,6 +111,7 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         request.RegionId = Region.Id;
         request.Version = Region.Version;
         request.FromStandbyService = pump.Options.IsStandbyService && Operation.IsWrite;
+        request.PrimaryOnly = Operation.IsPrimaryOnly || pump.Site.Use != SiteUse.Only;
         if (pump.LaneOf(Region.LeaderStoreId) is { IsDown: true } leader)
         {
             // The store that gets the request may still reach the leader.
@@ -240,6 +245,13 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     /// </summary>
     public void Detach()
     {
+        if (_isDetached)
+        {
+            // It may belong to the pump of another site.
+            return;
+        }
+
+        _isDetached = true;
         if (!InFlight)
         {
             if (List is not null && Lane is { HasBacklog: true } && Deadline <= pump.Now)

@@ -43,6 +43,11 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             return;
         }
 
+        if (pump.Site.TryHold(call))
+        {
+            return;
+        }
+
         call.Region = region;
         if (call.Operation.FindBacklog(pump, call) is { } busy)
         {
@@ -123,6 +128,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             return;
         }
 
+        pump.Site.Serving = lane;
         if (call.Wanted && !call.Operation.OnResult(pump, call, response))
         {
             // An answer that is neither a result nor an error says nothing about what was done.
@@ -352,9 +358,20 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
 
     private void OnInvalidRequest(RegionCall call, RegionError error)
     {
+        bool mayMove = pump.Site.OnRejected(error);
         if (call.MaybeExecuted)
         {
             Fail(call, call.LastError!);
+        }
+        else if (mayMove && call.Operation.WaitsForPrimary)
+        {
+            // The switchover may also be undone.
+            Wait(call, BackoffKind.StoreUnreachable);
+        }
+        else if (mayMove && call.Wanted)
+        {
+            var rejection = new KvReadOnlyException(error.Message) { WaitKey = call.Operation.LookupKey(call) };
+            call.Operation.OnCallFailed(pump, call, rejection);
         }
         else if (call.Wanted)
         {

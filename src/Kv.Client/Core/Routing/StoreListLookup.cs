@@ -48,7 +48,7 @@ internal sealed class StoreListLookup : IRoutesAsker
     private static void Begin(ClientPump pump)
     {
         // A client that connects lazily stays silent until its first call.
-        if (pump.HasHeard)
+        if (pump.HasHeard && pump.Site.Use != SiteUse.Left)
         {
             pump.DispatchSoon(new PlacementCall(pump, new StoreListLookup(pump)));
         }

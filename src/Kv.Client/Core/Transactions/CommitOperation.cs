@@ -91,6 +91,13 @@ public sealed class CommitOperation : RegionOperation
 
     internal override bool Queues => true;
 
+    internal override ClientPump? BoundTo => Turn.Site;
+
+    /// <summary>Its intents would hold the switchover up.</summary>
+    internal override bool WaitsForPrimary => false;
+
+    internal override SiteChange AfterSiteChange => _attempt.MayHaveCommitted ? SiteChange.Stays : SiteChange.Ends;
+
     internal override long WaitedBeforeMs => Turn.WaitedMs;
 
     internal override int AttemptMsMax => _attempt.IsParallel ? _attempt.PatienceMs : int.MaxValue;

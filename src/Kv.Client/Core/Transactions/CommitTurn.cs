@@ -13,4 +13,7 @@ internal readonly record struct CommitTurn(long WaitedMs, ulong Reservation, boo
     /// reservation, so a transaction that keeps conflicting must not risk that again.
     /// </summary>
     public bool NeedsIntents { get; init; }
+
+    /// <summary>The pump of the site that the transaction has read; null = it may commit at any.</summary>
+    public ClientPump? Site { get; init; }
 }

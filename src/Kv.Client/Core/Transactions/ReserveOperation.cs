@@ -34,6 +34,9 @@ internal sealed class ReserveOperation(IReadOnlyList<ReservedKey> reserved, ulon
 
     internal override bool IsWrite => false;
 
+    internal override SiteChange AfterSiteChange =>
+        action == ReservationAction.Reserve ? SiteChange.Moves : SiteChange.Stays;
+
     internal override bool Queues => true;
 
     internal override long WaitedBeforeMs => WaitedMs;

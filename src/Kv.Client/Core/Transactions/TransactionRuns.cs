@@ -27,7 +27,12 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     private Reservation? _reservation;
     private CommitPath _path;
 
+    /// <summary>Where the present run has begun. No other site can check its reads (Site law).</summary>
+    private ClientPump _site = client.Pump;
+
     private long ElapsedMs => Instant.Now(client.Options.Clock).MsSince(_begun);
+
+    private int LeftMs => (int)Math.Max(1, _budgetMs - ElapsedMs);
 
     /// <summary>Before a client closes: others would wait a second for the keys that it still holds.</summary>
     public static async ValueTask SettleAsync(ClientPump pump)
@@ -50,6 +55,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         {
             try
             {
+                _site = client.Pump;
                 await ReserveAsync(keys).ConfigureAwait(false);
                 var state = new TransactionState(ReadAsync, ReadPageAsync, client.Options);
                 T result;
@@ -122,10 +128,34 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
         }
     }
 
+    /// <summary>False = the function has to run again, after a conflict or at another site.</summary>
     private async ValueTask<bool> CommitAsync(TransactionDraft draft, bool yields, bool needsIntents)
     {
+        try
+        {
+            return client.Pump == _site && await CommitAtSiteAsync(draft, yields, needsIntents).ConfigureAwait(false);
+        }
+        catch (KvUnavailableException cause) when (cause.IsSiteChange)
+        {
+            return false;
+        }
+        catch (KvReadOnlyException rejection) when (rejection.WaitKey is { } key)
+        {
+            await ReleaseAsync().ConfigureAwait(false);
+            var wait = new GetOperation(key.Span) { ExistsOnly = true, TimeoutMs = LeftMs };
+            await client.RunAsync(wait, cancellationToken).ConfigureAwait(false);
+            return false;
+        }
+    }
+
+    private async ValueTask<bool> CommitAtSiteAsync(TransactionDraft draft, bool yields, bool needsIntents)
+    {
         ReservedKey[]? reserved = _reservation?.Keys;
-        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, yields) { NeedsIntents = needsIntents };
+        var turn = new CommitTurn(ElapsedMs, _reservation?.Id ?? 0, yields)
+        {
+            NeedsIntents = needsIntents,
+            Site = _site,
+        };
         ClientOperation? commit = draft.Commit(turn, out bool committed);
         for (ClientOperation? next = commit; next is not null; next = draft.Continue(next, turn, out committed))
         {
@@ -192,7 +222,7 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
             var reserve = new ReserveOperation(keys, id, ReservationAction.Reserve)
             {
                 WaitedMs = ElapsedMs,
-                TimeoutMs = (int)Math.Max(1, _budgetMs - ElapsedMs),
+                TimeoutMs = LeftMs,
             };
             _reservation = new Reservation(id, keys, Values: null);
             await client.RunAsync(reserve, cancellationToken).ConfigureAwait(false);

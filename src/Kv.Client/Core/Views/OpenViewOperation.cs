@@ -186,6 +186,8 @@ public sealed class OpenViewOperation : RegionOperation
         return DescribeEnd($"a view {what}; {VoidCount} attempts failed, the last because {_lastVoid}", cause, call);
     }
 
+    internal override SiteChange AfterSiteChange => SiteChange.Ends;
+
     internal override void DetachCalls() => _calls.ForEach(static call => call.Detach());
 
     internal override bool Wants(Call call) => base.Wants(call) && !((RegionCall)call).IsSettled;

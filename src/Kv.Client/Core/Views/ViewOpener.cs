@@ -11,7 +11,31 @@ internal static class ViewOpener
     private const int PauseMsMax = 10_000;
     private const int AgeSecondsMax = 7 * 24 * 3_600;
 
+    /// <summary>All parts of a view are of one site.</summary>
     public static async Task<KvView> OpenAsync(
+        KvClient client, KvRange range, KvViewOptions options, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            ClientPump site = client.Pump;
+            try
+            {
+                KvView view = await OpenHereAsync(client, range, options, cancellationToken).ConfigureAwait(false);
+                if (client.Pump == site)
+                {
+                    return view;
+                }
+
+                await view.DisposeAsync().ConfigureAwait(false);
+            }
+            catch (KvUnavailableException cause) when (cause.IsSiteChange)
+            {
+                // It is opened at the new site.
+            }
+        }
+    }
+
+    private static async Task<KvView> OpenHereAsync(
         KvClient client, KvRange range, KvViewOptions options, CancellationToken cancellationToken)
     {
         int pauseMs = Checked(options.PauseMax.TotalMilliseconds, PauseMsMax, nameof(options.PauseMax));

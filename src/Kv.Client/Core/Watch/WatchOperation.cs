@@ -55,9 +55,11 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
     internal override bool KeepsResults => false;
 
+    internal override SiteChange AfterSiteChange => SiteChange.Ends;
+
     private bool IsFull => Interlocked.Read(ref _bufferedBytes) >= options.BufferBytes;
 
-    private (KeyInterval, bool, int) Subject => (range, options.KeysOnly, options.BufferBytes);
+    private (KeyInterval, bool, int, bool) Subject => (range, options.KeysOnly, options.BufferBytes, IsPrimaryOnly);
 
     /// <summary>Safe from any thread.</summary>
     public void OnRead(KvChanges batch)
@@ -270,7 +272,7 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
     }
 
     /// <summary>Called with no poll open. True = another watch polls for this one from now on.</summary>
-    private bool TryShare(Dictionary<(KeyInterval, bool, int), WatchOperation> shared)
+    private bool TryShare(Dictionary<(KeyInterval, bool, int, bool), WatchOperation> shared)
     {
         if (_polls.Count > 1 || options.Touches || !_targets.IsZero || IsFull)
         {

@@ -16,28 +16,37 @@ internal static class WatchReader
     {
         await StoreStart.WaitAsync(client, cancellationToken).ConfigureAwait(false);
 
-        // The operation bounds it by bytes.
-        var batches = Channel.CreateUnbounded<KvChanges>();
-        var watch = new WatchOperation(range, options, batch => batches.Writer.TryWrite(batch))
+        while (true)
         {
-            Budget = options.Budget,
-            Completed = _ => batches.Writer.TryComplete(),
-        };
-        submit(watch);
-        try
-        {
-            await foreach (KvChanges batch in batches.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            // The operation bounds it by bytes.
+            var batches = Channel.CreateUnbounded<KvChanges>();
+            var watch = new WatchOperation(range, options, batch => batches.Writer.TryWrite(batch))
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                watch.OnRead(batch);
-                yield return batch;
+                Budget = options.Budget,
+                IsPrimaryOnly = options.IsPrimaryOnly,
+                Completed = _ => batches.Writer.TryComplete(),
+            };
+            submit(watch);
+            KvCursor? cursor = options.From;
+            try
+            {
+                await foreach (KvChanges batch in batches.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    watch.OnRead(batch);
+                    cursor = batch.Cursor;
+                    yield return batch;
+                }
+            }
+            finally
+            {
+                watch.Cancel();
             }
 
-            throw watch.Error!;
-        }
-        finally
-        {
-            watch.Cancel();
+            // The cursor of another cluster begins with a reset.
+            options = watch.Error is KvUnavailableException { IsSiteChange: true }
+                ? options.StartingAt(cursor)
+                : throw watch.Error!;
         }
     }
 }
