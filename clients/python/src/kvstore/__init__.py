@@ -3,6 +3,7 @@
 from . import aio, queues, tuples
 from ._batch import WriteBatch
 from ._client import Client
+from ._cluster import Site
 from ._credentials import Tls
 from ._errors import (
     AccessDeniedError,
@@ -42,6 +43,7 @@ __all__ = [
     "Page",
     "ReadOnlyError",
     "ResultDroppedError",
+    "Site",
     "Tls",
     "Transaction",
     "UnavailableError",

@@ -8,6 +8,7 @@ from typing import Any, Self, TypeVar
 
 from . import aio
 from ._batch import WriteBatch
+from ._cluster import Site
 from ._conflicts import Conflicts
 from ._credentials import Tls
 from ._lock import Lock, LockAttempt, lost_in_block
@@ -28,6 +29,7 @@ class Client:
 
     Args:
         seeds: the client addresses of stores or load balancers, as a list or separated by commas.
+            With those of several sites, or a list of Site, it uses the primary, and follows a promotion.
         timeout: the time for each operation, retries included.
         tls: turns TLS on.
         token: the user's token, or a function that returns the current one.
@@ -35,7 +37,7 @@ class Client:
 
     def __init__(
         self,
-        seeds: str | Sequence[str],
+        seeds: str | Sequence[str] | Sequence[Site],
         *,
         timeout: Duration = 10,
         tls: Tls | None = None,

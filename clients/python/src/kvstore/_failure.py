@@ -19,7 +19,7 @@ _FINAL: dict[str, type[KvError]] = {
 
 @dataclass(frozen=True)
 class Failure:
-    """One failed attempt. `kind` is one of the gateway's, or "unreachable" if nothing was sent."""
+    """One failed attempt. `kind` is one of the gateway's, "not_primary", or "unreachable" if nothing was sent."""
 
     kind: str
     reason: str
@@ -40,6 +40,8 @@ class Failure:
 
 NO_RESPONSE = Failure("in_doubt", "no response in time")
 
+NO_GATEWAY = Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
+
 # The address is that of a load balancer, and one of its stores is silent.
 LOST = Failure("in_doubt", "no response in time, although other calls to this address got one")
 
@@ -59,7 +61,7 @@ def to_failure(error: grpc.RpcError) -> Failure:
     if "kv-error" in trailers:
         return from_trailers(reason, trailers)
     if error.code() == grpc.StatusCode.UNIMPLEMENTED:
-        return Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
+        return NO_GATEWAY
     if reason.startswith(("failed to connect to all addresses", "DNS resolution failed", "errors resolving")):
         return Failure("unreachable", reason)
     if reason == "Channel closed!":

@@ -12,7 +12,7 @@ import time
 from contextlib import closing
 
 from ._connection import Connection
-from ._errors import InDoubtError, KvError
+from ._errors import InDoubtError, KvError, ReadOnlyError, UnavailableError
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._values import to_ttl_ms
@@ -21,6 +21,10 @@ from ._waiting import Signal, run_in_thread
 # The rest of the TTL allows for clocks that run at different rates.
 _TRUSTED_SHARE = 0.95
 _RETRY_SECONDS_MAX = 2
+
+# A release that has failed for such a cause is repeated so often.
+_PASSING = (ReadOnlyError, UnavailableError, InDoubtError)
+_RELEASE_SECONDS = 0.5
 
 # How long a caller that fails or is cancelled waits for the delete, which then continues in the background.
 ABORT_SECONDS = 1
@@ -43,6 +47,7 @@ class Lease:
         # Only the lease's thread writes these.
         self.revision = 0
         self._renewed = -math.inf
+        self._moves = connection.sites.moves
         self._take_error: Exception | None = None
         self._problem = ""
         self._was_deleted: bool | None = None
@@ -57,11 +62,17 @@ class Lease:
     def cause_of_loss(self) -> str:
         if self._pid != os.getpid():
             return "it stays with the parent process after a fork"
+        if self._has_left_site:
+            return "another cluster has taken the place of the one that granted it"
         if self._problem:
             return self._problem
         if self._seconds_left() <= 0:
             return "it was not renewed within its TTL, as when the process is paused"
         return "its key has expired or was deleted"
+
+    @property
+    def _has_left_site(self) -> bool:
+        return self._moves != self._connection.sites.moves
 
     async def take(self) -> bool:
         """False = another caller holds the key."""
@@ -87,10 +98,11 @@ class Lease:
         if self.ticket is not None:
             await self.ticket.release(seconds)
         await self._ended.wait(deadline - time.monotonic())
-        return was_held if self._was_deleted is None else self._was_deleted
+        # After a switchover, the delete frees the new site's copy of the key.
+        return was_held if self._was_deleted is None or self._has_left_site else self._was_deleted
 
     def _seconds_left(self) -> float:
-        if self._pid != os.getpid():
+        if self._pid != os.getpid() or self._has_left_site:
             return 0
         return self._renewed + self._ttl * _TRUSTED_SHARE - time.monotonic()
 
@@ -102,9 +114,14 @@ class Lease:
         self._decided.set()
         if self.revision and self._take_error is None:
             await self._keep()
-        if self.revision or isinstance(self._take_error, InDoubtError):
-            await self._delete()
+        may_hold = self.revision or isinstance(self._take_error, InDoubtError)
+        failure = await self._delete() if may_hold else None
+        if failure is not None:
+            _log.warning("the lock %r could not be released, and expires within its TTL: %s", self.key, failure)
         self._ended.set()
+        # No lease ends during maintenance or an outage, and each gets its full TTL afterwards.
+        while isinstance(failure, _PASSING) and not await self._connection.closed.wait(_RELEASE_SECONDS):
+            failure = await self._delete()
 
     async def _put(self) -> None:
         check_not_forked(self._pid, "lock wait")
@@ -114,6 +131,7 @@ class Lease:
         if response.outcome != pb.WRITE_OUTCOME_APPLIED:
             return
         self.revision = response.revision
+        self._moves = self._connection.sites.moves
         if time.monotonic() - sent > self._ttl / 2:
             # Little of the TTL is left after a slow write.
             sent = time.monotonic()
@@ -158,18 +176,20 @@ class Lease:
         self._renewed = sent
         return True
 
-    async def _delete(self) -> None:
+    async def _delete(self) -> KvError | None:
+        """Returns its failure."""
         try:
             if self._pid == os.getpid():
                 self._was_deleted = await self._write_own(pb.MUTATION_KIND_COMPARE_AND_DELETE, self._timeout)
         except KvError as error:
-            if self._connection.closed.is_set:
-                # Cancelled tasks release their locks while their client is being closed.
-                with closing(self._connection.reopened()) as self._connection:
-                    await self._delete()
-                self._was_deleted = None  # The first attempt may have deleted it.
-            else:
-                _log.warning("the lock %r could not be released, and expires within its TTL: %s", self.key, error)
+            if not self._connection.closed.is_set:
+                return error
+            # Cancelled tasks release their locks while their client is being closed.
+            with closing(self._connection.reopened()) as self._connection:
+                failure = await self._delete()
+            self._was_deleted = None  # The first attempt may have deleted it.
+            return failure
+        return None
 
     async def _write_own(self, kind: pb.MutationKind, timeout: float, ttl_ms: int = 0) -> bool:
         # Unlike the revision, the value is known after a put in doubt, and does not recur in a replaced cluster.

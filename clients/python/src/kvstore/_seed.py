@@ -37,6 +37,8 @@ _PINGS = [
     ("grpc.http2.max_pings_without_data", 0),
 ]
 
+_ROUTES = "/kv.v1.Kv/Routes"
+
 _REOPEN_SECONDS_MIN = 0.5
 _READ_WAKE_SECONDS = 5
 
@@ -109,7 +111,7 @@ class Seed:
     ) -> bytes | Failure:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
         watchdog = self._open()
-        path = f"/kv.v1.Gateway/{method}"
+        path = _ROUTES if method == "Routes" else f"/kv.v1.Gateway/{method}"
         count_message(self._peer, body)
         is_lossy = self.loses_attempts
         if silence < SILENCE_SECONDS_MIN and not is_lossy:
@@ -150,6 +152,13 @@ class Seed:
         began = time.monotonic()
         outcome = await _send(self._open_for_watches(), HEALTH_CHECK, b"", [], seconds)
         return time.monotonic() - began if outcome == SERVING else math.inf
+
+    async def ask_routes(self, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
+        """Beside the watches, where no upload delays it."""
+        outcome = await _send(self._open_for_watches(), _ROUTES, body, headers, seconds)
+        if isinstance(outcome, Failure) and outcome.kind == "unreachable":
+            self.reconnect()
+        return outcome
 
     def stream(self, method: str, body: bytes, headers: Headers) -> "Stream | Failure":
         channel = self._open_for_watches()

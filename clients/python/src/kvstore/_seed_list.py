@@ -32,12 +32,16 @@ class SeedList:
 
     def after(self, failed: Seed) -> Seed:
         """Returns the seed to try next, and looks the failed one's name up in the background."""
-        if time.monotonic() - self._resolved[failed.address] > _RESOLVE_SECONDS_MIN and not self._is_closed:
-            self._resolved[failed.address] = time.monotonic()
-            if not _is_ip_address(failed.address):
-                run_in_thread("kvstore-resolve", self._resolve(failed.address))
+        if self._begins_lookup(failed.address):
+            run_in_thread("kvstore-resolve", self._resolve(failed.address))
         seeds = self.all()
         return seeds[(seeds.index(failed) + 1) % len(seeds)] if failed in seeds else seeds[0]
+
+    async def resolve_all(self) -> None:
+        """Looks the names up that were not lately. It blocks its thread."""
+        for seed in self._named:
+            if self._begins_lookup(seed.address):
+                await self._resolve(seed.address)
 
     def copy(self) -> "SeedList":
         """Returns the same seeds with connections of their own."""
@@ -50,6 +54,12 @@ class SeedList:
         self._is_closed = True
         for seed in self.all():
             seed.close()
+
+    def _begins_lookup(self, address: str) -> bool:
+        if time.monotonic() - self._resolved[address] <= _RESOLVE_SECONDS_MIN or self._is_closed:
+            return False
+        self._resolved[address] = time.monotonic()
+        return not _is_ip_address(address)
 
     async def _resolve(self, address: str) -> None:
         try:

@@ -7,7 +7,7 @@ from itertools import chain
 from typing import Any
 
 from ._conflicts import Conflicts
-from ._connection import Connection
+from ._connection import Connection, SiteChangedError
 from ._errors import AccessDeniedError, InvalidRequestError, KvError, LockLostError
 from ._leftovers import FunctionRun, current_task, is_running, returned_work
 from ._lock import Lock
@@ -44,6 +44,7 @@ class BaseTransaction:
         self._conflicts = conflicts
         self._failed_key: bytes | None = None
         self._connection = connection
+        self._moves = connection.sites.moves  # No other site can check its reads (Site law).
         self._reads: dict[bytes, pb.GetResponse] = {}
         self._read_set = ReadSet()
         self._writes: Writes = {}
@@ -173,8 +174,15 @@ class BaseTransaction:
         request = pb.TransactRequest(mutations=[*self._read_set.to_checks(), *chain(*self._writes.values())])
         try:
             response = await self._connection.call(
-                "Transact", request, pb.TransactResponse, once=bool(self._writes), urgent=bool(self._reads)
+                "Transact",
+                request,
+                pb.TransactResponse,
+                once=bool(self._writes),
+                urgent=bool(self._reads),
+                moves=self._moves,
             )
+        except SiteChangedError:
+            return False
         except (InvalidRequestError, AccessDeniedError) as error:
             if self._read_set.has_ranges and any(text in str(error) for text in _UNKNOWN_RANGE):
                 raise InvalidRequestError("a scan in a transaction needs protocol 8: upgrade every store") from error

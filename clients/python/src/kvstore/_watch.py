@@ -5,11 +5,11 @@ import math
 import os
 import time
 
-from ._connection import Connection, Retries
-from ._credentials import Headers
+from ._connection import Connection
 from ._failure import NO_RESPONSE, Failure
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
+from ._retries import Retries
 from ._seed import Stream
 from ._values import Batch, to_batch
 
@@ -29,12 +29,11 @@ class Watch:
         self._request = request
         self._ends = time.monotonic() + duration
         self._pid = os.getpid()
-        self._retries = Retries(connection, connection.timeout)
+        self._retries = Retries(connection.sites, connection.closed, connection.timeout)
         self._is_closed = False
         self._has_response = False
         self._is_following = False  # The current stream has responded.
         self._seed = connection.current
-        self._credentials: Headers = []
         self._stream: Stream | None = None
 
     @property
@@ -57,6 +56,8 @@ class Watch:
         """None = the duration has passed, or the watch or its client is closed."""
         while time.monotonic() < self._deadline() and not self._has_ended():
             check_not_forked(self._pid, "watch")
+            if self._stream is None and not await self._prepare():
+                continue
             was_following = self._is_following
             outcome = await self._read()
             if isinstance(outcome, bytes):
@@ -66,11 +67,17 @@ class Watch:
             if is_over or self._has_ended():
                 break
             if was_following:
-                self._retries = Retries(self._connection, self._connection.timeout)
+                self._retries = self._retries.continued()
             await self._recover(outcome)
-        if self._retries.count and not self._has_response and not self._has_ended():
+        if self.outage and not self._has_response and not self._has_ended():
             raise self._retries.to_error("no store served the watch in time")
         return None
+
+    async def _prepare(self) -> bool:
+        """The first lookup must not use up a short duration."""
+        if await self._retries.prepare(self._deadline()):
+            return True
+        return bool(self._connection.sites.cluster.id) and await self._retries.prepare(self._deadline())
 
     def _has_ended(self) -> bool:
         return self._is_closed or self._connection.closed.is_set
@@ -80,12 +87,16 @@ class Watch:
 
     async def _read(self) -> bytes | Failure:
         if self._stream is None:
-            self._seed = self._connection.current
-            self._credentials = self._connection.token.headers()
-            opened = self._seed.stream("Watch", self._request.SerializeToString(), self._credentials)
+            cluster = self._retries.cluster
+            self._seed = cluster.current
+            opened = self._seed.stream("Watch", self._request.SerializeToString(), self._retries.headers)
             if isinstance(opened, Failure):
                 return opened
             self._stream = opened
+            # The connection closes these when it leaves the cluster.
+            cluster.streams.add(opened)
+            if cluster is not self._connection.sites.cluster:
+                opened.close()
         stream = self._stream
         outcome = await stream.read(self._read_seconds())
         for _ in range(_LONGER_WAITS_MAX):
@@ -119,17 +130,17 @@ class Watch:
     def _accept(self, response: pb.WatchResponse) -> Batch:
         if self._retries.count > len(self._connection.seeds):
             _log.info("the watch of %r has resumed", self._request.start_key)
-        self._retries = Retries(self._connection, self._connection.timeout)
+        self._retries = self._retries.continued()
         self._request.cursor = response.cursor
         self._has_response = True
         self._is_following = True
         return to_batch(response)
 
     async def _recover(self, failure: Failure) -> None:
-        self._retries.record(self._seed, failure)
+        failure = self._retries.record(self._seed, failure)
         # A slow reader finds a denial late, when the right may be back.
         if not (failure.is_denial and self._retries.count == 1):
-            self._retries.raise_if_final(failure, self._credentials)
+            self._retries.raise_if_final(failure)
         if self._retries.count == len(self._connection.seeds) + 1:
             _log.warning("no store serves the watch of %r, retrying: %s", self._request.start_key, self.outage)
         await self._retries.pause(failure, self._deadline())

@@ -9,9 +9,10 @@ from types import MethodType
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 
 from ._batch import WriteBatch, send_batch
+from ._cluster import Site, open_sites
 from ._conflicts import Conflicts
 from ._connection import Connection
-from ._credentials import Tls, TokenSource
+from ._credentials import Tls
 from ._errors import InvalidRequestError, ResultDroppedError
 from ._lock import Lock, LockAttempt, lost_in_block
 from ._proto import kv_pb2 as pb
@@ -123,16 +124,13 @@ class Client:
 
     def __init__(
         self,
-        seeds: str | Sequence[str],
+        seeds: str | Sequence[str] | Sequence[Site],
         *,
         timeout: Duration = 10,
         tls: Tls | None = None,
         token: str | Callable[[], str] | None = None,
     ) -> None:
-        if seeds is None:
-            raise TypeError("seeds are addresses such as 10.0.0.1:7400, not None")
-        addresses = seeds.replace(",", " ").split() if isinstance(seeds, str) else list(seeds)
-        self._connection = Connection(addresses, to_seconds(timeout), tls, TokenSource(token))
+        self._connection = Connection(open_sites(seeds, tls, token), to_seconds(timeout))
 
     async def __aenter__(self) -> Self:
         return self
