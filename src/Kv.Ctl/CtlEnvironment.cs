@@ -33,6 +33,10 @@ internal sealed record CtlEnvironment
 
     public required Func<ConnectionSettings, KvAdmin> OpenAdministration { get; init; }
 
+    /// <inheritdoc cref="ConnectionSettings.AtOneSiteAsync"/>
+    public Func<ConnectionSettings, CancellationToken, Task<ConnectionSettings>> ChooseSite { get; init; } =
+        static (settings, _) => Task.FromResult(settings);
+
     public Func<ConnectionSettings, UnsafeRecovery> OpenRecovery { get; init; } =
         static settings => new UnsafeRecovery(settings.ToOptions());
 }

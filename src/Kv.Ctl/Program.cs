@@ -35,6 +35,7 @@ internal static class Program
             Variable = Environment.GetEnvironmentVariable,
             OpenData = ClientData.OpenAsync,
             OpenAdministration = settings => new KvAdmin(settings.ToOptions(), settings.SearchTimeout),
+            ChooseSite = static (settings, cancellationToken) => settings.AtOneSiteAsync(cancellationToken),
         };
         return await CtlCommandLine.RunAsync(args, environment);
     }

@@ -35,12 +35,22 @@ internal sealed record CommandContext(
     public KvAdmin OpenStore(string address) =>
         Environment.OpenAdministration(WithPatience(StorePatience) with { Seeds = [address] });
 
-    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
-        ClusterSurvey.TakeAsync("kvctl", Connection.Seeds, async address =>
+    /// <summary>For a command whose connections must all reach the same site, and stay there.</summary>
+    public async Task<CommandContext> AtOneSiteAsync(CancellationToken cancellationToken) =>
+        this with { Connection = await Environment.ChooseSite(Connection, cancellationToken) };
+
+    /// <summary>For a command of a standby, which means the cluster of the seeds in any role.</summary>
+    public CommandContext IgnoringSites() => this with { Connection = Connection with { IgnoresSites = true } };
+
+    public async Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken)
+    {
+        CommandContext site = await AtOneSiteAsync(cancellationToken);
+        return await ClusterSurvey.TakeAsync("kvctl", site.Connection.Seeds, async address =>
         {
-            await using KvAdmin store = OpenStore(address);
+            await using KvAdmin store = site.OpenStore(address);
             return await store.UnsafeSurveyAsync(cancellationToken);
         });
+    }
 
     public void Warn(string text) => Environment.Error.WriteLine($"kvctl: warning: {MessageText.OneLine(text)}");
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Client;
+using Kv.Client.Admin;
 using Kv.Client.Hosting;
 using Kv.Ctl.Data;
 
@@ -28,6 +29,9 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
     private readonly Option<string?> _tokenFile =
         File("--primary-token-file", "The file with the token for the primary.");
 
+    /// <summary>The file may be a pipe, which can be read only once.</summary>
+    private Func<string>? _token;
+
     public void AddTo(Command command)
     {
         foreach (Option option in (Option[])[_seeds, _ca, _certificate, _key, _tokenFile])
@@ -41,6 +45,21 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
     /// <exception cref="KvException">The message names the primary, and not the cluster of --seeds.</exception>
     public async ValueTask<IKvData> OpenAsync(CommandContext context, CancellationToken cancellationToken)
     {
+        try
+        {
+            return await context.Environment.OpenData(SettingsOf(context), cancellationToken);
+        }
+        catch (KvException cause)
+        {
+            throw Standby.ClusterPrimary.Named(cause);
+        }
+    }
+
+    public KvAdmin OpenAdministration(CommandContext context) =>
+        context.Environment.OpenAdministration(SettingsOf(context));
+
+    private ConnectionSettings SettingsOf(CommandContext context)
+    {
         ParseResult parsed = context.Parsed;
         string[] seeds = parsed.GetRequiredValue(_seeds);
         var tls = new KvTlsOptions
@@ -51,18 +70,12 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
         };
         bool isTls = tls != new KvTlsOptions()
             || seeds.Any(static seed => seed.StartsWith(Secure, StringComparison.OrdinalIgnoreCase));
-        var settings = new ConnectionSettings(seeds, context.Connection.Timeout, Tls: isTls ? tls : null)
+        _token ??= parsed.GetValue(_tokenFile) is { } path ? ClientToken.Open(new() { TokenFile = path }) : null;
+        return new ConnectionSettings(seeds, context.Connection.Timeout, Tls: isTls ? tls : null)
         {
-            Token = parsed.GetValue(_tokenFile) is { } path ? ClientToken.Open(new() { TokenFile = path }) : null,
+            Token = _token,
+            IgnoresSites = true,
         };
-        try
-        {
-            return await context.Environment.OpenData(settings, cancellationToken);
-        }
-        catch (KvException cause)
-        {
-            throw Standby.ClusterPrimary.Named(cause);
-        }
     }
 
     private static Option<string?> File(string name, string help) =>

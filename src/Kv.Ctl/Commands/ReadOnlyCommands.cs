@@ -28,7 +28,7 @@ internal static class ReadOnlyCommands
         runner.Attach(status, static async (context, cancellationToken) =>
         {
             Finding? found = SiteFindings.OfWriteModes(await HealthCommands.SurveyAsync(context, cancellationToken));
-            context.Print(ReportOf(found is { Severity: Severity.Info }, found?.Text));
+            context.Print(ReportOf(found is { Kind: not SiteFindings.PartlyReadOnly }, found?.Text));
             return ExitCode.Success;
         });
         return new Command("read-only", "Has the stores reject all writes, for maintenance.") { on, off, status };
@@ -36,10 +36,15 @@ internal static class ReadOnlyCommands
 
     private static void Attach(
         CommandRunner runner, Command command,
-        Func<CommandContext, Maintenance, CancellationToken, Task<WriteMode>> change) =>
+        Func<CommandContext, Maintenance, CancellationToken, Task<WriteMode>> change)
+    {
+        Option<bool> dryRun = CommandArguments.DryRun("Checks the change and prints its result, without making it.");
+        command.Add(dryRun);
         runner.Attach(command, async (context, cancellationToken) =>
         {
+            context = await context.AtOneSiteAsync(cancellationToken);
             await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+            var maintenance = new Maintenance(cluster.Standby) { IsDryRun = context.Parsed.GetValue(dryRun) };
             await StandbyCommands.ResumablyAsync(ChangeAsync, cancellationToken);
             return ExitCode.Success;
 
@@ -47,8 +52,9 @@ internal static class ReadOnlyCommands
             {
                 try
                 {
-                    WriteMode mode = await change(context, new Maintenance(cluster.Standby), cancellationToken);
-                    context.Print(ReportOf(mode.Kind != WriteModeKind.Writable, WriteModes.WhyReadOnly(mode)));
+                    WriteMode mode = await change(context, maintenance, cancellationToken);
+                    context.Print(ReportOf(mode.Kind != WriteModeKind.Writable, WriteModes.WhyReadOnly(mode))
+                        .FactNotPlain("done", "done", Cell.Of(!maintenance.IsDryRun)));
                 }
                 catch (KvTimeoutException cause)
                 {
@@ -57,6 +63,7 @@ internal static class ReadOnlyCommands
                 }
             }
         });
+    }
 
     private static Report ReportOf(bool isReadOnly, string? reason) => new Report()
         .Fact("read-only", "read_only", Cell.Of(isReadOnly))

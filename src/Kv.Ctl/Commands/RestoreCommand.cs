@@ -55,17 +55,29 @@ internal static class RestoreCommand
         }
 
         PointCandidate[] points = BackupCatalog.ReadPoints(files, folder, context.Warn);
-        ulong? cluster = context.Parsed.GetValue(options.Cluster);
+        ulong? named = context.Parsed.GetValue(options.Cluster);
+        ulong? own = null;
 
         // The cluster of a full restore is new: its own points are not the ones that are wanted.
-        if (cluster is null && options.IsPartial(context.Parsed.CommandResult))
+        if (named is null && options.IsPartial(context.Parsed.CommandResult))
         {
             await using IKvData data = await context.OpenDataAsync(BackupCommands.Patience, cancellationToken);
-            ulong own = await ClusterDescription.ReadIdAsync(data, cancellationToken);
-            cluster = points.Any(point => point.ClusterId == own) ? own : null;
+            ulong id = await ClusterDescription.ReadIdAsync(data, cancellationToken);
+            own = points.Any(point => point.ClusterId == id) ? id : null;
         }
 
-        PointCandidate chosen = await PointOptions.ChoiceIn(context, folder).ChooseAsync(points, time, cluster);
+        PointCandidate chosen = await PointOptions.ChoiceIn(context, folder)
+            .ChooseAsync(points, time, named ?? SitePoints.FindPrimaryAt(points, own, time));
+
+        // The points of 0.6.0 do not say which site served.
+        if (named is null && points.Where(point => point.ClusterId != chosen.ClusterId && point.Term >= chosen.Term)
+            .LastOrDefault(point => point.Time > chosen.Time && point.Time <= time) is { } nearer)
+        {
+            context.Warn(
+                $"{nearer.Name} of another cluster is nearer; if that was the primary then, add --cluster "
+                    + new Base.ClusterId(nearer.ClusterId));
+        }
+
         var backup = FinishedBackup.Open(files, chosen.Name);
         await context.Environment.Error.WriteLineAsync(
             MessageText.OneLine(RestoreMoment.DescribeChosen(files, backup, folder, time)));

@@ -1,22 +1,25 @@
 using System.CommandLine;
 using Kv.Client;
+using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Standby;
 using Kv.Ctl.Text;
+using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
 
 /// <summary>The commands of a standby cluster. In all of them, --seeds names the standby.</summary>
 internal static class StandbyCommands
 {
-    private const string PrimaryHelp =
+    public const string PrimaryHelp =
         "Client addresses of the primary, which is the cluster that the applications use.";
 
     public static Command Build(CommandRunner runner) =>
         new("standby", "Keeps a second cluster seconds behind the first, and promotes it.")
         {
-            Init(runner),
+            StandbyInitCommand.Build(runner),
+            Grant(runner),
             Send(runner),
             Apply(runner),
             StandbyStatusCommand.Build(runner),
@@ -51,53 +54,28 @@ internal static class StandbyCommands
         }
     }
 
-    private static Command Init(CommandRunner runner)
+    /// <summary>The primary of a standby, which accepts the pair's grant in place of an administrator.</summary>
+    public static async Task<IPrimary> PrimaryOfAsync(
+        IStandby standby, IKvData source, CancellationToken cancellationToken)
     {
-        var primary = new PrimaryOptions(isRequired: true, PrimaryHelp);
-        var replace = new Option<bool>(
-            "--replace")
-        { Description = "Lets the primary's keys replace all that the cluster holds." };
-        var newer = new Option<bool>("--discard-newer")
-        {
-            Description = "With --replace: also if the cluster was promoted or restored after the primary, or follows "
-                + "the primary's predecessor.",
-        };
-        var yes = new Option<bool>("--yes") { Description = "Confirms --replace." };
-        var open = new Option<bool>("--allow-open")
-        {
-            Description = "Accepts a standby before 0.6.0, which cannot be read-only, without access control.",
-        };
-        var advance = new Option<long>("--advance-sequences")
-        {
-            Description = "Keeps each sequence so far ahead of the primary's, so that no lost number is "
-                + "handed out again (default: 1000000).",
-            HelpName = "n",
-            CustomParser = static result =>
-                CommandArguments.Parse(result, static text => CommandArguments.Number(text, 0L, 1L << 60)),
-            DefaultValueFactory = static _ => 1_000_000,
-        };
-        var command = new Command(
-            "init", "Makes the cluster of --seeds a standby of the primary.") { replace, newer, yes, open, advance };
+        StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
+        Pairing? pairing = await Pairings.ReadAsync(standby, state.Role, cancellationToken);
+        return new ClusterPrimary(
+            source.Client, Pairings.GrantOf(pairing, await standby.GetClusterIdAsync(cancellationToken)));
+    }
+
+    private static Command Grant(CommandRunner runner)
+    {
+        var primary = new PrimaryOptions(isRequired: true, $"{PrimaryHelp} Give its administrator's credentials.");
+        var command = new Command("grant", "Lets the pair make its primary read-only without an administrator.");
         primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            if (context.Parsed.GetValue(replace) && !context.Parsed.GetValue(yes))
-            {
-                throw CtlException.Usage(
-                    "--replace overwrites and deletes the keys of the cluster of --seeds; add --yes");
-            }
-
             await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
-            await using IKvData source = await primary.OpenAsync(context, cancellationToken);
-            var setup = new StandbySetup(cluster.Data, cluster.Admin, source, TimeProvider.System)
-            {
-                Replaces = context.Parsed.GetValue(replace),
-                DiscardsNewer = context.Parsed.GetValue(newer),
-                AllowsOpen = context.Parsed.GetValue(open),
-                SequenceAdvance = context.Parsed.GetValue(advance),
-            };
-            StandbyState state = await setup.RunAsync(cancellationToken);
-            context.Print(StandbyReports.Status(state, TimeProvider.System.GetUtcNow(), state.ToProgress().Problem));
+            await using KvAdmin admin = primary.OpenAdministration(context);
+            StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);
+            await new PairAccess(cluster.Standby, admin).GrantAsync(state.Role, cancellationToken);
+            context.Print(new Report().Fact("granted", "done", Cell.Of(true)));
             return ExitCode.Success;
         });
         return command;
@@ -118,13 +96,12 @@ internal static class StandbyCommands
         var command = new Command(
             "send", "Sends the primary's changes to the standby. Run it at the primary's site.") { percent };
         primary.AddTo(command);
-        AttachService(runner, command, async (context, standby, cancellationToken) =>
+        AttachService(runner, command, (context, standby, cancellationToken) =>
         {
-            await using IKvData source = await primary.OpenAsync(context, cancellationToken);
-            await StandbySetup.RequireTouchesAsync(source, cancellationToken);
             StandbyOptions options = OptionsOf(context) with { PauseShare = context.Parsed.GetValue(percent) / 100.0 };
-            await using var sender = new Sender(new ClusterPrimary(source.Client), standby, options);
-            await sender.RunAsync(cancellationToken);
+            return new SendService(
+                standby, token => primary.OpenAsync(context, token), () => primary.OpenAdministration(context), options)
+                .RunAsync(cancellationToken);
         });
         return command;
     }
@@ -157,7 +134,8 @@ internal static class StandbyCommands
             if (primary.IsGiven(context))
             {
                 await using IKvData source = await primary.OpenAsync(context, cancellationToken);
-                var switchover = new Switchover(new ClusterPrimary(source.Client), cluster.Standby, OptionsOf(context));
+                IPrimary site = await PrimaryOfAsync(cluster.Standby, source, cancellationToken);
+                var switchover = new Switchover(site, cluster.Standby, OptionsOf(context));
                 await ResumablyAsync(() => switchover.UndoAsync(cancellationToken), cancellationToken);
             }
             else

@@ -11,8 +11,8 @@ internal sealed class StandbyPromoteCommand
 {
     private readonly PrimaryOptions _primary = new(
         isRequired: false,
-        "For a planned switchover: makes this primary read-only, and copies its last changes. Give its administrator's "
-            + "credentials.");
+        "For a planned switchover: makes this primary read-only, and copies its last changes. It needs the pair's "
+            + "grant, or an administrator's credentials.");
 
     private readonly Option<DateTimeOffset?> _at =
         PointOptions.At("Applies no change after this time, such as 2027-01-05T14:07:31Z.");
@@ -24,7 +24,13 @@ internal sealed class StandbyPromoteCommand
 
     private readonly Option<bool> _primaryLost = new("--primary-lost")
     {
-        Description = "Confirms that the primary of an interrupted switchover is gone.",
+        Description = "Confirms that the primary is gone, so that this cluster takes its place in any case: also with "
+            + "--at, and after an interrupted switchover.",
+    };
+
+    private readonly Option<bool> _detach = new("--detach")
+    {
+        Description = "For a drill: the primary stays in charge, and no client follows. --at implies it.",
     };
 
     public static Command Build(CommandRunner runner)
@@ -33,7 +39,7 @@ internal sealed class StandbyPromoteCommand
         var command = new Command(
             "promote", "Makes the standby an ordinary cluster. If it is interrupted, run it again.")
         {
-            own._at, own._yes, own._primaryLost,
+            own._at, own._yes, own._primaryLost, own._detach,
         };
         own._primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
@@ -94,6 +100,11 @@ internal sealed class StandbyPromoteCommand
             throw CtlException.Usage("--primary needs a primary that runs; leave it out with --primary-lost");
         }
 
+        if (context.Parsed.GetValue(_detach) && (hasPrimary || context.Parsed.GetValue(_primaryLost)))
+        {
+            throw CtlException.Usage("--detach leaves the primary in charge; leave --primary and --primary-lost out");
+        }
+
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
         StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);
         bool isDecided = state.Role is { Phase: StandbyPhase.Promoted, Switchover: not null };
@@ -110,11 +121,21 @@ internal sealed class StandbyPromoteCommand
         RequirePast(time);
         var promotion = new Promotion(standby, StandbyCommands.OptionsOf(context))
         {
-            IsPrimaryLost = context.Parsed.GetValue(_primaryLost),
+            Succession = context.Parsed.GetValue(_primaryLost) ? Succession.PrimaryLost
+                : context.Parsed.GetValue(_detach) ? Succession.Detached
+                : null,
         };
         promotion.RequireNoSwitchover(state);
         PromotionPlan plan = await PlanAsync(context, standby, state, time ?? state.Role.At, cancellationToken);
-        await ConfirmAsync(context, standby, Outlook(state, plan, time is not null), cancellationToken);
+        StandbyRole role = state.Role with
+        {
+            At = time ?? state.Role.At,
+            Succession = promotion.Succession ?? state.Role.Succession,
+        };
+        string clients = role.TakesOver()
+            ? "Clients that have both sites will follow; for a drill, add --detach"
+            : "No client will follow, unless you give --primary-lost";
+        await ConfirmAsync(context, standby, $"{Outlook(state, plan, time is not null)}. {clients}", cancellationToken);
         return await promotion.RunAsync(time, cancellationToken);
     }
 
@@ -123,7 +144,8 @@ internal sealed class StandbyPromoteCommand
     {
         await PlanAsync(context, standby, state, at: null, cancellationToken);
         await using IKvData source = await _primary.OpenAsync(context, cancellationToken);
-        var switchover = new Switchover(new ClusterPrimary(source.Client), standby, StandbyCommands.OptionsOf(context));
+        IPrimary primary = await StandbyCommands.PrimaryOfAsync(standby, source, cancellationToken);
+        var switchover = new Switchover(primary, standby, StandbyCommands.OptionsOf(context));
         await switchover.CheckAsync(state, cancellationToken);
         string outlook = switchover.WhyUnfenced is { } why
             ? $"warning: the primary stays writable, because {why}. The switchover fails if it sees a write, but "

@@ -11,6 +11,8 @@ namespace Kv.Ctl.Commands;
 /// <summary>kvctl standby status.</summary>
 internal static class StandbyStatusCommand
 {
+    private static readonly TimeSpan PlacementPatience = TimeSpan.FromSeconds(3);
+
     public static Command Build(CommandRunner runner)
     {
         var lagMax = new Option<TimeSpan?>("--lag-max")
@@ -24,6 +26,7 @@ internal static class StandbyStatusCommand
         var command = new Command("status", "Shows how far the standby is behind its primary.") { lagMax };
         runner.Attach(command, async (context, cancellationToken) =>
         {
+            context = context.IgnoringSites();
             await using StandbyConnection cluster =
                 await StandbyConnection.OpenAsync(context, context.Connection.Timeout, cancellationToken);
             StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);
@@ -31,12 +34,40 @@ internal static class StandbyStatusCommand
             TimeSpan? bound = context.Parsed.GetValue(lagMax);
             string? problem = SiteFindings.WhyUnhealthy(state.ToProgress(), now, bound ?? SiteFindings.LagMax)
                 ?? await FindClusterProblemAsync(context, now, bound, cancellationToken);
-            context.Print(StandbyReports.Status(state, now, problem));
+            context.Print(await ReportAsync(cluster, state, problem, cancellationToken));
             return bound is not null && problem is not null
                 ? throw new CtlException(ExitCode.Unhealthy, problem)
                 : ExitCode.Success;
         });
         return command;
+    }
+
+    /// <summary>The status with its warnings, which no promotion waits for.</summary>
+    public static async Task<Report> ReportAsync(
+        StandbyConnection cluster, StandbyState state, string? problem, CancellationToken cancellationToken)
+    {
+        Report report = StandbyReports.Status(state, TimeProvider.System.GetUtcNow(), problem);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        patience.CancelAfter(PlacementPatience);
+        string[] lockedOut = [];
+        string warnings;
+        try
+        {
+            Pairing? pairing = await Pairings.ReadAsync(cluster.Standby, state.Role, patience.Token);
+            AccessPolicy policy = (await cluster.Admin.GetPolicyAsync(new(), patience.Token)).Policy;
+            lockedOut = PairAccess.FindLockedOut(pairing, policy);
+            warnings = string.Join("; ", PairAccess.Warn(pairing, policy));
+        }
+        catch (Exception cause)
+            when (cause is KvException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            string why = cause is KvException ? cause.Message : "placement does not respond";
+            warnings = $"the pair's grant and users cannot be checked: {why}";
+        }
+
+        return report
+            .FactNotPlain("locked-out users", "locked_out_users", Cell.Of((ulong)lockedOut.Length))
+            .FactNotPlain("warnings", "warnings", Cell.OfOrNone(warnings));
     }
 
     /// <summary>What 'cluster check' and the alerts see beyond the standby's records.</summary>

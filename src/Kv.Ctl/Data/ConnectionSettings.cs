@@ -1,4 +1,5 @@
 using Kv.Client;
+using Kv.Client.Core;
 
 namespace Kv.Ctl.Data;
 
@@ -22,6 +23,19 @@ internal sealed record ConnectionSettings(
     /// <summary>Its writes pass a read-only cluster.</summary>
     public bool IsStandbyService { get; init; }
 
+    /// <summary>It uses the cluster of the seeds, whatever that cluster's part in a pair of sites.</summary>
+    public bool IgnoresSites { get; init; }
+
+    /// <summary>The settings with only the seeds of the primary, if those of several sites were given.</summary>
+    public async Task<ConnectionSettings> AtOneSiteAsync(CancellationToken cancellationToken)
+    {
+        KvClientOptions site = await SiteSurvey.ChooseOnceAsync(
+            OptionChecks.OpenSites(OptionChecks.Check(ToOptions())), SearchTimeout, cancellationToken);
+        return site.ClusterId == 0
+            ? this with { IgnoresSites = true }
+            : this with { IgnoresSites = true, Seeds = site.Seeds, Tls = site.Tls };
+    }
+
     public KvClientOptions ToOptions()
     {
         // A bad token file has to fail here, and not inside a connection.
@@ -33,6 +47,7 @@ internal sealed record ConnectionSettings(
             Tls = Tls,
             TokenSource = Token,
             IsStandbyService = IsStandbyService,
+            IgnoresSites = IgnoresSites,
         };
     }
 }

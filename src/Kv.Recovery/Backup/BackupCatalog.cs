@@ -66,6 +66,8 @@ internal static class BackupCatalog
             () => Task.FromResult(point.Manifest.RowCount))
         {
             Order = point.Manifest.RegionTime,
+            Term = point.Manifest.Term,
+            Partners = point.Manifest.Partners,
         });
     }
 

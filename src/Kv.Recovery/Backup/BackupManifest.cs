@@ -36,6 +36,12 @@ internal sealed record BackupManifest
     /// <summary>The cluster was in access mode on.</summary>
     public bool IsClosed { get; init; }
 
+    /// <summary>Orders the primaries of a pair of sites (Site law); 0 = the cluster was never promoted.</summary>
+    public ulong Term { get; init; }
+
+    /// <summary>The cluster's standbys, and the primaries whose place it has taken.</summary>
+    public IReadOnlyList<ulong> Partners { get; init; } = [];
+
     /// <summary>The full backup whose changes it holds; null = it is not a differential.</summary>
     public BackupBase? Base { get; init; }
 

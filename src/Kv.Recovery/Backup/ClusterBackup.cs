@@ -4,6 +4,7 @@ using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
+using Kv.Protocol;
 
 namespace Kv.Ctl.Backup;
 
@@ -40,10 +41,21 @@ internal sealed class ClusterBackup(IKvData data, KvAdmin admin, BackupOutput ou
                 "the cluster is a standby, which may show half of a step; back up its primary");
         }
 
+        Protocol.V1.Site? site = await ClusterDescription.FindSiteAsync(data, cancellationToken);
+        if (!WriteModes.IsPrimary(site?.Mode))
+        {
+            output.Warn($"the backup has the old data of a former primary: {WriteModes.WhyReadOnly(site!.Mode)}");
+        }
+
         var counters = new TransferCounters();
         Task<BackupManifest> describing = ClusterDescription.ReadAsync(admin, cancellationToken);
         counters.SetEnd(await ClusterDescription.EstimateBytesAsync(admin, cancellationToken));
-        BackupManifest manifest = await CopyAsync(options, await describing, counters, cancellationToken);
+        BackupManifest described = await describing with
+        {
+            Term = WriteModes.TermOf(site?.Mode),
+            Partners = [.. site?.PartnerIds ?? []],
+        };
+        BackupManifest manifest = await CopyAsync(options, described, counters, cancellationToken);
         int readCount = manifest.Regions.Count(region => options.Unchanged?.Find(region) is null);
         return new TakenBackup(options.Folder, manifest, readCount, clock.GetElapsedTime(start));
     }

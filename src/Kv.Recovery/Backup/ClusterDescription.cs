@@ -66,6 +66,14 @@ internal static class ClusterDescription
         return lookup.Routes!.ClusterId;
     }
 
+    /// <summary>The cluster's part in a pair of sites; null = its stores do not tell it.</summary>
+    public static async Task<Site?> FindSiteAsync(IKvData data, CancellationToken cancellationToken)
+    {
+        var lookup = new Client.Core.RoutesOperation { StoresOnly = true, AsksForSite = true };
+        await KvClient.Inside(data.Client)!.RunAsync(lookup, cancellationToken);
+        return lookup.Routes!.Site;
+    }
+
     public static Protocol.Limits LimitsOf(IKvData data) => KvClient.Inside(data.Client)!.Limits;
 
     private static async Task<Rules> ReadRulesAsync(KvAdmin admin, CancellationToken cancellationToken) =>

@@ -13,7 +13,9 @@ internal static class LeasedRows
     /// <param name="row">A row of a view or of a backup.</param>
     /// <param name="readAt">When it was read from the cluster, at the latest.</param>
     public static KvViewRow AsDataUnlessLock(KvViewRow row, DateTimeOffset readAt) =>
-        row is { Lease: not null, Value: { } value } && !LockProtocol.HasMark(value.Span) ? AsData(row, readAt) : row;
+        row is { Lease: not null, Value: { } value } && !Protocol.LockMarks.HasMark(value.Span)
+            ? AsData(row, readAt)
+            : row;
 
     /// <summary>
     /// The row as an ordinary key with a TTL. Stores and backups before 0.5.0 do not say when a lease ends. It then

@@ -43,6 +43,7 @@ internal static class ManifestJson
             json.WriteNumber("rows", manifest.RowCount);
             json.WriteNumber("bytes", manifest.Bytes);
             WritePart(json, manifest);
+            WriteSite(json, manifest);
             WriteTexts(json, "settings", manifest.Settings);
             json.WriteStartObject("rules");
             json.WriteStartArray("spread_by");
@@ -108,7 +109,7 @@ internal static class ManifestJson
             }
 
             return isUnchanged
-                ? ReadAll(root)
+                ? WithSite(ReadAll(root), root)
                 : throw new FormatException("the file does not match its checksum");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
@@ -136,6 +137,36 @@ internal static class ManifestJson
             json.WriteEndObject();
         }
     }
+
+    private static void WriteSite(Utf8JsonWriter json, BackupManifest manifest)
+    {
+        if (manifest.Partners.Count == 0)
+        {
+            return;
+        }
+
+        json.WriteStartObject("site");
+        json.WriteNumber("term", manifest.Term);
+        json.WriteStartArray("partners");
+        foreach (ulong partner in manifest.Partners)
+        {
+            json.WriteStringValue(new ClusterId(partner).ToString());
+        }
+
+        json.WriteEndArray();
+        json.WriteEndObject();
+    }
+
+    private static BackupManifest WithSite(BackupManifest manifest, JsonElement root) =>
+        !root.TryGetProperty("site", out JsonElement site) ? manifest : manifest with
+        {
+            Term = site.GetProperty("term").GetUInt64(),
+            Partners =
+            [
+                .. site.GetProperty("partners").EnumerateArray().Select(static partner =>
+                    ulong.Parse(partner.GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
+            ],
+        };
 
     private static string Hex(uint checksum) => checksum.ToString("x8", CultureInfo.InvariantCulture);
 

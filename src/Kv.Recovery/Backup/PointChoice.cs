@@ -13,6 +13,12 @@ internal sealed record PointCandidate(
 {
     /// <summary>Orders the points of one cluster. It may be more reliable than their times.</summary>
     public DateTimeOffset Order { get; init; } = Time;
+
+    /// <inheritdoc cref="BackupManifest.Term"/>
+    public ulong Term { get; init; }
+
+    /// <inheritdoc cref="BackupManifest.Partners"/>
+    public IReadOnlyList<ulong> Partners { get; init; } = [];
 }
 
 /// <summary>Chooses the restore point to restore or to download.</summary>

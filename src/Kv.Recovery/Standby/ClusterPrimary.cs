@@ -5,7 +5,7 @@ using Kv.Protocol.V1;
 namespace Kv.Ctl.Standby;
 
 /// <summary>A real cluster as the primary.</summary>
-internal sealed class ClusterPrimary(IKvClient client) : IPrimary
+internal sealed class ClusterPrimary(IKvClient client, DemotionGrant? grant = null) : IPrimary
 {
     /// <summary>Few and large polls cost the primary less, and a step does not wait for this.</summary>
     public const int RestMs = 250;
@@ -18,7 +18,7 @@ internal sealed class ClusterPrimary(IKvClient client) : IPrimary
 
     public RowLimits Limits => RowLimits.Of(client);
 
-    public WriteSwitch Modes { get; } = WriteSwitch.Of(client);
+    public WriteSwitch Modes { get; } = WriteSwitch.Of(client, grant);
 
     /// <summary>Other errors of the same command concern the standby.</summary>
     public static KvException Named(KvException cause) =>

@@ -18,6 +18,8 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
 
     public RowLimits Limits => RowLimits.Of(_client);
 
+    public Protocol.Limits StoreLimits => KvClient.Inside(_client)!.Limits;
+
     public WriteSwitch Modes { get; } = WriteSwitch.Of(data.Client);
 
     public async Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken) =>
@@ -27,7 +29,7 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
         IReadOnlyList<string> keys, CancellationToken cancellationToken)
     {
         List<byte[]?> values = [];
-        foreach (string[] part in keys.Chunk(KvClient.Inside(_client)!.Limits.MultiGetCountMax))
+        foreach (string[] part in keys.Chunk(StoreLimits.MultiGetCountMax))
         {
             IReadOnlyList<ValueWithRevision?> found =
                 await _client.MultiGetAsync(part, options: null, cancellationToken);
@@ -84,6 +86,17 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
 
     public async Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken) =>
         await admin.RecordStandbyAsync(progress, cancellationToken);
+
+    public Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken) =>
+        Pairings.CallAsync(admin, request, cancellationToken);
+
+    /// <summary>A region remembers each standby that has opened a view. The partner may well become one.</summary>
+    public async Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken)
+    {
+        var partner = new StandbyView { StandbyId = clusterId, Stamp = 1 };
+        await using PrimaryView view =
+            await new ClusterPrimary(_client).OpenViewAsync(partner, static _ => { }, cancellationToken);
+    }
 
     private static bool IsLackOfSpace(string trouble) => trouble is "full" or "crowded";
 

@@ -16,6 +16,9 @@ internal sealed class Fence(IStandby standby, string key, string process)
     private const int RowsMax = 900;
     private const int BytesMax = 1 << 20;
 
+    /// <summary>More than the check of the fencing key adds to a write.</summary>
+    private const int CheckBytes = 64;
+
     /// <summary>Begins the name of a process that is no service.</summary>
     private const string CommandMark = "command:";
 
@@ -89,10 +92,12 @@ internal sealed class Fence(IStandby standby, string key, string process)
     {
         List<KvViewRow> batch = [];
         int bytes = 0;
+        int rowsMax = Math.Clamp(standby.StoreLimits.BatchCountMax - 1, 1, RowsMax);
+        int bytesMax = Math.Min(standby.StoreLimits.BatchBytesMax - CheckBytes, BytesMax);
         await foreach (KvViewRow row in rows)
         {
             int rowBytes = Backup.RowCodec.BytesOf(row);
-            if (batch.Count == RowsMax || (batch.Count > 0 && bytes + rowBytes > BytesMax))
+            if (batch.Count == rowsMax || (batch.Count > 0 && bytes + rowBytes > bytesMax))
             {
                 await CommitAsync(batch, cancellationToken);
                 batch = [];

@@ -34,5 +34,5 @@ internal sealed class HeldLocks
         view.ReadKeysAsync(_keys, sequences: false, cancellationToken)
             .Where(IsLock).Select(static row => ViewReader.Convert(row)).ToListAsync(cancellationToken);
 
-    private static bool IsLock(ViewRow row) => row.LeaseMs > 0 && LockProtocol.HasMark(row.Value.Span);
+    private static bool IsLock(ViewRow row) => row.LeaseMs > 0 && Protocol.LockMarks.HasMark(row.Value.Span);
 }

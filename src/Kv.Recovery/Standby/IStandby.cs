@@ -11,6 +11,9 @@ internal interface IStandby
 {
     RowLimits Limits { get; }
 
+    /// <summary>All limits of its stores.</summary>
+    Protocol.Limits StoreLimits { get; }
+
     WriteSwitch Modes { get; }
 
     Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken);
@@ -40,4 +43,10 @@ internal interface IStandby
     Task<bool> IsLowOnSpaceAsync(CancellationToken cancellationToken);
 
     Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken);
+
+    /// <summary>Null = its stores are older than 0.7.0, and keep no pairing.</summary>
+    Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken);
+
+    /// <summary>Has its regions name the other cluster as a partner, by which clients know both as one pair.</summary>
+    Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken);
 }

@@ -7,22 +7,23 @@ namespace Kv.Ctl.Standby;
 /// </summary>
 internal sealed class Maintenance(IStandby cluster)
 {
+    /// <summary>It only returns the mode that the cluster would get.</summary>
+    public bool IsDryRun { get; init; }
+
     /// <summary>A cluster that is read-only already keeps its reason.</summary>
-    public async Task<WriteMode> BeginAsync(CancellationToken cancellationToken)
+    public Task<WriteMode> BeginAsync(CancellationToken cancellationToken)
     {
-        await RequireModesAsync(cancellationToken);
         var maintenance = new StoredMode(WriteModeKind.Maintenance, Primary: 0);
-        return await cluster.Modes.ChangeAsync(
+        return ChangeAsync(
             current => Task.FromResult(current.Kind == WriteModeKind.Writable ? maintenance : StoredMode.Of(current)),
             cancellationToken);
     }
 
     /// <param name="isForced">Also if another cluster has taken the writes.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    public async Task<WriteMode> EndAsync(bool isForced, CancellationToken cancellationToken)
+    public Task<WriteMode> EndAsync(bool isForced, CancellationToken cancellationToken)
     {
-        await RequireModesAsync(cancellationToken);
-        return await cluster.Modes.ChangeAsync(ChooseAsync, cancellationToken);
+        return ChangeAsync(ChooseAsync, cancellationToken);
 
         async Task<StoredMode> ChooseAsync(WriteMode current)
         {
@@ -43,13 +44,14 @@ internal sealed class Maintenance(IStandby cluster)
         }
     }
 
-    private async Task RequireModesAsync(CancellationToken cancellationToken)
+    private async Task<WriteMode> ChangeAsync(
+        Func<WriteMode, Task<StoredMode>> choose, CancellationToken cancellationToken)
     {
-        if (await cluster.Modes.FindAsync(cancellationToken) is null)
-        {
-            throw RecoveryException.Failure(
-                $"a read-only cluster needs protocol {ProtocolVersion.WriteModes}: upgrade all stores to 0.6.0 or "
-                    + "later, and finalize the upgrade");
-        }
+        WriteMode current = await cluster.Modes.FindAsync(cancellationToken) ?? throw RecoveryException.Failure(
+            $"a read-only cluster needs protocol {ProtocolVersion.WriteModes}: upgrade all stores to 0.6.0 or later, "
+                + "and finalize the upgrade");
+        return IsDryRun
+            ? (await choose(current)).At(current.Epoch)
+            : await cluster.Modes.ChangeAsync(choose, cancellationToken);
     }
 }

@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Ctl.Backup;
+using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
@@ -8,26 +9,31 @@ namespace Kv.Ctl.Standby;
 /// <summary>Makes a standby an ordinary cluster, with the primary's state of one step. It can be run again.</summary>
 internal sealed class Promotion(IStandby standby, StandbyOptions options)
 {
+    /// <summary>A longer one would not fit the pairing.</summary>
+    private const int CursorCharsMax = 500_000;
+
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
     public Fence Fence { get; } = Fence.ForCommand(standby, options.Process);
 
-    /// <summary>The operator has confirmed that the primary of an interrupted switchover is gone.</summary>
-    public bool IsPrimaryLost { get; init; }
+    /// <summary>What the operator has said about the primary; null = nothing.</summary>
+    public Succession? Succession { get; init; }
 
     /// <summary>Returns the primary's moment that the cluster now holds.</summary>
     /// <param name="at">No later change is applied; null = all are, unless an interrupted run was given a time.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<DateTimeOffset> RunAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        await FenceOutServicesAsync(at, cancellationToken);
+        StandbyRole role = await FenceOutServicesAsync(at, cancellationToken);
+        await NamePrimaryAsync(role, cancellationToken);
         return await FinishAsync(cancellationToken);
     }
 
     /// <exception cref="RecoveryException">The primary may still be writable, and have later writes.</exception>
     public void RequireNoSwitchover(StandbyState state)
     {
-        if (state.Role is { Phase: StandbyPhase.Promoting, Switchover.PrimaryBefore: not null } && !IsPrimaryLost)
+        if (state.Role is { Phase: StandbyPhase.Promoting, Switchover.PrimaryBefore: not null }
+            && Succession != Standby.Succession.PrimaryLost)
         {
             throw RecoveryException.Failure($"{state.WhyNotFollowing()}; if the primary is gone, add --primary-lost");
         }
@@ -61,7 +67,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             state.Role with { Phase = StandbyPhase.Cancelled }, [state.SameRole, state.SameApplied],
             cancellationToken));
 
-        await EndRoleAsync(state.Role.ModeBefore ?? StoredMode.Writable, cancellationToken);
+        await EndRoleAsync(state.Role.ModeBefore ?? StoredMode.Writable, epochMin: 0, cancellationToken);
     }
 
     /// <summary>Writes the role, and fences out all other processes. False = a condition does not hold.</summary>
@@ -82,13 +88,20 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     /// </summary>
     public Task ChangeModeAsync(
         WriteSwitch modes, Func<WriteMode, StoredMode> choose, CancellationToken cancellationToken) =>
-        modes.ChangeAsync(
-            async current =>
-            {
-                await Fence.CommitAsync([], cancellationToken);
-                return choose(current);
-            },
-            cancellationToken);
+        ChangeModeAsync(modes, choose, epochMin: 0, cancellationToken);
+
+    /// <summary>Tells clients that the two clusters are a pair. No promotion depends on it.</summary>
+    public async Task NamePrimaryAsync(StandbyRole role, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await standby.NamePartnerAsync(role.Primary, cancellationToken);
+        }
+        catch (KvException cause)
+        {
+            options.Log($"warning: clients that never saw this site as a standby may not follow: {cause.Message}");
+        }
+    }
 
     /// <summary>Applies the steps up to the role's time, and returns the primary's moment after them.</summary>
     public async Task<DateTimeOffset> ApplyStepsAsync(CancellationToken cancellationToken)
@@ -117,30 +130,68 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     {
         DateTimeOffset moment = await ApplyStepsAsync(cancellationToken);
         StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
+
+        // Revisions never return, so that no fencing token or expected revision of the primary matches here.
+        ulong highest =
+            KvCursor.Parse(state.Sent.Cursor!).Revisions.Within(KeyInterval.All).Max(static one => one.Revision);
+        ulong raised = RaisedRevisions.Choose(options.Clock.GetUtcNow(), highest);
+        await standby.RaiseRevisionsAsync(raised, cancellationToken);
         if (state.Role.Phase == StandbyPhase.Promoting)
         {
-            // Revisions never return, so that no fencing token or expected revision of the primary matches here.
-            ulong highest =
-                KvCursor.Parse(state.Sent.Cursor!).Revisions.Within(KeyInterval.All).Max(static one => one.Revision);
-            await standby.RaiseRevisionsAsync(
-                RaisedRevisions.Choose(options.Clock.GetUtcNow(), highest), cancellationToken);
             await SaveAsync(state.Role with { Phase = StandbyPhase.Promoted }, cancellationToken);
         }
 
         await Fence.CommitAsync([StandbyKeys.Row(StandbyKeys.Raise, value: null)], cancellationToken);
-        await EndRoleAsync(StoredMode.Writable, cancellationToken);
+        await Pairings.ChangeAsync(
+            standby, state.Role, pairing => NotePromotion(pairing, state, raised), cancellationToken);
+        ulong epochMin = state.Role.TakesOver() ? WriteModes.FirstEpochAt(raised) : 0;
+        await EndRoleAsync(StoredMode.Writable, epochMin, cancellationToken);
         return moment;
+    }
+
+    /// <summary>An earlier run may have made the cluster writable already, so its record stays.</summary>
+    private static void NotePromotion(Pairing pairing, StandbyState state, ulong revision)
+    {
+        if (pairing.PromotedRevision != 0)
+        {
+            return;
+        }
+
+        StandbyRole role = state.Role;
+        bool hasAllSteps = state.Applied.Number == state.Sent.Number;
+        pairing.PromotedRevision = revision;
+        pairing.PromotedCursor = hasAllSteps && state.Sent.Cursor!.Length <= CursorCharsMax ? state.Sent.Cursor : "";
+        pairing.IsLossless = role.Switchover?.PrimaryBefore is not null;
+        pairing.Access = null;
+        if (pairing.IsGranted && role.TakesOver() && role.Switchover is null)
+        {
+            pairing.Demotion = role.Succession is null ? Demotion.OnReturn : Demotion.Always;
+        }
+        else
+        {
+            pairing.GrantToken = "";
+        }
     }
 
     private static KvViewRow RowOf(StandbyRole role) => StandbyKeys.Row(StandbyKeys.Role, StandbyRecords.Write(role));
 
+    private async Task ChangeModeAsync(
+        WriteSwitch modes, Func<WriteMode, StoredMode> choose, ulong epochMin, CancellationToken cancellationToken) =>
+        await modes.ChangeAsync(
+            async current =>
+            {
+                await Fence.CommitAsync([], cancellationToken);
+                return choose(current);
+            },
+            epochMin, cancellationToken);
+
     /// <summary>The role goes last, so that an interrupted command can be run again.</summary>
-    private async Task EndRoleAsync(StoredMode mode, CancellationToken cancellationToken)
+    private async Task EndRoleAsync(StoredMode mode, ulong epochMin, CancellationToken cancellationToken)
     {
         await Fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Steps), cancellationToken);
         if (await standby.Modes.FindAsync(cancellationToken) is not null)
         {
-            await ChangeModeAsync(standby.Modes, _ => mode, cancellationToken);
+            await ChangeModeAsync(standby.Modes, _ => mode, epochMin, cancellationToken);
         }
 
         await standby.RecordAsync(new RecordStandbyRequest(), cancellationToken);
@@ -150,7 +201,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     }
 
     /// <summary>One transaction checks that apply has not passed the time, and keeps it from doing so.</summary>
-    private async Task FenceOutServicesAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    private async Task<StandbyRole> FenceOutServicesAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -158,12 +209,18 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             RequireNoSwitchover(state);
             StandbyRole role = state.Role.Phase == StandbyPhase.Promoted
                 ? state.Role
-                : state.Role with { Phase = StandbyPhase.Promoting, At = at ?? state.Role.At, Switchover = null };
+                : state.Role with
+                {
+                    Phase = StandbyPhase.Promoting,
+                    At = at ?? state.Role.At,
+                    Switchover = null,
+                    Succession = Succession ?? state.Role.Succession,
+                };
             PromotionPlan.RequirePossible(state, at ?? role.At);
             Condition[] conditions = role.At is null ? [state.SameRole] : [state.SameRole, state.SameApplied];
             if (await TryEnterAsync(role, conditions, cancellationToken))
             {
-                return;
+                return role;
             }
         }
     }

@@ -21,6 +21,16 @@ internal enum StandbyPhase
     Cancelled,
 }
 
+/// <summary>Whether a promoted cluster takes its primary's place.</summary>
+internal enum Succession
+{
+    /// <summary>It does not, as in a drill: no client follows it, and the primary stays writable.</summary>
+    Detached,
+
+    /// <summary>It does, and the operator has confirmed that the primary is gone.</summary>
+    PrimaryLost,
+}
+
 /// <summary>Makes a cluster a standby. Only init writes a new one.</summary>
 /// <param name="Format">Of all keys below <see cref="StandbyKeys.Prefix"/>.</param>
 /// <param name="Id">New with each init.</param>
@@ -43,6 +53,15 @@ internal sealed record StandbyRole(int Format, string Id, ulong Primary, long Se
 
     /// <summary>Null = no switchover is in progress.</summary>
     public BegunSwitchover? Switchover { get; init; }
+
+    /// <summary>What a promotion was told about the primary, so that it resumes with it; null = nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Succession? Succession { get; init; }
+
+    /// <summary>Whether its promotion begins a term. One that goes back in time is often only for an export.</summary>
+    public bool TakesOver() => Succession is { } told
+        ? told == Standby.Succession.PrimaryLost
+        : At is null || At == DateTimeOffset.MaxValue;
 
     /// <exception cref="RecoveryException">The standby follows another cluster.</exception>
     public void RequirePrimary(ulong cluster)
@@ -186,7 +205,7 @@ internal sealed record AppliedSteps
         const string Copy = "copy the primary again with 'kvctl standby init --replace', and restart both services";
         string time = $"{Time.AddSeconds(1).UtcDateTime:s}Z";
         return IsConsistent()
-            ? $"{Copy}; if the primary is lost, run 'kvctl standby promote --at {time}'"
+            ? $"{Copy}; if the primary is lost, run 'kvctl standby promote --at {time}' with --primary-lost"
             : $"{Copy}; if the primary is lost, restore a backup into a new cluster";
     }
 }

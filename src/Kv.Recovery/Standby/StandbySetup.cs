@@ -11,8 +11,14 @@ using Kv.Protocol.Watching;
 namespace Kv.Ctl.Standby;
 
 /// <summary>Makes a cluster the standby of another. All checks come before the first change.</summary>
-internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData primaryData, TimeProvider clock)
+internal sealed class StandbySetup(
+    IKvData standbyData, KvAdmin admin, IKvData primaryData, KvAdmin primaryAdmin, TimeProvider clock)
 {
+    /// <summary>What a standby's own records need: the longest of their keys, and the largest of their writes.
+    /// </summary>
+    private const int OwnKeyBytes = 82;
+    private const int OwnMutationCount = 7;
+
     private static readonly KvViewOptions WithoutPause = new() { PerRegion = true };
 
     private readonly ClusterStandby _standby = new(standbyData, admin, clock);
@@ -23,7 +29,7 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
     /// <summary>The cluster may have taken the primary's place.</summary>
     public bool DiscardsNewer { get; init; }
 
-    /// <summary>A cluster that cannot be made read-only may be without access control.</summary>
+    /// <summary>The cluster may lack access control, also if its primary has it, or it cannot be read-only.</summary>
     public bool AllowsOpen { get; init; }
 
     public long SequenceAdvance { get; init; }
@@ -42,32 +48,52 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
         }
     }
 
-    /// <summary>Returns the state of the standby. One that follows this primary already is left as it is.</summary>
-    public async Task<StandbyState> RunAsync(CancellationToken cancellationToken)
+    /// <summary>Changes nothing.</summary>
+    /// <exception cref="RecoveryException">The cluster cannot follow the primary.</exception>
+    public async Task<InitPlan> CheckAsync(CancellationToken cancellationToken)
     {
         await RequireTouchesAsync(primaryData, cancellationToken);
         (KvCursor primary, KvViewRow? primaryRow) = await LookAtAsync(primaryData, cancellationToken);
         await RequireFitAsync(primary.ClusterId, cancellationToken);
         StandbyState? state = await StandbyState.FindAsync(_standby, cancellationToken);
-        if (Replaces || state?.Role is not { Phase: StandbyPhase.Following } role || role.Primary != primary.ClusterId)
+        var plan = new InitPlan(primary.ClusterId, state);
+        if (!Replaces && state?.Role is { Phase: StandbyPhase.Following } role && role.Primary == primary.ClusterId)
         {
-            RequireNoOnlyCopy(state, primary.ClusterId);
-            (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
-            ulong raised = RaisedRevisions.Choose(clock.GetUtcNow(), HighestOf(primary));
-            if (row is not null)
-            {
-                ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
-                ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
-                RequireReplaceable(
-                    state, row, isPrimaryEmpty: primaryRow is null, RaisedRevisions.IsRaisedLater(before, other));
-                byte[] record = StandbyRecords.Write(new InitRaise(before, Math.Max(raised, HighestOf(own))));
-                await _standby.CommitAsync([], [StandbyKeys.Row(StandbyKeys.Raise, record)], cancellationToken);
-            }
-
-            await _standby.RaiseRevisionsAsync(raised, cancellationToken);
-            await WriteRoleAsync(primary.ClusterId, state, cancellationToken);
-            state = await StandbyState.ReadAsync(_standby, cancellationToken);
+            return plan;
         }
+
+        RequireNoOnlyCopy(state, primary.ClusterId);
+        (KvCursor own, KvViewRow? row) = await LookAtAsync(standbyData, cancellationToken);
+        ulong raised = RaisedRevisions.Choose(clock.GetUtcNow(), HighestOf(primary));
+        if (row is null)
+        {
+            return plan with { Revision = raised };
+        }
+
+        ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
+        ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
+        RequireReplaceable(
+            state, row, isPrimaryEmpty: primaryRow is null, RaisedRevisions.IsRaisedLater(before, other));
+        return plan with { Revision = raised, Raise = new InitRaise(before, Math.Max(raised, HighestOf(own))) };
+    }
+
+    /// <summary>Returns the state of the standby. One that follows this primary already is left as it is.</summary>
+    public async Task<StandbyState> RunAsync(CancellationToken cancellationToken)
+    {
+        InitPlan plan = await CheckAsync(cancellationToken);
+        if (plan.Raise is { } raise)
+        {
+            await _standby.CommitAsync(
+                [], [StandbyKeys.Row(StandbyKeys.Raise, StandbyRecords.Write(raise))], cancellationToken);
+        }
+
+        if (plan.Revision is { } revision)
+        {
+            await _standby.RaiseRevisionsAsync(revision, cancellationToken);
+            await WriteRoleAsync(plan.Primary, plan.Before, cancellationToken);
+        }
+
+        StandbyState state = await StandbyState.ReadAsync(_standby, cancellationToken);
 
         // The services of 0.5.0, which an earlier init may have left running, cannot write to a read-only standby.
         bool mayHaveOldServices = state.Role.ModeBefore is null && state.Sent.PrimaryLimits is null;
@@ -152,6 +178,13 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
             throw RecoveryException.Failure(lack);
         }
 
+        if (_standby.StoreLimits is { KeyBytesMax: < OwnKeyBytes } or { BatchCountMax: < OwnMutationCount })
+        {
+            throw RecoveryException.Failure(
+                $"a standby's own records need limits.keyBytesMax={OwnKeyBytes} and limits.batchCountMax="
+                    + $"{OwnMutationCount}, or more");
+        }
+
         bool isClosed = status.PolicyVersion > 0
             && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == AccessMode.On;
         if (!isClosed && !AllowsOpen && status.ProtocolVersion < ProtocolVersion.WriteModes)
@@ -159,6 +192,13 @@ internal sealed class StandbySetup(IKvData standbyData, KvAdmin admin, IKvData p
             throw RecoveryException.Failure(
                 "before 0.6.0, only access control keeps applications from writing to a standby; finalize its upgrade, "
                     + "run 'kvctl access mode on' there, or add --allow-open");
+        }
+
+        if (!isClosed && !AllowsOpen && await ClusterDescription.IsClosedAsync(primaryAdmin, cancellationToken))
+        {
+            throw RecoveryException.Failure(
+                "the primary has access control on, and the standby has not, so anybody could read the primary's keys "
+                    + "there; create its users and run 'kvctl access mode on', or add --allow-open");
         }
     }
 

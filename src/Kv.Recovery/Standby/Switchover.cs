@@ -49,12 +49,13 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         {
             state = await StandbyState.ReadAsync(standby, cancellationToken);
             BegunSwitchover begun = await CheckAsync(state, cancellationToken);
-            role = state.Role with { Phase = StandbyPhase.Promoting, At = null, Switchover = begun };
+            role = state.Role with { Phase = StandbyPhase.Promoting, At = null, Switchover = begun, Succession = null };
         }
         while (!await _promotion.TryEnterAsync(role, [state.SameRole], cancellationToken));
 
         try
         {
+            await _promotion.NamePrimaryAsync(role, cancellationToken);
             await (WhyUnfenced is null ? MoveWritesAsync(cancellationToken) : CopyQuietPrimaryAsync(cancellationToken));
             return await _promotion.FinishAsync(cancellationToken);
         }
@@ -123,7 +124,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         }
         catch (KvAccessDeniedException)
         {
-            WhyUnfenced = "the credentials for --primary are no administrator's";
+            WhyUnfenced = "the credentials for --primary are no administrator's, and the pair has no grant";
         }
 
         return mode is null && role.Switchover?.PrimaryBefore is not null

@@ -13,12 +13,28 @@ internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken
 {
     private static readonly KeyInterval FirstKey = KeyInterval.Of([], [0]);
 
-    public static WriteSwitch Of(IKvClient client) => new(async (mode, keys, cancellationToken) =>
+    /// <param name="client">Of the cluster.</param>
+    /// <param name="grant">Is shown if the client's user is denied; null = there is none.</param>
+    public static WriteSwitch Of(IKvClient client, DemotionGrant? grant = null)
     {
-        var operation = new WriteModeOperation(mode, keys);
-        await KvClient.Inside(client)!.RunAsync(operation, cancellationToken);
-        return operation.Newest;
-    });
+        DemotionGrant? shown = null;
+        return new WriteSwitch(SendAsync);
+
+        async Task<WriteMode> SendAsync(WriteMode mode, KeyInterval keys, CancellationToken cancellationToken)
+        {
+            var operation = new WriteModeOperation(mode, keys) { Grant = shown };
+            try
+            {
+                await KvClient.Inside(client)!.RunAsync(operation, cancellationToken);
+                return operation.Newest;
+            }
+            catch (KvAccessDeniedException) when (grant is not null && operation.Grant is null)
+            {
+                shown = grant;
+                return await SendAsync(mode, keys, cancellationToken);
+            }
+        }
+    }
 
     /// <summary>The newest mode of any region; null = the protocol has none. It needs an administrator.</summary>
     public Task<WriteMode?> FindAsync(CancellationToken cancellationToken) =>
@@ -37,13 +53,18 @@ internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken
     /// </summary>
     /// <param name="choose">Gets the current mode. A caller with a fencing key checks that key here.</param>
     /// <param name="cancellationToken">Cancels the operation, which may leave the regions in different modes.</param>
+    public Task<WriteMode> ChangeAsync(Func<WriteMode, Task<StoredMode>> choose, CancellationToken cancellationToken) =>
+        ChangeAsync(choose, epochMin: 0, cancellationToken);
+
+    /// <summary>The same for a promotion, which begins a term.</summary>
     public async Task<WriteMode> ChangeAsync(
-        Func<WriteMode, Task<StoredMode>> choose, CancellationToken cancellationToken)
+        Func<WriteMode, Task<StoredMode>> choose, ulong epochMin, CancellationToken cancellationToken)
     {
         while (true)
         {
             WriteMode current = await send(new WriteMode(), KeyInterval.All, cancellationToken);
-            WriteMode next = (await choose(current)).At(checked(Math.Max(current.Epoch, WriteModes.UpgradeEpoch) + 1));
+            ulong epoch = checked(Math.Max(current.Epoch, WriteModes.UpgradeEpoch) + 1);
+            WriteMode next = (await choose(current)).At(Math.Max(epoch, epochMin));
             if (next.Equals(await send(next, FirstKey, cancellationToken))
                 && next.Equals(await send(next, KeyInterval.All, cancellationToken)))
             {

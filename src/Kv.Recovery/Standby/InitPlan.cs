@@ -1,0 +1,16 @@
+namespace Kv.Ctl.Standby;
+
+/// <summary>What an init has found, and is going to change.</summary>
+/// <param name="Primary">The primary's cluster id.</param>
+/// <param name="Before">Null = the cluster is no standby yet.</param>
+internal sealed record InitPlan(ulong Primary, StandbyState? Before)
+{
+    /// <summary>The cluster's revisions are raised to this; null = it follows the primary already.</summary>
+    public ulong? Revision { get; init; }
+
+    /// <summary>Null = the cluster has no keys to replace.</summary>
+    public InitRaise? Raise { get; init; }
+
+    /// <summary>Whether keys are going to be replaced that the cluster had as an ordinary cluster.</summary>
+    public bool ReplacesOwnKeys => Raise is not null && Before is null or { IsUntouched: true };
+}
