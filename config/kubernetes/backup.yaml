@@ -23,8 +23,8 @@ items:
           backoffLimit: 0
           template:
             spec:
-              # Restic removes a killed run's lock at once only on a host of the same name.
-              hostname: kvstore-backup
+              # Each pod keeps its own host name: restic takes a lock of its own host for stale if it does not see
+              # that process, and would then prune the upload of another cluster's job.
               <<: &pod
                 restartPolicy: Never
                 automountServiceAccountToken: false
@@ -35,10 +35,7 @@ items:
                   fsGroupChangePolicy: OnRootMismatch
                   seccompProfile: { type: RuntimeDefault }
               containers:
-                # Restic also keeps a lock whose process id is in use, and each container uses the same ids again.
-                # So unlock first, while they are free. A failure must not prevent the local backup.
-                - command: [sh, -c, 'timeout 60 restic unlock --quiet; exec "$@"', sh,
-                            kvbackup.sh, --points, /var/lib/kvstore/backups, &keep "7"]
+                - command: [kvbackup.sh, --points, /var/lib/kvstore/backups, &keep "7"]
                   <<: &container
                     name: kvbackup
                     image: kvstore-backup:0.7.0

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Kv.Cluster.Tests.Backups;
 
 /// <summary>Uploads and downloads with the real restic, where it fails or is not alone.</summary>
@@ -79,28 +81,30 @@ public sealed class BucketTests
         """);
 
     [Fact]
-    public async Task CronJob_WhoseContainerReusesTheProcessIdOfAKilledRun_RemovesItsLock()
+    public async Task CronJob_BesideTheUploadOfAnotherPod_LeavesItsLock()
     {
         OptionalTool.Require(Environment.IsPrivilegedProcess, "a namespace of process ids needs root");
         string manifest = await File.ReadAllTextAsync(
             $"{Programs.RepositoryRoot}/config/kubernetes/backup.yaml", TestContext.Current.CancellationToken);
         string command = manifest.Split("- command: [")[1].Split(']')[0].Replace(",", "").Replace("\n", "")
             .Replace("&keep", "").Replace("/var/lib/kvstore/backups", "b");
+        string host = Regex.Match(manifest, "hostname: (.+)").Groups[1].Value;
 
         await RunAsync($$"""
-            container() { unshare --pid --fork --mount-proc --kill-child "$@"; }
-            up_to_99='until [ "${!:-0}" -ge 99 ]; do true & done'
+            pod() {
+              local name='{{host}}'
+              unshare --uts --pid --fork --mount-proc --kill-child sh -c 'hostname $0; exec "$@"' "${name:-$1}" "${@:2}"
+            }
             mkfifo input
-            container sh -c "$up_to_99"'; restic backup --stdin <>input &
-              until ls bucket/locks | grep -qx "[0-9a-f]*"; do sleep 0.1; done'
-            restic cat lock --no-lock "$(ls bucket/locks)" | grep '"pid": 100'
-
-            # The sleep stands for a thread of kvctl.
-            printf '%s\n' '#!/bin/sh' "$up_to_99" 'nohup sleep 600 >/dev/null 2>&1 &' \
-              "exec '$(command -v kvbackup.sh)' \"\$@\"" >shims/kvbackup.sh
-            chmod +x shims/kvbackup.sh
-            container {{command}}
-            [ -z "$(ls bucket/locks)" ]
+            pod other sh -c 'until [ "${!:-0}" -ge 999 ]; do true & done; restic backup --stdin <input' &
+            exec 7>input
+            until lock=$(ls bucket/locks | grep -x "[0-9a-f]*"); do sleep 0.1; done
+            instead prune 'exit 0'
+            pod own {{command}} 7>&-
+            [ -e "bucket/locks/$lock" ]
+            echo data >&7
+            exec 7>&-
+            wait $!
             """);
     }
 
