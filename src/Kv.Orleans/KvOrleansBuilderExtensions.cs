@@ -33,6 +33,7 @@ public static class KvOrleansBuilderExtensions
         AddMembershipTable(builder.Services, configure);
         builder.Services.AddSingleton<IMembershipTable>(static all => all.GetRequiredService<MembershipTable>());
         builder.Services.Configure<ClusterMembershipOptions>(ShortenHeartbeats);
+        builder.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ExitPatience>();
         return builder;
     }
 
