@@ -1,7 +1,10 @@
 using System.Text.RegularExpressions;
 using Kv.Client;
+using Kv.Client.Admin;
 using Kv.Client.Queues;
+using Kv.Ctl.Backup;
 using Kv.Ctl.Playground;
+using Kv.Protocol.V1;
 
 namespace Kv.Cluster.Tests.Files;
 
@@ -170,6 +173,25 @@ public sealed partial class DataFormatTests : IDisposable
 
         await Wait.UntilAsync(async () =>
             (await Kvctl.RunAsync(seeds, "put", "logs/2", "b")).Error.Contains("quota reached") ? null : "accepted");
+    }
+
+    /// <summary>A standby after an emergency promotion, which has yet to demote its primary, and its backup.</summary>
+    [Long]
+    [Fact]
+    public async Task PromotedStandby_KeepsItsGrantAndItsTerm()
+    {
+        const ulong Primary = 0x6c12439c30bdb889;
+        await ExtractAsync("pair.tar.gz");
+        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
+        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["store"], addresses));
+        await using var admin = new KvAdmin([addresses.Client], TimeSpan.FromMinutes(1));
+
+        Pairing pairing = (await admin.PairAsync(new PairRequest(), Token)).Pairing;
+        BackupManifest manifest = Backups.BackupLab.Open(_folder["backup"]).Manifest;
+
+        Assert.Equal(
+            (Primary, true, Demotion.OnReturn), (pairing.PrimaryClusterId, pairing.IsGranted, pairing.Demotion));
+        Assert.Equal((1799072913UL, Primary), (manifest.Term, manifest.Partners.Single()));
     }
 
     /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
