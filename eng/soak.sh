@@ -53,6 +53,7 @@ differential | KV_TEST_BACKUP_MB   | 1024    | *.Differential_OfFewRegions*     
 undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*              | MiB restored into three stores, then 10 MB of them again
 standby     | KV_TEST_PROMOTIONS   | 30      | *.ManyPromotions_*                      | promotions of a standby under faults
 switchover  | KV_TEST_SWITCHOVERS  | 30      | *.ManySwitchovers_*                     | switchovers under faults, with writers at both sites
+follow      | KV_TEST_SWITCHOVERS  | 20      | *.ManyFollowedSwitchovers_*             | switchovers that applications follow, calm and under faults
 replay      | KV_TEST_STEPS        | 20000   | *.ManyWaitingSteps_*                    | waiting steps, promoted by this build and by 0.5.0
 unequal     | KV_TEST_VOLUME_MB    | 512     | *.UnequalDisks_Take*                    | MiB of the smallest of six unequal volumes
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade

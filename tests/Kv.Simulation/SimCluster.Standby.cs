@@ -14,7 +14,9 @@ public sealed partial class SimCluster
         }
 
         var standby = new SimStandby(_clients[0].Pump, _clock, _events, _random.Fork(), AddProblem);
-        standby.Begin(_options.FaultSeconds, _options.SwitchesOver);
+        SimFollowers? followers =
+            _options.SwitchesOver ? standby.NewFollowers(_clients[0].Pump.Options.Seeds, _network) : null;
+        standby.Begin(_options.FaultSeconds, followers);
         return standby;
     }
 

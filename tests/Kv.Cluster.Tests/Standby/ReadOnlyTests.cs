@@ -1,6 +1,8 @@
 using Kv.Client;
 using Kv.Cluster.Tests.Foreign;
 using Kv.Cluster.Tests.Releases;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Kv.Cluster.Tests.Standby;
 
@@ -50,6 +52,43 @@ public sealed class ReadOnlyTests
                 .Contains("\nkv_regions_read_only 2") ? null : "no metric");
         await SetAsync(cluster, "off");
         await client.PutAsync("a", "3");
+    }
+
+    [Long]
+    [Fact]
+    public async Task Maintenance_KeepsRegistrations_ShowsInTheHealthCheck_AndLocksAreReleasedAfterwards()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 2);
+        await using KvClient client = await cluster.ConnectAsync();
+        await using ServiceProvider application = FollowingTests.Application(cluster.Seeds[0]);
+        await using KvRegistration instance = await client.RegisterAsync("svc", "127.0.0.1:1", TimeSpan.FromSeconds(2));
+        KvLock held = await client.LockAsync("dotnet", TimeSpan.FromHours(1));
+        (await Kvctl.RunAsync(cluster.Seeds, "cluster", "read-only", "on", "--dry-run")).Succeeded();
+        await client.PutAsync("still", "writable");
+        string python = $$"""
+            import kvstore, time
+            kv = kvstore.Client("{{cluster.Seeds[0]}}")
+            with kv.lock("python", ttl=3600):
+                while kv.get("go") is None:
+                    time.sleep(0.05)
+            while kv.get("python") is not None:
+                time.sleep(0.05)
+            """;
+        Task<string> releasing = Examples.RunAsync("python", python, cluster.Stores);
+        await Wait.UntilAsync(async () => await client.ExistsAsync("python") ? null : "not locked");
+
+        await SetAsync(cluster, "on");
+        await using KvClient service = await KvClient.ConnectAsync(client.Options with { IsStandbyService = true });
+        await service.PutAsync("go", "");
+        await service.PutIfAbsentAsync("later", "", new PutOptions { TimeToLive = TimeSpan.FromSeconds(4) });
+        await held.DisposeAsync();
+        await Wait.UntilAsync(async () => await client.ExistsAsync("later") ? "too early" : null);
+
+        Assert.Single(await client.ScanAsync(new ScanOptions { Start = "svc", End = "svd" }).ToListAsync());
+        Assert.Equal(HealthStatus.Degraded, (await FollowingTests.HealthOfAsync(application)).Status);
+        await SetAsync(cluster, "off");
+        await releasing;
+        await Wait.UntilAsync(async () => await client.ExistsAsync("dotnet") || !instance.IsRegistered ? "no" : null);
     }
 
     [Long]

@@ -22,6 +22,9 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
 
     public string PrimarySeeds => string.Join(',', primary.Seeds);
 
+    /// <summary>The standby's come first.</summary>
+    public string BothSeeds => string.Join(',', [.. standby.Seeds, .. primary.Seeds]);
+
     public static async Task<Sites> StartAsync(int stores = 1, int regions = 4, params string[] settings)
     {
         TestCluster[] both =
@@ -49,6 +52,16 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
         KvctlProcess.RunAsync(standby.Seeds, ["standby", .. words, "--timeout", "1m"]);
 
     public async Task InitAsync() => (await RunAsync("init", "--primary", PrimarySeeds)).Succeeded();
+
+    /// <summary>Sets the pair up, waits for the first copy, and returns the service send.</summary>
+    public async Task<Process> FollowAsync(params string[] applyOptions)
+    {
+        await InitAsync();
+        Process send = StartSend();
+        StartApply(applyOptions);
+        await WaitReceivedAsync();
+        return send;
+    }
 
     public Process StartSend() => Start(standby.Seeds, "send", "--primary", PrimarySeeds, "--pause-percent", "20");
 

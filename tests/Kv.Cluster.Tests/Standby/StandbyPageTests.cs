@@ -9,6 +9,7 @@ public sealed class StandbyPageTests
 {
     [Theory]
     [InlineData("B", "after", "The site is gone")]
+    [InlineData("A", "after", "The site is gone", "The way back")]
     [InlineData("A", "after", "We are moving to another site", "The way back")]
     [InlineData("A", "after", "An interrupted switchover")]
     [InlineData("B", "before", "Go back to 14:07:31")]

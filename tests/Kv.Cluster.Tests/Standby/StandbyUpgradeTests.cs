@@ -107,7 +107,7 @@ public sealed class StandbyUpgradeTests(ITestOutputHelper output)
         return cluster;
     }
 
-    private static async Task<LocalCluster> UpgradeAsync(TestCluster old)
+    internal static async Task<LocalCluster> UpgradeAsync(TestCluster old)
     {
         await old.KillAsync(0);
         LocalCluster upgraded =

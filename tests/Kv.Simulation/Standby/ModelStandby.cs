@@ -37,13 +37,19 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
 
     public RowLimits Limits { get; set; } = new(KeyBytes: 8 << 10, ValueBytes: 1 << 20);
 
+    public Limits StoreLimits { get; set; } = Protocol.Limits.Default;
+
+    public Pairing? Pairing { get; private set; }
+
+    public List<ulong> Partners { get; } = [];
+
     public WriteSwitch Modes => new(async (mode, _, cancellationToken) =>
     {
         await TravelAsync(cancellationToken);
         return Mode = WriteModes.Newer(Mode, mode)!;
     });
 
-    public Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken) => Task.FromResult(77UL);
+    public Task<ulong> GetClusterIdAsync(CancellationToken cancellationToken) => Task.FromResult(ModelSite.Id);
 
     public async Task<IReadOnlyList<byte[]?>> GetManyAsync(
         IReadOnlyList<string> keys, CancellationToken cancellationToken)
@@ -137,6 +143,19 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
     {
         Progress = progress.Progress;
         return Task.CompletedTask;
+    }
+
+    public async Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken)
+    {
+        await TravelAsync(cancellationToken);
+        Pairing = request.Pairing is not null && Equals(request.Expected, Pairing) ? request.Pairing : Pairing;
+        return new PairResponse { Pairing = Pairing };
+    }
+
+    public async Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken)
+    {
+        await TravelAsync(cancellationToken);
+        Partners.Add(clusterId);
     }
 
     private async Task TravelAsync(CancellationToken cancellationToken)

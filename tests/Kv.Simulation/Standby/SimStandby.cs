@@ -43,8 +43,16 @@ internal sealed class SimStandby : IDisposable
 
     public bool IsPromoted => _promotion?.IsCompleted == true;
 
-    public void Begin(int faultSeconds, bool switchesOver) => _ = GuardAsync(async () =>
+    public SimFollowers NewFollowers(IReadOnlyList<string> seeds, SimNetwork network) =>
+        new(seeds, network, new ModelSite(_standby, _clock), _clock, _events, _random.Fork(), _problem);
+
+    /// <param name="faultSeconds">How long the world has faults.</param>
+    /// <param name="followers">Clients that follow a switchover; null = the standby is promoted without one.</param>
+    public void Begin(int faultSeconds, SimFollowers? followers) => _ = GuardAsync(async () =>
     {
+        bool switchesOver = followers is not null;
+        followers?.Begin();
+
         // Simulated responses name no cluster.
         var role = new StandbyRole(StandbyRole.CurrentFormat, "id", Primary: 0, SequenceAdvance);
         _standby.Write(StandbyKeys.Row(StandbyKeys.Role, StandbyRecords.Write(role)));
@@ -59,8 +67,9 @@ internal sealed class SimStandby : IDisposable
             await PauseAsync(500);
         }
 
-        _promotion = GuardAsync(() => switchesOver
-            ? new SimSwitchover(_primary, _standby, _book, NewOptions, _random, _problem).RunAsync(_end.Token)
+        _promotion = GuardAsync(() => followers is not null
+            ? new SimSwitchover(_primary, _standby, _book, followers, NewOptions, _random, _problem)
+                .RunAsync(_end.Token)
             : PromoteAsync(isEarly && _delay > TimeSpan.Zero));
     });
 

@@ -10,9 +10,12 @@ using Kv.Protocol.V1;
 namespace Kv.Simulation.Standby;
 
 internal sealed class SimSwitchover(
-    SimPrimary primary, ModelStandby standby, StandbyBook book, Func<StandbyOptions> newProcess,
-    DeterministicRandom random, Action<string> problem)
+    SimPrimary primary, ModelStandby standby, StandbyBook book, SimFollowers followers,
+    Func<StandbyOptions> newProcess, DeterministicRandom random, Action<string> problem)
 {
+    /// <summary>About ten seconds.</summary>
+    private const int FollowLooksMax = 100;
+
     private static readonly string[] ExpectedFailures =
         ["taken the standby over", "promoted", "has settled", "writable again", "has given its writes"];
 
@@ -40,6 +43,7 @@ internal sealed class SimSwitchover(
         // The writers, and the commands that were replaced, have their chance to do harm.
         await PauseAsync(5_000, end);
         await newProcess().RetryAsync(() => JudgeAsync(end), end);
+        await JudgeFollowersAsync(end);
         await newProcess().RetryAsync(
             () => primary.Modes.ChangeAsync(_ => Task.FromResult(StoredMode.Writable), end), end);
     }
@@ -67,6 +71,23 @@ internal sealed class SimSwitchover(
         }
     }
 
+    private async Task JudgeFollowersAsync(CancellationToken end)
+    {
+        followers.Calm();
+        for (int look = 0; look < FollowLooksMax && !followers.HaveMoved; look++)
+        {
+            await PauseAsync(200, end);
+        }
+
+        followers.Stop();
+        while (followers.OpenCount > 0)
+        {
+            await PauseAsync(200, end);
+        }
+
+        followers.Judge();
+    }
+
     private async Task JudgeAsync(CancellationToken end)
     {
         await using PrimaryView view = await primary.OpenViewAsync(standby: null, _ => { }, end);
@@ -88,7 +109,7 @@ internal sealed class SimSwitchover(
             problem("a transaction could still commit on the read-only primary");
         }
 
-        foreach (ViewRow row in rows.Where(row => row.LeaseMs > 0 && LockProtocol.HasMark(row.Value.Span)))
+        foreach (ViewRow row in rows.Where(row => row.LeaseMs > 0 && Protocol.LockMarks.HasMark(row.Value.Span)))
         {
             if (standby.Leases.GetValueOrDefault(row.Key.ToByteArray()).TotalMilliseconds < row.LeaseMs)
             {

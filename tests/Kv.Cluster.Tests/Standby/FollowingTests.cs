@@ -1,0 +1,179 @@
+using System.Diagnostics;
+using System.Net;
+using Kv.Client;
+using Kv.Cluster.Tests.Foreign;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Kv.Cluster.Tests.Standby;
+
+/// <summary>Clients that have the seeds of both sites (Site law).</summary>
+public sealed class FollowingTests
+{
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+
+    [Fact]
+    public async Task Switchover_MovesCallsWatchesAndRegistrations_AndEndsLocks()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.FollowAsync();
+        await using KvClient kv = await KvClient.ConnectAsync(sites.BothSeeds);
+        await using ServiceProvider leftBehind = Application(sites.PrimarySeeds);
+        await using KvMirror mirror = await kv.MirrorAsync("order/");
+        await using KvRegistration registration = await kv.RegisterAsync("svc", "127.0.0.1:1", Hour);
+        KvLock held = await kv.LockAsync("leader", Hour);
+        await kv.PutAsync("order/1", "1");
+        Assert.Equal(HealthStatus.Healthy, (await HealthOfAsync(leftBehind)).Status);
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable], await ProbeAsync(sites));
+
+        int runs = 0;
+        await kv.TransactAsync(async transaction =>
+        {
+            string? value = await transaction.GetTextAsync("order/1");
+            if (++runs == 1)
+            {
+                (await sites.RunAsync("promote", "--primary", sites.PrimarySeeds, "--yes")).Succeeded();
+                await sites.Reader.PutAsync("order/1", "2");
+            }
+
+            transaction.Put("order/2", $"after {value}");
+        });
+
+        Assert.Equal("after 2", await sites.Reader.GetTextAsync("order/2"));
+        await mirror.SyncAsync();
+        Assert.Equal(["2", "after 2"], mirror.Rows.Values.Select(row => row.ValueText).Order());
+        Assert.Contains("another site", held.LostReason);
+        await held.DisposeAsync();
+        await (await sites.Reader.LockAsync("leader")).DisposeAsync();
+        await Wait.UntilAsync(() => registration.IsRegistered);
+        Assert.Equal([HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK], await ProbeAsync(sites));
+
+        // A client with only the old seeds reads on, and says what it reads.
+        Assert.Equal("1", await sites.Writer.GetTextAsync("order/1"));
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => sites.Writer.PutAsync("order/1", "3").AsTask());
+        HealthReportEntry health = await HealthOfAsync(leftBehind);
+        Assert.Equal(HealthStatus.Unhealthy, health.Status);
+        Assert.Contains("switchover", health.Description);
+        KvctlResult check = await Kvctl.RunAsync(sites.Primary.Seeds, "cluster", "check", "-o", "json");
+        Assert.Equal(7, check.ExitCode);
+        Assert.Contains("former-primary", check.Output);
+    }
+
+    [Long]
+    [Fact]
+    public async Task SeedsOfBothSites_ReachThePrimaryOrFail_AndThoseOfTheStandbyStillReadIt()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.Writer.PutAsync("stock", "100");
+        await sites.FollowAsync("--delay", "1h");
+        await sites.Writer.PutAsync("stock", "40");
+        string[] both = sites.BothSeeds.Split(',');
+        string python = $$"""
+            import kvstore
+            def read(seeds):
+                try:
+                    return kvstore.Client(seeds, timeout=2).get("stock").decode()
+                except kvstore.UnavailableError as error:
+                    return "is a standby" in str(error)
+            print({read("{{sites.BothSeeds}}") for _ in range(6)}, read("{{both[0]}}"))
+            """;
+        await sites.Reader.PutAsync("stock", "100");
+        await using KvClient running = await KvClient.ConnectAsync(
+            new KvClientOptions { Seeds = both, OperationTimeout = TimeSpan.FromSeconds(5) });
+
+        Assert.Equal("40", await running.GetTextAsync("stock"));
+        Assert.Equal("40", (await Kvctl.RunAsync(both, "get", "stock")).Succeeded().Output.Trim());
+        Assert.Contains("\"standby\": false", (await Kvctl.RunAsync(both, "cluster", "status", "-o", "json")).Output);
+        Assert.Equal("{'40'} 100", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
+
+        await sites.Primary.KillAsync(0);
+
+        await Assert.ThrowsAnyAsync<KvException>(() => running.GetAsync("stock").AsTask());
+        foreach (string[] words in (string[][])[["get", "stock"], ["user", "add", "ann"], ["cluster", "check"]])
+        {
+            Assert.Contains(
+                "no site is known to be the primary",
+                (await KvctlProcess.RunAsync(both, [.. words, "--timeout", "3s"])).Error);
+        }
+
+        Assert.Equal("{True} 100", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
+        Assert.Equal("100", (await Kvctl.RunAsync(sites.Standby.Seeds, "get", "stock")).Succeeded().Output.Trim());
+    }
+
+    [Long]
+    [Fact]
+    public async Task EmergencyPromotion_IsFollowed_DemotesTheReturningPrimary_AndItsLostWritesAreSaved()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        await sites.Writer.BatchAsync(new WriteBatch().Put("kept", "1").Put("deleted", "1").Put("deleted later", "1"));
+        Process send = await sites.FollowAsync();
+        await using KvClient kv = await KvClient.ConnectAsync(sites.BothSeeds);
+        send.Kill();
+        await send.WaitForExitAsync();
+        await kv.BatchAsync(new WriteBatch().Put("lost", "2").Put("both", "2").Delete("deleted"));
+        await sites.Primary.KillAsync(0);
+
+        (await sites.RunAsync("promote", "--yes")).Succeeded();
+        await kv.BatchAsync(new WriteBatch().Put("both", "3").Put("new", "3").Delete("deleted later"));
+        sites.Primary.Start(0);
+        await sites.Primary.WaitReadyAsync();
+
+        // Both sites accept writes now.
+        await using KvClient late = await KvClient.ConnectAsync($"{sites.PrimarySeeds},{sites.Standby.Seeds[0]}");
+        Assert.Equal("33", await kv.GetTextAsync("both") + await late.GetTextAsync("both"));
+        await KvctlProcess.WaitAsync(sites.StartSend());
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => sites.Writer.PutAsync("stray", "").AsTask());
+
+        string[] back = ["standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "-o", "json"];
+        KvctlResult dryRun = (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--dry-run"])).Succeeded();
+        Assert.Matches("3 keys, of which 1 were deleted here, and the primary has written 1 since", dryRun.Error);
+        Assert.Null(await sites.Writer.GetAsync(Ctl.Standby.StandbyKeys.Role));
+        KvctlResult init =
+            await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--yes", "--save-lost", folder["lost"]]);
+        Assert.Contains("\"lost_writes\": 3", init.Succeeded().Output);
+        Assert.Equal("{\"key\":\"deleted\"}", File.ReadAllText(folder["lost.deleted"]).Trim());
+        (await Kvctl.RunAsync(sites.Standby.Seeds, "import", folder["lost"])).Succeeded();
+        Assert.Equal(
+            ["both=2", "deleted=1", "kept=1", "lost=2", "mark=", "new=3"], await Sites.RowsAsync(kv.ScanAsync()));
+    }
+
+    [Long]
+    [Theory]
+    [InlineData("--yes", true, true)]
+    [InlineData("--detach", true, false)]
+    [InlineData("--primary-lost", false, true)]
+    public async Task PromotionBesideARunningPrimary_DemotesItOnlyIfTold(string option, bool staysWritable, bool moves)
+    {
+        await using Sites sites = await Sites.StartAsync();
+        Process send = await sites.FollowAsync();
+        await using KvClient kv = await KvClient.ConnectAsync(sites.BothSeeds);
+
+        (await sites.RunAsync([.. new[] { "promote", "--yes", option }.Distinct()])).Succeeded();
+        await KvctlProcess.RunAsync(sites.Primary.Seeds, "put", "wakes", "the sender");
+        await KvctlProcess.WaitAsync(send);
+        await KvctlProcess.WaitAsync(sites.StartSend());
+
+        Assert.Equal(staysWritable, (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "site", "old")).ExitCode == 0);
+        await sites.Reader.PutAsync("site", "new");
+        await Wait.UntilAsync(async () => await kv.GetTextAsync("site") == (moves ? "new" : "old") ? null : "stays");
+        KvctlResult fresh = await Kvctl.RunAsync(sites.BothSeeds.Split(','), "get", "site", "--timeout", "3s");
+        Assert.Matches(moves ? "^new" : "no site is known", fresh.Output + fresh.Error);
+    }
+
+    internal static ServiceProvider Application(string seeds) =>
+        new ServiceCollection().AddLogging().AddKvClient(options => options.Seeds = [seeds]).BuildServiceProvider();
+
+    internal static async Task<HealthReportEntry> HealthOfAsync(ServiceProvider application) =>
+        (await application.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["kv"];
+
+    private static async Task<HttpStatusCode[]> ProbeAsync(Sites sites)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        return await Task.WhenAll(new[] { sites.Primary, sites.Standby }.Select(async site =>
+        {
+            (await http.GetAsync($"http://{site.Stores[0].Addresses.Http}/readyz")).EnsureSuccessStatusCode();
+            return (await http.GetAsync($"http://{site.Stores[0].Addresses.Http}/primaryz")).StatusCode;
+        }));
+    }
+}

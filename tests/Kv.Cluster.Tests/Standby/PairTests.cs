@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using Kv.Client;
+using Kv.Cluster.Tests.Releases;
+using Kv.Ctl.Playground;
+
+namespace Kv.Cluster.Tests.Standby;
+
+/// <summary>What a pair of sites knows of each other: grants, users, limits, versions and backups.</summary>
+[Long]
+public sealed class PairTests
+{
+    [Fact]
+    public async Task Grant_LetsThePairDemoteItsPrimary_AndTheRoleBackupAloneGainsNothing()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        await CloseAsync(sites.Primary, folder, "a", "backup", "monitor");
+        string[] asBackup = ["--primary", sites.PrimarySeeds, "--primary-token-file", folder["a-backup"]];
+        string[] asAdmin = ["--primary", sites.PrimarySeeds, "--primary-token-file", folder["a-admin"]];
+        (await sites.RunAsync(["init", .. asBackup])).FailedWith(1, "access control", "--allow-open");
+        await CloseAsync(sites.Standby, folder, "b", "backup");
+        string[] own = ["--token-file", folder["b-admin"]];
+        async Task<string> StatusAsync() => (await sites.RunAsync(["status", "-o", "json", .. own])).Output;
+
+        (await sites.RunAsync(["init", .. asBackup, .. own])).Succeeded();
+        sites.Start(sites.Standby.Seeds, ["send", .. asBackup, .. own]);
+        sites.StartApply(own);
+        await Wait.UntilAsync(async () => await StatusAsync() is var status
+            && status.Contains("\"following\"") && status.Contains("credentials here: monitor\"") ? null : status);
+        Assert.Contains("no grant", await StatusAsync());
+        Assert.Contains("stays writable", (await sites.RunAsync(["promote", .. asBackup, .. own])).Error);
+        (await sites.RunAsync(["grant", .. asBackup, .. own])).FailedWith(1, "access denied");
+
+        (await sites.RunAsync(["grant", .. asAdmin, .. own])).Succeeded();
+
+        Assert.DoesNotContain("no grant", await StatusAsync());
+        string[] readOnly = ["cluster", "read-only", "on", "--token-file", folder["a-backup"]];
+        (await Kvctl.RunAsync(sites.Primary.Seeds, readOnly)).FailedWith(1, "access denied");
+        Assert.DoesNotContain(
+            "kv_", (await Kvctl.RunAsync(sites.Standby.Seeds, "scan", "--token-file", folder["b-backup"])).Output);
+        (await sites.RunAsync(["promote", .. asBackup, .. own, "--yes"])).Succeeded();
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "a", "1", "--token-file", folder["a-admin"]))
+            .FailedWith(1, "switchover");
+    }
+
+    [Fact]
+    public async Task Apply_ObeysTheLimitsOfAWrite()
+    {
+        string[] limits = ["limits.batchCountMax=7", "limits.valueBytesMax=2048", "limits.batchBytesMax=20000"];
+        await using Sites few = await Sites.StartAsync(1, 2, ["--set", limits[0]]);
+        await using Sites small = await Sites.StartAsync(1, 2, ["--set", limits[1], "--set", limits[2]]);
+        foreach (Sites sites in (Sites[])[few, small])
+        {
+            await Task.WhenAll(
+                Enumerable.Range(0, 200).Select(i => sites.Writer.PutAsync($"row/{i}", $"{i,1000}").AsTask()));
+            await sites.FollowAsync();
+            await sites.WaitEqualAsync();
+        }
+
+        await using Sites tooFew = await Sites.StartAsync(1, 2, "--set", "limits.batchCountMax=6");
+        (await tooFew.RunAsync("init", "--primary", tooFew.PrimarySeeds)).FailedWith(1, "limits.batchCountMax=7");
+    }
+
+    [Fact]
+    public async Task RestoreAt_TakesThePointOfTheSiteThatServed_AndNotALaterOneOfTheFormerPrimary()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        await sites.Writer.PutAsync("price", "january");
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "backup", folder["points/a1"])).Succeeded();
+        await sites.FollowAsync();
+        (await sites.RunAsync("promote", "--primary", sites.PrimarySeeds, "--yes")).Succeeded();
+        string january = $"{DateTimeOffset.UtcNow:yyyy-MM-ddTHH:mm:ss.fffZ}";
+        await Task.Delay(TimeSpan.FromSeconds(1.1));
+        await sites.Reader.PutAsync("price", "june");
+        (await Kvctl.RunAsync(sites.Standby.Seeds, "backup", folder["points/b1"])).Succeeded();
+        KvctlResult stale = await Kvctl.RunAsync(sites.Primary.Seeds, "backup", folder["points/a2"]);
+        Assert.Contains("former primary", stale.Succeeded().Error);
+
+        foreach ((string time, string price) in ((string, string)[])[(january, "january"), ("latest", "june")])
+        {
+            (await Kvctl.RunAsync(
+                sites.Standby.Seeds, "restore", folder["points"], "--at", time, "--prefix", "price", "--replace",
+                "--yes")).Succeeded();
+            Assert.Equal(price, await sites.Reader.GetTextAsync("price"));
+        }
+    }
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public async Task PairOf060_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst, bool keepsKvctl)
+    {
+        string old = Release.Program("0.6.0", "kvctl");
+        await using Sites sites = await Sites.ConnectAsync(await StartOldAsync(), await StartOldAsync());
+        IReadOnlyList<string> seeds = sites.Standby.Seeds;
+        string[] primary = ["--primary", sites.PrimarySeeds];
+        (await KvctlProcess.RunAsync(old, seeds, [], ["standby", "init", .. primary])).Succeeded();
+        Process send = sites.StartWith(old, seeds, ["send", .. primary, "--pause-percent", "20"]);
+        Process apply = sites.StartWith(old, seeds, "apply");
+        await sites.WaitReceivedAsync();
+
+        using LocalCluster first =
+            await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Primary : sites.Standby);
+        await using KvClient kv = await KvClient.ConnectAsync($"{sites.PrimarySeeds},{seeds[0]}");
+        await kv.AppendAsync("steps", "1");
+        Assert.Contains("no grant", (await sites.StatusAsync()).GetProperty("warnings").GetString());
+        await sites.WaitEqualAsync();
+        using LocalCluster second =
+            await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Standby : sites.Primary);
+        await kv.AppendAsync("steps", "2");
+        (await sites.RunAsync(["grant", .. primary])).Succeeded();
+        await sites.WaitEqualAsync();
+        Assert.False(send.HasExited || apply.HasExited);
+
+        string kvctl = keepsKvctl ? old : Programs.KvCtl;
+        (await KvctlProcess.RunAsync(kvctl, seeds, [], ["standby", "promote", .. primary, "--yes"])).Succeeded();
+        await kv.AppendAsync("steps", "3");
+
+        Assert.Equal("123", (await KvctlProcess.RunAsync(old, seeds, [], ["get", "steps"])).Output.Trim());
+        (await KvctlProcess.RunAsync(old, seeds, [], ["cluster", "read-only", "on"])).Succeeded();
+        (await KvctlProcess.RunAsync(old, seeds, [], ["cluster", "read-only", "off"])).Succeeded();
+        await kv.AppendAsync("steps", "4");
+        await first.KillAndKeepLogsAsync();
+        await second.KillAndKeepLogsAsync();
+    }
+
+    /// <summary>Each role gets a user of its name, with its token in the file SITE-ROLE. So does admin.</summary>
+    private static async Task CloseAsync(TestCluster site, TemporaryFolder folder, string name, params string[] roles)
+    {
+        foreach (string role in roles.Append("admin"))
+        {
+            KvctlResult user = await Kvctl.RunAsync(site.Seeds, "user", "add", role, "--role", role);
+            await File.WriteAllTextAsync(folder[$"{name}-{role}"], user.Succeeded().Output);
+        }
+
+        (await Kvctl.RunAsync(site.Seeds, "access", "mode", "on", "--token-file", folder[$"{name}-admin"])).Succeeded();
+    }
+
+    private static async Task<TestCluster> StartOldAsync()
+    {
+        TestCluster cluster = TestCluster.PrepareWith(Release.Program("0.6.0", "kvserver"), 1, []);
+        await cluster.FoundAsync(regions: 2);
+        return cluster;
+    }
+}
