@@ -1,5 +1,4 @@
 using Kv.Client;
-using Kv.Client.Core;
 
 namespace Kv.Ctl.Backup;
 

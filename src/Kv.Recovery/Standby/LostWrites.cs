@@ -32,7 +32,7 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
         await using KvView old = await former.OpenViewAsync(KvRange.All, WithoutPause, cancellationToken);
         await using KvView now = await current.OpenViewAsync(KvRange.All, WithoutPause, cancellationToken);
         await foreach (RowPair pair in
-            RowDiff.PairAsync(ValuesOf(old, cancellationToken), ValuesOf(now, cancellationToken)))
+            RowDiff.PairAsync(ReadValuesAsync(old, cancellationToken), ReadValuesAsync(now, cancellationToken)))
         {
             bool isOverwritten = promotion.PromotedRevision > 0 && pair.New.Revision > promotion.PromotedRevision;
             bool isLost = pair.Old.Value is not null
@@ -45,7 +45,7 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
         }
     }
 
-    private IAsyncEnumerable<KvViewRow> ValuesOf(KvView view, CancellationToken cancellationToken) => view
+    private IAsyncEnumerable<KvViewRow> ReadValuesAsync(KvView view, CancellationToken cancellationToken) => view
         .ReadRowsAsync(cancellationToken)
         .Select(row => LeasedRows.AsDataUnlessLock(row, clock.GetUtcNow()))
         .Where(static row => row is { Value: not null, Lease: null } && !StandbyKeys.IsOwn(row.Key.Span));

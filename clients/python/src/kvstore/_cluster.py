@@ -38,7 +38,13 @@ def open_sites(
     """Plain addresses make one site."""
     if seeds is None:
         raise TypeError("seeds are addresses such as 10.0.0.1:7400, not None")
-    given = [seeds] if isinstance(seeds, Site) else _split(seeds) if isinstance(seeds, str) else list(seeds)
+    given: Sequence[str | Site]
+    if isinstance(seeds, str):
+        given = _split(seeds)
+    elif isinstance(seeds, Site):
+        given = [seeds]
+    else:
+        given = list(seeds)
     sites = [one for one in given if isinstance(one, Site)]
     if plain := [one for one in given if not isinstance(one, Site)]:
         sites.insert(0, Site(plain))
