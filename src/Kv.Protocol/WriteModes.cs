@@ -14,16 +14,31 @@ public static class WriteModes
 
     private const int TermShift = 32;
 
+    /// <summary>As part of the epoch, it outlasts any release's changes of the mode within the term.</summary>
+    private const ulong DetachedBit = 1UL << (TermShift - 1);
+
     /// <summary>The mode that counts. Null = none was ever set.</summary>
     public static WriteMode? Newer(WriteMode? current, WriteMode? other) =>
         other?.Epoch > (current?.Epoch ?? 0) ? other : current;
 
     /// <summary>Whether the cluster has the newest data, also if it is read-only for maintenance.</summary>
-    public static bool IsPrimary(WriteMode? mode) =>
+    public static bool IsPrimary(WriteMode? mode) => HasOwnWrites(mode) && !IsDetached(mode);
+
+    /// <summary>Whether the cluster is neither a standby nor a former primary.</summary>
+    public static bool HasOwnWrites(WriteMode? mode) =>
         mode?.Kind is null or WriteModeKind.Writable or WriteModeKind.Maintenance;
+
+    /// <summary>Whether the cluster was promoted while its primary stayed in charge, as in a drill.</summary>
+    public static bool IsDetached(WriteMode? mode) => HasOwnWrites(mode) && (mode?.Epoch & DetachedBit) > 0;
+
+    /// <summary>The lowest epoch that marks a cluster with this mode as detached.</summary>
+    public static ulong DetachedEpochOf(WriteMode mode) => FirstEpochAt(mode.Epoch) | DetachedBit;
 
     /// <summary>Orders the primaries of a pair: each promotion has a higher term than all before (Site law).</summary>
     public static ulong TermOf(WriteMode? mode) => (mode?.Epoch ?? 0) >> TermShift;
+
+    /// <summary>Whether two epochs have the same term, and both or neither mark a detached cluster.</summary>
+    public static bool HaveSameStanding(WriteMode one, WriteMode other) => (one.Epoch ^ other.Epoch) < DetachedBit;
 
     /// <summary>The first epoch of a cluster whose promotion has raised its revisions to this one.</summary>
     public static ulong FirstEpochAt(ulong revision) => revision >> TermShift << TermShift;
@@ -35,8 +50,21 @@ public static class WriteModes
         InvalidRequest = new InvalidRequest { Denied = Denial.NoRight, ReadOnly = true, NotPrimary = !isPrimary },
     };
 
-    /// <summary>The same for a mode that is read-only.</summary>
-    public static RegionError Rejection(WriteMode mode) => Rejection(WhyReadOnly(mode)!, IsPrimary(mode));
+    /// <summary>The same for a mode that is read-only, or not a primary's.</summary>
+    public static RegionError Rejection(WriteMode mode) =>
+        Rejection((WhyReadOnly(mode) ?? WhyNotPrimary(mode))!, IsPrimary(mode));
+
+    /// <summary>Null = the cluster is the primary.</summary>
+    public static string? WhyNotPrimary(WriteMode? mode)
+    {
+        if (IsDetached(mode))
+        {
+            return "the cluster is a detached copy of its primary; 'kvctl standby promote --primary-lost' puts it in "
+                + "charge";
+        }
+
+        return HasOwnWrites(mode) ? null : WhyReadOnly(mode);
+    }
 
     /// <summary>Why the cluster rejects writes; null = it accepts them.</summary>
     public static string? WhyReadOnly(WriteMode? mode) => mode?.Kind switch

@@ -280,6 +280,7 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     internal KvException? FindReplacement(Instant since) =>
         Lanes.Find(static lane => lane is { IsDown: true, IsForeign: true }) is { } foreign
             && Lanes.TrueForAll(lane => lane.IsDown || lane.LastHeardAt < since)
+            && Site.Follower?.KnowsPartner() != true
             ? KvUnavailableException.Replaced(foreign.Address, foreign.LastFailure)
             : null;
 

@@ -127,9 +127,9 @@ public sealed class KvLock : IAsyncDisposable
         await StopRenewingAsync().ConfigureAwait(false);
         TimeSpan left = Left;
         bool isGone = _isGone && !_hasLeftSite;
-        if (!Lost.IsCancellationRequested && left > TimeSpan.Zero)
+        if ((_hasLeftSite || !Lost.IsCancellationRequested) && left > TimeSpan.Zero)
         {
-            _lost.CancelAfter(Timeout.InfiniteTimeSpan);
+            _lost.CancelAfter(_hasLeftSite ? TimeSpan.Zero : Timeout.InfiniteTimeSpan);
             using var late = new CancellationTokenSource(left, _clock);
             isGone = await TryAsync(() => DeleteAsync(late.Token)).ConfigureAwait(false) is not null;
         }

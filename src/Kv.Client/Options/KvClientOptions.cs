@@ -61,6 +61,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>It uses the first cluster that responds, whatever that cluster's part in a pair of sites.</summary>
     internal bool IgnoresSites { get; init; }
 
+    /// <summary>These are the options of one of <see cref="Sites"/>.</summary>
+    internal bool IsListedSite { get; init; }
+
     /// <summary>The only cluster that the client uses; 0 = the first that responds.</summary>
     internal ulong ClusterId { get; init; }
 

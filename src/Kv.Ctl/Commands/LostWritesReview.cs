@@ -130,7 +130,7 @@ internal sealed class LostWritesReview(
 
     /// <summary>False = it was made writable again after its switchover.</summary>
     private async Task<bool> IsDemotedAsync(CancellationToken cancellationToken) =>
-        !WriteModes.IsPrimary(await former.Standby.Modes.FindAsync(cancellationToken));
+        !WriteModes.HasOwnWrites(await former.Standby.Modes.FindAsync(cancellationToken));
 
     /// <summary>A write after the file's view would be erased unseen.</summary>
     private async Task StopWritesAsync(ulong successor, CancellationToken cancellationToken)

@@ -55,6 +55,10 @@ internal static class ReadOnlyCommands
                     WriteMode mode = await change(context, maintenance, cancellationToken);
                     context.Print(ReportOf(mode.Kind != WriteModeKind.Writable, WriteModes.WhyReadOnly(mode))
                         .FactNotPlain("done", "done", Cell.Of(!maintenance.IsDryRun)));
+                    if (maintenance.IsDryRun)
+                    {
+                        await context.Environment.Error.WriteLineAsync("dry run: nothing was changed");
+                    }
                 }
                 catch (KvTimeoutException cause)
                 {

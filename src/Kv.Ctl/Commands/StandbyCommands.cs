@@ -20,6 +20,7 @@ internal static class StandbyCommands
         {
             StandbyInitCommand.Build(runner),
             Grant(runner),
+            Demote(runner),
             Send(runner),
             Apply(runner),
             StandbyStatusCommand.Build(runner),
@@ -62,6 +63,26 @@ internal static class StandbyCommands
         Pairing? pairing = await Pairings.ReadAsync(standby, state.Role, cancellationToken);
         return new ClusterPrimary(
             source.Client, Pairings.GrantOf(pairing, await standby.GetClusterIdAsync(cancellationToken)));
+    }
+
+    private static Command Demote(CommandRunner runner)
+    {
+        var primary = new PrimaryOptions(isRequired: true, "Client addresses of the former primary.");
+        var command = new Command(
+            "demote", "After a promotion of the cluster of --seeds, makes its former primary read-only.");
+        primary.AddTo(command);
+        runner.Attach(command, async (context, cancellationToken) =>
+        {
+            await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+            await using IKvData source = await primary.OpenAsync(context, cancellationToken);
+            var former = new FormerPrimary(
+                cluster.Standby, (grant, work, _) => work(new ClusterPrimary(source.Client, grant)),
+                OptionsOf(context));
+            await ResumablyAsync(() => former.DemoteNowAsync(cancellationToken), cancellationToken);
+            context.Print(new Report().Fact("demoted", "done", Cell.Of(true)));
+            return ExitCode.Success;
+        });
+        return command;
     }
 
     private static Command Grant(CommandRunner runner)

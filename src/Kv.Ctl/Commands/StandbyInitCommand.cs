@@ -113,16 +113,18 @@ internal sealed class StandbyInitCommand
             : null;
         Report report = isDryRun
             ? new Report().Fact("initialized", "done", Cell.Of(false))
-            : await InitAsync(setup, cluster, sourceAdmin, cancellationToken);
+            : await InitAsync(context, setup, cluster, sourceAdmin, cancellationToken);
         context.Print(report.FactNotPlain(
             "lost writes", "lost_writes", lostCount is { } count ? Cell.Of((ulong)count) : Cell.None));
     }
 
     private static async Task<Report> InitAsync(
-        StandbySetup setup, StandbyConnection cluster, KvAdmin primary, CancellationToken cancellationToken)
+        CommandContext context, StandbySetup setup, StandbyConnection cluster, KvAdmin primary,
+        CancellationToken cancellationToken)
     {
         StandbyState state = await setup.RunAsync(cancellationToken);
         await TryGrantAsync(new PairAccess(cluster.Standby, primary), state.Role, cancellationToken);
-        return await StandbyStatusCommand.ReportAsync(cluster, state, state.ToProgress().Problem, cancellationToken);
+        return await StandbyStatusCommand.ReportAsync(
+            context, cluster, state, state.ToProgress().Problem, cancellationToken);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class StandbyPromoteCommand
     private readonly Option<bool> _primaryLost = new("--primary-lost")
     {
         Description = "Confirms that the primary is gone, so that this cluster takes its place in any case: also with "
-            + "--at, and after an interrupted switchover.",
+            + "--at, after --detach, and after an interrupted switchover.",
     };
 
     private readonly Option<bool> _detach = new("--detach")
@@ -64,6 +64,10 @@ internal sealed class StandbyPromoteCommand
                 $"--at {TimeText.Format(time.Value)} is in the future: it is {TimeText.Format(now)} now");
         }
     }
+
+    private static async Task<bool> IsDetachedAsync(IStandby standby, CancellationToken cancellationToken) =>
+        await StandbyState.FindAsync(standby, cancellationToken) is null
+        && Protocol.WriteModes.IsDetached(await standby.Modes.FindAsync(cancellationToken));
 
     private static string Outlook(StandbyState state, PromotionPlan plan, bool isTimeGiven)
     {
@@ -106,6 +110,15 @@ internal sealed class StandbyPromoteCommand
         }
 
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
+        if (context.Parsed.GetValue(_primaryLost) && await IsDetachedAsync(cluster.Standby, cancellationToken))
+        {
+            await ConfirmAsync(
+                context, cluster.Standby, "clients that have both sites will move to this copy", cancellationToken);
+            await new Promotion(cluster.Standby, StandbyCommands.OptionsOf(context)).TakeChargeAsync(cancellationToken);
+            context.Print(new Report().Fact("promoted", "done", Cell.Of(true)));
+            return;
+        }
+
         StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);
         bool isDecided = state.Role is { Phase: StandbyPhase.Promoted, Switchover: not null };
         DateTimeOffset moment = hasPrimary && !isDecided

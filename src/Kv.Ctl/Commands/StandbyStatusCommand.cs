@@ -34,7 +34,7 @@ internal static class StandbyStatusCommand
             TimeSpan? bound = context.Parsed.GetValue(lagMax);
             string? problem = SiteFindings.WhyUnhealthy(state.ToProgress(), now, bound ?? SiteFindings.LagMax)
                 ?? await FindClusterProblemAsync(context, now, bound, cancellationToken);
-            context.Print(await ReportAsync(cluster, state, problem, cancellationToken));
+            context.Print(await ReportAsync(context, cluster, state, problem, cancellationToken));
             return bound is not null && problem is not null
                 ? throw new CtlException(ExitCode.Unhealthy, problem)
                 : ExitCode.Success;
@@ -44,7 +44,8 @@ internal static class StandbyStatusCommand
 
     /// <summary>The status with its warnings, which no promotion waits for.</summary>
     public static async Task<Report> ReportAsync(
-        StandbyConnection cluster, StandbyState state, string? problem, CancellationToken cancellationToken)
+        CommandContext context, StandbyConnection cluster, StandbyState state, string? problem,
+        CancellationToken cancellationToken)
     {
         Report report = StandbyReports.Status(state, TimeProvider.System.GetUtcNow(), problem);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -63,6 +64,11 @@ internal static class StandbyStatusCommand
         {
             string why = cause is KvException ? cause.Message : "placement does not respond";
             warnings = $"the pair's grant and users cannot be checked: {why}";
+        }
+
+        if (context.Format == OutputFormat.Plain && warnings.Length > 0)
+        {
+            context.Warn(warnings);
         }
 
         return report

@@ -31,9 +31,9 @@ public static class DemotionGrants
         }
 
         bool isUnchanged = asked.Kind == current.Kind && asked.PrimaryClusterId == current.PrimaryClusterId;
-        bool demotes = WriteModes.IsPrimary(current) && IsOwnDemotion(asked);
-        bool undoes = IsOwnDemotion(current) && WriteModes.IsPrimary(asked) && asked.PrimaryClusterId == 0;
-        return WriteModes.TermOf(asked) == WriteModes.TermOf(current) && (isUnchanged || demotes || undoes);
+        bool demotes = WriteModes.HasOwnWrites(current) && IsOwnDemotion(asked);
+        bool undoes = IsOwnDemotion(current) && WriteModes.HasOwnWrites(asked) && asked.PrimaryClusterId == 0;
+        return WriteModes.HaveSameStanding(asked, current) && (isUnchanged || demotes || undoes);
 
         bool IsOwnDemotion(WriteMode mode) =>
             mode.Kind == WriteModeKind.Demoted && mode.PrimaryClusterId == grant.StandbyId;

@@ -42,7 +42,7 @@ internal sealed class ClusterBackup(IKvData data, KvAdmin admin, BackupOutput ou
         }
 
         Protocol.V1.Site? site = await ClusterDescription.FindSiteAsync(data, cancellationToken);
-        if (!WriteModes.IsPrimary(site?.Mode))
+        if (!WriteModes.HasOwnWrites(site?.Mode))
         {
             output.Warn($"the backup has the old data of a former primary: {WriteModes.WhyReadOnly(site!.Mode)}");
         }

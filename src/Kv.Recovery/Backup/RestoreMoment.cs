@@ -47,22 +47,30 @@ internal static class RestoreMoment
 
     private static string NameOf(CatalogEntry entry) => $"{entry.Folder}, of {entry.Manifest!.PointText}";
 
-    /// <summary>The later backups of the same cluster, the oldest first.</summary>
+    /// <summary>The later backups of the cluster or of its successor as the primary, the oldest first.</summary>
     private static CatalogEntry[] ReadLater(IFileSystem files, string parent, BackupManifest restored)
     {
         try
         {
-            return
+            CatalogEntry[] later =
             [
                 .. BackupCatalog.Read(files, parent)
-                    .Where(entry => entry.Manifest?.ClusterId == restored.ClusterId)
-                    .Where(entry => entry.Manifest!.PointTime > restored.PointTime),
+                    .Where(entry => entry.Manifest is { } one && one.PointTime > restored.PointTime && Continues(one)),
             ];
+
+            // The backups of a former primary may go on, with its old term.
+            return [.. later.Where(entry => !later.Any(other => Outdates(other.Manifest!, entry.Manifest!)))];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // A restore needs no access to the directory around its backup.
             return [];
         }
+
+        bool Continues(BackupManifest one) => one.ClusterId == restored.ClusterId
+            || (one.Term > restored.Term && one.Partners.Contains(restored.ClusterId));
+
+        static bool Outdates(BackupManifest one, BackupManifest other) =>
+            one.Term > other.Term && one.PointTime < other.PointTime;
     }
 }

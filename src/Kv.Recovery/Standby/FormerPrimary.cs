@@ -27,6 +27,25 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         await options.RetryAsync(() => SettleAsync(wasAway, cancellationToken), cancellationToken);
     }
 
+    /// <summary>Makes the former primary read-only now, as an operator has asked.</summary>
+    /// <exception cref="RecoveryException">The cluster has not taken the place of that primary.</exception>
+    public async Task DemoteNowAsync(CancellationToken cancellationToken)
+    {
+        if (await Pairings.FindAsync(standby, cancellationToken) is not { PromotedRevision: > 0 } pairing)
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --seeds has no record of a promotion, which needs 0.7.0; to stop the writes of any "
+                    + "cluster, run 'kvctl cluster read-only on' there");
+        }
+
+        if (WriteModes.WhyNotPrimary(await standby.Modes.FindAsync(cancellationToken)) is { } why)
+        {
+            throw RecoveryException.Failure($"the cluster of --seeds is not the primary: {why}");
+        }
+
+        await DemoteAsync(pairing, cancellationToken);
+    }
+
     private Task<StandbyRole?> ReadRoleAsync(CancellationToken cancellationToken) =>
         StandbyRecords.ReadAsync<StandbyRole>(standby, StandbyKeys.Role, cancellationToken);
 
@@ -102,20 +121,25 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
 
         if (wasAway || pairing.Demotion == Demotion.Always)
         {
-            ulong own = await standby.GetClusterIdAsync(cancellationToken);
-            await usePrimary(
-                Pairings.GrantOf(pairing, own), primary => DemoteAsync(primary, pairing, own, cancellationToken),
-                cancellationToken);
+            await DemoteAsync(pairing, cancellationToken);
         }
         else
         {
             options.Log(
                 "warning: the standby was promoted while its primary was running, so both accept writes; unless this "
-                    + "is a drill, run 'kvctl cluster read-only on' at the former primary");
+                    + "is a drill, run 'kvctl standby demote'");
         }
 
         var done = new Pairing(pairing) { Demotion = Demotion.None, GrantToken = "" };
         await standby.PairAsync(new PairRequest { Pairing = done, Expected = pairing }, cancellationToken);
+    }
+
+    private async Task DemoteAsync(Pairing pairing, CancellationToken cancellationToken)
+    {
+        ulong own = await standby.GetClusterIdAsync(cancellationToken);
+        await usePrimary(
+            Pairings.GrantOf(pairing, own), primary => DemoteAsync(primary, pairing, own, cancellationToken),
+            cancellationToken);
     }
 
     private async Task DemoteAsync(IPrimary primary, Pairing pairing, ulong own, CancellationToken cancellationToken)
@@ -137,6 +161,6 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
 
         // With a later term, it has been promoted again since.
         bool NeedsDemotion(WriteMode current) => StoredMode.Of(current) == demoted
-            || (WriteModes.IsPrimary(current) && current.Epoch < WriteModes.FirstEpochAt(pairing.PromotedRevision));
+            || (WriteModes.HasOwnWrites(current) && current.Epoch < WriteModes.FirstEpochAt(pairing.PromotedRevision));
     }
 }

@@ -39,6 +39,18 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         }
     }
 
+    /// <summary>Gives a detached cluster a term above its primary's, so that clients follow.</summary>
+    public async Task TakeChargeAsync(CancellationToken cancellationToken)
+    {
+        ulong promoted = (await Pairings.FindAsync(standby, cancellationToken))?.PromotedRevision ?? 0;
+        ulong revision = RaisedRevisions.Choose(options.Clock.GetUtcNow(), promoted);
+
+        // The next promotion takes its term from the revisions.
+        await standby.RaiseRevisionsAsync(revision, cancellationToken);
+        await standby.Modes.ChangeAsync(
+            static mode => Task.FromResult(StoredMode.Of(mode)), WriteModes.FirstEpochAt(revision), cancellationToken);
+    }
+
     /// <summary>Undoes an init.</summary>
     /// <exception cref="RecoveryException">The cluster's own keys are not whole any more.</exception>
     public async Task CancelInitAsync(CancellationToken cancellationToken)
@@ -67,7 +79,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             state.Role with { Phase = StandbyPhase.Cancelled }, [state.SameRole, state.SameApplied],
             cancellationToken));
 
-        await EndRoleAsync(state.Role.ModeBefore ?? StoredMode.Writable, epochMin: 0, cancellationToken);
+        await EndRoleAsync(state.Role.ModeBefore ?? StoredMode.Writable, static _ => 0, cancellationToken);
     }
 
     /// <summary>Writes the role, and fences out all other processes. False = a condition does not hold.</summary>
@@ -144,8 +156,10 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         await Fence.CommitAsync([StandbyKeys.Row(StandbyKeys.Raise, value: null)], cancellationToken);
         await Pairings.ChangeAsync(
             standby, state.Role, pairing => NotePromotion(pairing, state, raised), cancellationToken);
-        ulong epochMin = state.Role.TakesOver() ? WriteModes.FirstEpochAt(raised) : 0;
-        await EndRoleAsync(StoredMode.Writable, epochMin, cancellationToken);
+        await EndRoleAsync(
+            StoredMode.Writable,
+            mode => state.Role.TakesOver() ? WriteModes.FirstEpochAt(raised) : WriteModes.DetachedEpochOf(mode),
+            cancellationToken);
         return moment;
     }
 
@@ -186,12 +200,13 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
             epochMin, cancellationToken);
 
     /// <summary>The role goes last, so that an interrupted command can be run again.</summary>
-    private async Task EndRoleAsync(StoredMode mode, ulong epochMin, CancellationToken cancellationToken)
+    private async Task EndRoleAsync(
+        StoredMode mode, Func<WriteMode, ulong> epochMin, CancellationToken cancellationToken)
     {
         await Fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Steps), cancellationToken);
-        if (await standby.Modes.FindAsync(cancellationToken) is not null)
+        if (await standby.Modes.FindAsync(cancellationToken) is { } current)
         {
-            await ChangeModeAsync(standby.Modes, _ => mode, epochMin, cancellationToken);
+            await ChangeModeAsync(standby.Modes, _ => mode, epochMin(current), cancellationToken);
         }
 
         await standby.RecordAsync(new RecordStandbyRequest(), cancellationToken);

@@ -90,7 +90,7 @@ internal sealed class HttpEndpoints(
     private string? WhyNotPrimary() => site() switch
     {
         null => "this store has no replica with keys, so it does not know which site is the primary",
-        { Mode: var mode } => WriteModes.IsPrimary(mode) ? null : WriteModes.WhyReadOnly(mode),
+        { Mode: var mode } => WriteModes.WhyNotPrimary(mode),
     };
 
     private static Task ProbeAsync(HttpContext http, string? whyNot, string success) => whyNot is null

@@ -1,6 +1,7 @@
 // Owns the way in (Queue law): each request is forwarded, waits for held keys, or goes to the admission of its kind.
 // There, everything a client can get wrong is rejected with its cause, before it costs anything.
 using Kv.Base;
+using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Requests;
@@ -70,12 +71,20 @@ internal sealed class Door : IRequestDoor
         }
     }
 
-    /// <summary>Other reads are checked once they are confirmed, and writes when they are applied.</summary>
-    private RegionError? WhyNotPrimary(Request request) =>
-        request.PrimaryOnly && Sites.ReadsThroughLog(request)
-            && _table.Find(new RegionId(request.RegionId)) is { } region && region.Leader.Peer == region.Self
+    /// <summary>Other reads are checked once they are confirmed, and apply rejects writes in a read-only region.
+    /// </summary>
+    private RegionError? WhyNotPrimary(Request request)
+    {
+        if (!request.PrimaryOnly || _table.Find(new RegionId(request.RegionId)) is not { } region
+            || region.Leader.Peer != region.Self)
+        {
+            return null;
+        }
+
+        return Sites.ReadsThroughLog(request) || WriteModes.IsDetached(region.WriteMode)
             ? Sites.WhyNotPrimary(region)
             : null;
+    }
 
     private bool TryForward(Request request, IResponseSink sink, StoreId leader) =>
         leader != _context.Id && _table.Find(new RegionId(request.RegionId)) is { } region

@@ -158,7 +158,75 @@ public sealed class FollowingTests
         await sites.Reader.PutAsync("site", "new");
         await Wait.UntilAsync(async () => await kv.GetTextAsync("site") == (moves ? "new" : "old") ? null : "stays");
         KvctlResult fresh = await Kvctl.RunAsync(sites.BothSeeds.Split(','), "get", "site", "--timeout", "3s");
-        Assert.Matches(moves ? "^new" : "no site is known", fresh.Output + fresh.Error);
+        Assert.Equal(moves ? "new" : "old", fresh.Succeeded().Output.Trim());
+    }
+
+    [Long]
+    [Fact]
+    public async Task DetachedCopy_IsNoPrimary_UntilItIsPutInCharge()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.FollowAsync();
+        string[] both = sites.BothSeeds.Split(',');
+        await using KvClient kv = await KvClient.ConnectAsync(
+            new KvClientOptions { Seeds = both, OperationTimeout = TimeSpan.FromSeconds(5) });
+        await kv.PutAsync("site", "old");
+        (await sites.RunAsync("promote", "--detach", "--yes")).Succeeded();
+        await sites.Reader.PutAsync("site", "copy");
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable], await ProbeAsync(sites));
+        Assert.Contains("detached", (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Error);
+
+        await sites.Primary.KillAsync(0);
+
+        KvException outage = await Assert.ThrowsAnyAsync<KvException>(() => kv.GetAsync("site").AsTask());
+        Assert.DoesNotContain("replaced", outage.Message);
+        Assert.Contains("detached", (await Kvctl.RunAsync(both, "get", "site", "--timeout", "5s")).Error);
+        string python = $"""
+            import kvstore
+            try:
+                kvstore.Client("{sites.BothSeeds}", timeout=5).get("site")
+            except kvstore.UnavailableError as error:
+                print("detached" in str(error), kvstore.Client(kvstore.Site("{sites.BothSeeds}")).get("site"))
+            """;
+        Assert.Equal("True b'copy'", (await Examples.RunAsync("python", python, sites.Standby.Stores)).Trim());
+        await using var oneSite = new KvClient(new KvClientOptions { Sites = { new() { Seeds = both } } });
+        Assert.Equal("copy", await oneSite.GetTextAsync("site"));
+
+        (await sites.RunAsync("promote", "--primary-lost", "--yes")).Succeeded();
+        sites.Primary.Start(0);
+        await sites.Primary.WaitReadyAsync();
+        (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Succeeded();
+
+        Assert.Equal([HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK], await ProbeAsync(sites));
+        await Wait.UntilAsync(async () => await kv.GetTextAsync("site") == "copy" ? null : "stays");
+    }
+
+    [Long]
+    [Fact]
+    public async Task TokenOfOneSite_WorksInAnyOrderOfTheSeeds()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        await sites.Writer.PutAsync("site", "primary");
+        foreach (TestCluster site in new[] { sites.Primary, sites.Standby })
+        {
+            string file = folder[site == sites.Primary ? "a" : "b"];
+            KvctlResult added = await Kvctl.RunAsync(site.Seeds, "user", "add", "ann", "--role", "admin");
+            await File.WriteAllTextAsync(file, added.Succeeded().Output);
+            (await Kvctl.RunAsync(site.Seeds, "access", "mode", "on", "--token-file", file)).Succeeded();
+        }
+
+        string[] seeds = [.. sites.Standby.Seeds, .. sites.Primary.Seeds];
+        string python = $$"""
+            import kvstore
+            token = open(r"{{folder["a"]}}").read()
+            print({kvstore.Client("{{string.Join(',', seeds)}}", token=token).get("site") for _ in range(8)})
+            """;
+
+        KvctlResult read = await Kvctl.RunAsync(seeds, "get", "site", "--token-file", folder["a"]);
+
+        Assert.Equal("primary", read.Succeeded().Output.Trim());
+        Assert.Equal("{b'primary'}", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
     }
 
     internal static ServiceProvider Application(string seeds) =>

@@ -30,6 +30,7 @@ class OpenSite:
     addresses: list[str]
     seeds: SeedList
     token: TokenSource
+    is_listed: bool  # The application has given it as a Site.
 
 
 def open_sites(
@@ -45,23 +46,24 @@ def open_sites(
         given = [seeds]
     else:
         given = list(seeds)
-    sites = [one for one in given if isinstance(one, Site)]
-    if plain := [one for one in given if not isinstance(one, Site)]:
-        sites.insert(0, Site(plain))
-    return [_open(site, tls, token) for site in sites or [Site([])]]
+    sites = [_open(one, tls, token, is_listed=True) for one in given if isinstance(one, Site)]
+    plain = [one for one in given if not isinstance(one, Site)]
+    if plain or not sites:
+        sites.insert(0, _open(Site(plain), tls, token, is_listed=False))
+    return sites
 
 
 def _split(seeds: str) -> list[str]:
     return seeds.replace(",", " ").split()
 
 
-def _open(site: Site, tls: Tls | None, token: str | Callable[[], str] | None) -> OpenSite:
+def _open(site: Site, tls: Tls | None, token: str | Callable[[], str] | None, *, is_listed: bool) -> OpenSite:
     addresses = _split(site.seeds) if isinstance(site.seeds, str) else list(site.seeds)
     if not addresses or not all(re.fullmatch(r"[^/\s]+:\d{1,5}", seed) for seed in addresses):
         raise InvalidRequestError(f"seeds are addresses such as 10.0.0.1:7400, not {addresses}")
     tls = site.tls or tls
     seeds = SeedList(addresses, None if tls is None else read_pem_files(tls))
-    return OpenSite(addresses, seeds, TokenSource(token if site.token is None else site.token))
+    return OpenSite(addresses, seeds, TokenSource(token if site.token is None else site.token), is_listed)
 
 
 class Cluster:

@@ -23,6 +23,7 @@ class Conflicts:
         self._turn = Turn(time.monotonic() + connection.timeout, connection.timeout)
         self._key: bytes | None = None
         self._count = 0
+        self._moves = connection.sites.moves
         self._commit_began = 0.0
 
     async def before_commit(self, updated: list[bytes]) -> bool:
@@ -44,9 +45,10 @@ class Conflicts:
             self._key, self._turn = key, Turn(self._turn.deadline, self._turn.timeout)
             await self._turns.take(key, self._turn)
         if time.monotonic() >= self._turn.deadline:
-            raise ConflictError(
-                f"the transaction conflicted with other writes {self._count} times in {self._connection.timeout:g} s"
-            )
+            cause = "conflicted with other writes"
+            if self._connection.sites.moves != self._moves:
+                cause += ", or was interrupted by the move to another site,"
+            raise ConflictError(f"the transaction {cause} {self._count} times in {self._connection.timeout:g} s")
 
     def close(self) -> None:
         if self._key is not None:

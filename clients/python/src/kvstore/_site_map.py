@@ -10,6 +10,7 @@ from ._proto import common_pb2 as common
 from ._proto import kv_pb2 as pb
 
 _TERM_SHIFT = 32
+_DETACHED_BIT = 1 << 31
 _ROLES = {common.WRITE_MODE_KIND_STANDBY: "a standby", common.WRITE_MODE_KIND_DEMOTED: "a former primary"}
 
 # A seed's address, and one of the IP addresses that its name stands for.
@@ -26,8 +27,15 @@ class Report:
     stores: set[str] = field(default_factory=set)
 
     @property
+    def role(self) -> str | None:
+        """None = it is a primary."""
+        if self.mode is None:
+            return None
+        return _ROLES.get(self.mode.kind, "a detached copy" if self.mode.epoch & _DETACHED_BIT else None)
+
+    @property
     def is_primary(self) -> bool:
-        return self.mode is None or self.mode.kind not in _ROLES
+        return self.role is None
 
     @property
     def term(self) -> int:
@@ -51,12 +59,12 @@ class Report:
         return any(one.yields_to(two) or two.cluster_id in one.partners for one, two in ((self, other), (other, self)))
 
     def __str__(self) -> str:
-        role = _ROLES.get(self.mode.kind) if self.mode else None
-        return f"cluster {self.cluster_id:016x} {f'is {role}' if role else 'accepts writes'}"
+        return f"cluster {self.cluster_id:016x} {f'is {self.role}' if self.role else 'accepts writes'}"
 
 
 class SiteMap:
-    def __init__(self, seeds: Sequence[str], *, has_several_sites: bool) -> None:
+    def __init__(self, seeds: Sequence[str], *, has_several_sites: bool, has_one_site: bool) -> None:
+        self._has_one_site = has_one_site  # The application has said so: a silent seed is not another site's.
         self.has_several_sites = has_several_sites  # The application has said so, whatever the seeds say.
         self.is_surveyed = False  # Every seed has had its chance to respond.
         self.current: Report | None = None
@@ -89,7 +97,7 @@ class SiteMap:
         """A silent seed may be the primary's, unless the cluster advertises that address."""
         return not self.has_several_sites and all(
             all(report is cluster for report in self._reports_of(seed))
-            and (seed in cluster.stores or (self.is_surveyed and bool(self._reports_of(seed))))
+            and (self._has_one_site or seed in cluster.stores or (self.is_surveyed and bool(self._reports_of(seed))))
             for seed in self._seeds
         )
 

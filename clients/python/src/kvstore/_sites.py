@@ -42,7 +42,12 @@ class Sites:
         self.has_news = Signal()  # Is set and replaced after each decision.
         self._sites = sites
         self._closed = closed
-        self._map = SiteMap([seed for site in sites for seed in site.addresses], has_several_sites=len(sites) > 1)
+        self._map = SiteMap(
+            [seed for site in sites for seed in site.addresses],
+            has_several_sites=len(sites) > 1,
+            has_one_site=len(sites) == 1 and sites[0].is_listed,
+        )
+        self._is_denied = False
         self._silences: dict[str, str] = {}
         self._mute: dict[Seed, tuple[Headers, float]] = {}
         self._locks_by_pid: dict[int, threading.RLock] = {}
@@ -54,20 +59,26 @@ class Sites:
     @property
     def needs_survey(self) -> bool:
         """Whether one more response cannot decide it."""
-        return self._map.has_several_sites or bool(self._map.reports)
+        return self._map.has_several_sites or bool(self._map.reports) or self._may_be_known_elsewhere
+
+    @property
+    def _may_be_known_elsewhere(self) -> bool:
+        """A seed has denied the client, whose user may exist only at the site of another seed."""
+        return self._is_denied and len(self._sites[0].addresses) > 1 and not self._map.is_surveyed
 
     def may_send(self, credentials: Headers) -> bool:
         """A store that does not tell its cluster gets the call as it is, which then reports the true cause."""
         if self.cluster.id:
             return True
         denied, until = self._mute.get(self.cluster.current, ([], 0.0))
-        return denied == credentials and time.monotonic() < until and not self._map.reports
+        may_find_site = bool(self._map.reports) or self._may_be_known_elsewhere
+        return denied == credentials and time.monotonic() < until and not may_find_site
 
     def describe(self) -> Failure:
         """Why no site is chosen."""
         with self._lock():
             facts = [*map(str, self._map.reports.values()), *map(": ".join, self._silences.items())]
-        advice = "To use one site in any case, give only its seeds"
+        advice = "To use one site in any case, give only those of its seeds that respond, or pass one kvstore.Site"
         return Failure("unavailable", f"no site is known to be the primary: {'; '.join(facts)}. {advice}")
 
     def take(self, seed: Seed, credentials: Headers, outcome: bytes | Failure) -> Failure | None:
@@ -84,6 +95,7 @@ class Sites:
                 return None
             self._silences[str(seed)] = failure.reason if failure else routes.region_error.message
             if failure is None or failure.is_final or failure is NO_GATEWAY:
+                self._is_denied = self._is_denied or (failure is not None and failure.kind == "unauthenticated")
                 self._mute[seed] = (credentials, time.monotonic() + _UNKNOWN_SECONDS)
                 return None
         return failure

@@ -69,6 +69,16 @@ internal sealed class SiteFollower : IDisposable
         }
     }
 
+    /// <summary>Whether a seed leads to another site of the pair, which has then not replaced the client's cluster.
+    /// </summary>
+    public bool KnowsPartner()
+    {
+        lock (_lock)
+        {
+            return _map.KnowsPartner;
+        }
+    }
+
     public void OnResponse(string address, ulong clusterId, RoutesResponse routes)
     {
         lock (_lock)
@@ -94,13 +104,18 @@ internal sealed class SiteFollower : IDisposable
         }
     }
 
-    /// <summary>The first site has denied the client. Returns whether another is still to be asked.</summary>
+    /// <summary>A seed has denied the client. Returns whether others are still to be asked.</summary>
     public bool MayHaveOtherCredentials()
     {
         lock (_lock)
         {
-            OnSilence();
-            return _survey.HasSeveralSites && !_map.IsSurveyed;
+            bool asks = _survey.HasSeveralSeeds && !_map.IsSurveyed && _current.Site.Use == SiteUse.Undecided;
+            if (asks)
+            {
+                Want(OutagePause);
+            }
+
+            return asks;
         }
     }
 

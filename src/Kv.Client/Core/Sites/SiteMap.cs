@@ -21,6 +21,12 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     /// <summary>Every seed has had its chance to respond.</summary>
     public bool IsSurveyed { get; set; }
 
+    /// <summary>The application has said that all seeds are of one site, so a silent one is not another's.</summary>
+    public bool HasOneSite { get; init; }
+
+    /// <summary>Whether a seed has led to another site of the chosen cluster's pair.</summary>
+    public bool KnowsPartner => _current is { } own && FamilyOf(own).Count > 1;
+
     public bool IsEmpty => _reports.Count == 0;
 
     /// <summary>Whether the chosen cluster says that it is no primary.</summary>
@@ -28,7 +34,7 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
 
     /// <summary>Whether a seed may lead to a site that can take over, even while the present one still works.</summary>
     public bool MayHaveRival =>
-        hasSeveralSites || (_current is { } own && !HasAllSeeds(own) && (!own.IsAlone || FamilyOf(own).Count > 1));
+        hasSeveralSites || (_current is { } own && !HasAllSeeds(own) && (!own.IsAlone || KnowsPartner));
 
     /// <summary>Whether asking the seeds can reveal another cluster.</summary>
     public bool MayHaveOtherSeeds => hasSeveralSites || _current is null || !seeds.All(_current.Stores.Contains)
@@ -85,7 +91,7 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     {
         IEnumerable<string> clusters = _reports.Select(static report =>
             $"at cluster {new ClusterId(report.ClusterId)}, "
-            + (report.IsPrimary ? "writes are accepted" : WriteModes.WhyReadOnly(report.Mode)));
+            + (WriteModes.WhyNotPrimary(report.Mode) ?? "writes are accepted"));
         string[] silent = [.. seeds.Where(seed => !ReportsOf(seed).Any())];
         if (silent.Length > 0)
         {
@@ -93,7 +99,7 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
         }
 
         return $"no site is known to be the primary: {string.Join("; ", clusters)}. To use one site in any case, give "
-            + "only its seeds";
+            + "only those of its seeds that respond, or give it as the only one of the client's Sites";
     }
 
     private IEnumerable<SiteReport> ReportsOf(string seed) =>
@@ -102,7 +108,7 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     /// <summary>A silent seed may be the primary's, unless the cluster advertises that address.</summary>
     private bool HasAllSeeds(SiteReport cluster) => seeds.All(seed =>
         ReportsOf(seed).All(report => report == cluster)
-        && (cluster.Stores.Contains(seed) || (IsSurveyed && ReportsOf(seed).Any())));
+        && (HasOneSite || cluster.Stores.Contains(seed) || (IsSurveyed && ReportsOf(seed).Any())));
 
     private SiteReport? FindFirstPrimary()
     {

@@ -12,6 +12,8 @@ internal sealed class SiteSurvey(IReadOnlyList<ISeedProbe> probes) : IDisposable
 
     public bool HasSeveralSites => probes.Count > 1;
 
+    public bool HasSeveralSeeds => probes is not [{ Site.Seeds.Count: 1 }];
+
     public static SiteSurvey Of(IEnumerable<KvClientOptions> sites) =>
         new([.. sites.Select(static site => new SeedProbe(site))]);
 
@@ -71,7 +73,10 @@ internal sealed class SiteSurvey(IReadOnlyList<ISeedProbe> probes) : IDisposable
         }
     }
 
-    public SiteMap NewMap() => new([.. Sites.SelectMany(static site => site.Seeds)], HasSeveralSites);
+    public SiteMap NewMap() => new([.. Sites.SelectMany(static site => site.Seeds)], HasSeveralSites)
+    {
+        HasOneSite = probes is [{ Site.IsListedSite: true }],
+    };
 
     /// <summary>Ends when every machine has responded, failed or timed out.</summary>
     public Task RunAsync(Action<string, RoutesResponse> onResponse) => Task.WhenAll(probes.Select(async probe =>

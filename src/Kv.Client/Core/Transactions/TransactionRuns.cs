@@ -27,6 +27,8 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     private Reservation? _reservation;
     private CommitPath _path;
 
+    private readonly ClientPump _firstSite = client.Pump;
+
     /// <summary>Where the present run has begun. No other site can check its reads (Site law).</summary>
     private ClientPump _site = client.Pump;
 
@@ -106,8 +108,9 @@ internal sealed class TransactionRuns(KvClient client, CancellationToken cancell
     }
 
     private string DescribeConflicts(int runCount) =>
-        $"the transaction ran {runCount} times in {_budgetMs} ms, and each run conflicted with other writes; "
-            + "nothing was written";
+        $"the transaction ran {runCount} times in {_budgetMs} ms, and each run conflicted with other writes"
+            + (client.Pump == _firstSite ? "" : ", or was interrupted by the move to another site")
+            + "; nothing was written";
 
     /// <summary>A read that has failed for want of a response says nothing about the values of the others.</summary>
     private bool MayComeFromStaleReads(Exception thrown) => !cancellationToken.IsCancellationRequested
