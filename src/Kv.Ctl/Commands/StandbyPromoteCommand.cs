@@ -112,8 +112,9 @@ internal sealed class StandbyPromoteCommand
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
         if (context.Parsed.GetValue(_primaryLost) && await IsDetachedAsync(cluster.Standby, cancellationToken))
         {
-            await ConfirmAsync(
-                context, cluster.Standby, "clients that have both sites will move to this copy", cancellationToken);
+            const string Effect = "clients that have both sites will move to this copy; its primary stays writable "
+                + "until 'kvctl standby demote'";
+            await ConfirmAsync(context, cluster.Standby, Effect, cancellationToken);
             await new Promotion(cluster.Standby, StandbyCommands.OptionsOf(context)).TakeChargeAsync(cancellationToken);
             context.Print(new Report().Fact("promoted", "done", Cell.Of(true)));
             return;

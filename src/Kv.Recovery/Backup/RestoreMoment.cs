@@ -70,7 +70,8 @@ internal static class RestoreMoment
         bool Continues(BackupManifest one) => one.ClusterId == restored.ClusterId
             || (one.Term > restored.Term && one.Partners.Contains(restored.ClusterId));
 
-        static bool Outdates(BackupManifest one, BackupManifest other) =>
-            one.Term > other.Term && one.PointTime < other.PointTime;
+        // A term is at least the Unix time of its promotion.
+        static bool Outdates(BackupManifest one, BackupManifest other) => one.Term > other.Term
+            && (one.PointTime < other.PointTime || (long)one.Term < other.Date.ToUnixTimeSeconds());
     }
 }

@@ -34,8 +34,8 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         if (await Pairings.FindAsync(standby, cancellationToken) is not { PromotedRevision: > 0 } pairing)
         {
             throw RecoveryException.Failure(
-                "the cluster of --seeds has no record of a promotion, which needs 0.7.0; to stop the writes of any "
-                    + "cluster, run 'kvctl cluster read-only on' there");
+                "the cluster of --seeds was not promoted, or is before 0.7.0; --seeds names the new primary, and "
+                    + "--primary the old one");
         }
 
         if (WriteModes.WhyNotPrimary(await standby.Modes.FindAsync(cancellationToken)) is { } why)
@@ -43,7 +43,12 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
             throw RecoveryException.Failure($"the cluster of --seeds is not the primary: {why}");
         }
 
-        await DemoteAsync(pairing, cancellationToken);
+        if (!await DemoteAsync(pairing, cancellationToken))
+        {
+            throw RecoveryException.Failure(
+                "--primary was not demoted, since it was promoted later, or is before 0.6.0; --seeds names the new "
+                    + "primary, and --primary the old one");
+        }
     }
 
     private Task<StandbyRole?> ReadRoleAsync(CancellationToken cancellationToken) =>
@@ -134,15 +139,20 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         await standby.PairAsync(new PairRequest { Pairing = done, Expected = pairing }, cancellationToken);
     }
 
-    private async Task DemoteAsync(Pairing pairing, CancellationToken cancellationToken)
+    /// <summary>False = the former primary still has writes of its own.</summary>
+    private async Task<bool> DemoteAsync(Pairing pairing, CancellationToken cancellationToken)
     {
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
+        WriteMode? mode = null;
         await usePrimary(
-            Pairings.GrantOf(pairing, own), primary => DemoteAsync(primary, pairing, own, cancellationToken),
-            cancellationToken);
+            Pairings.GrantOf(pairing, own),
+            async primary => mode = await DemoteAsync(primary, pairing, own, cancellationToken), cancellationToken);
+        return !WriteModes.HasOwnWrites(mode);
     }
 
-    private async Task DemoteAsync(IPrimary primary, Pairing pairing, ulong own, CancellationToken cancellationToken)
+    /// <summary>Returns its mode afterwards; null = it has none.</summary>
+    private async Task<WriteMode?> DemoteAsync(
+        IPrimary primary, Pairing pairing, ulong own, CancellationToken cancellationToken)
     {
         KvChanges first = await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
         if (first.Cursor.ClusterId != pairing.PrimaryClusterId)
@@ -151,13 +161,16 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         }
 
         var demoted = new StoredMode(WriteModeKind.Demoted, own);
-        if (await primary.Modes.FindAsync(cancellationToken) is { } mode && NeedsDemotion(mode))
+        WriteMode? mode = await primary.Modes.FindAsync(cancellationToken);
+        if (mode is not null && NeedsDemotion(mode))
         {
-            await primary.Modes.ChangeAsync(
+            mode = await primary.Modes.ChangeAsync(
                 current => Task.FromResult(NeedsDemotion(current) ? demoted : StoredMode.Of(current)),
                 cancellationToken);
             options.Log("the standby was promoted, so its former primary is now read-only");
         }
+
+        return mode;
 
         // With a later term, it has been promoted again since.
         bool NeedsDemotion(WriteMode current) => StoredMode.Of(current) == demoted

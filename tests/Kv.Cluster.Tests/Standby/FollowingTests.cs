@@ -195,6 +195,8 @@ public sealed class FollowingTests
         (await sites.RunAsync("promote", "--primary-lost", "--yes")).Succeeded();
         sites.Primary.Start(0);
         await sites.Primary.WaitReadyAsync();
+        string[] swapped = ["standby", "demote", "--primary", sites.Standby.Seeds[0]];
+        Assert.Contains("--seeds names the new primary", (await Kvctl.RunAsync(sites.Primary.Seeds, swapped)).Error);
         (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Succeeded();
 
         Assert.Equal([HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK], await ProbeAsync(sites));
@@ -226,6 +228,12 @@ public sealed class FollowingTests
         KvctlResult read = await Kvctl.RunAsync(seeds, "get", "site", "--token-file", folder["a"]);
 
         Assert.Equal("primary", read.Succeeded().Output.Trim());
+        for (int i = 0; i < 60; i++)
+        {
+            await using var kv = new KvClient(new KvClientOptions { Seeds = seeds, TokenFile = folder["a"] });
+            Assert.Equal("primary", await kv.GetTextAsync("site"));
+        }
+
         Assert.Equal("{b'primary'}", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
     }
 

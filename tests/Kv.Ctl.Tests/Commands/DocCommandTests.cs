@@ -32,8 +32,9 @@ public sealed class DocCommandTests
             .. Directory.GetFiles(Docs, "*.md", SearchOption.AllDirectories)
                 .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>\\]*)"))
                 .Where(match => match.Value[0] is '`' or ' ').Select(match => match.Groups[1].Value)
-                // The standby page has a shell function that prints the options of a site.
-                .Select(line => Regex.Replace(line, @"\$\(site [^)]*\)", "--seeds site:7400")),
+                // The standby page has shell functions that print the options of a site.
+                .Select(line => Regex.Replace(line, @"\$\(site [^)]*\)", "--seeds site:7400"))
+                .Select(line => Regex.Replace(line, @"\$\(primary [^)]*\)", "--primary site:7400")),
         ];
 
         Assert.True(lines.Length > 50, $"only {lines.Length} commands were found");

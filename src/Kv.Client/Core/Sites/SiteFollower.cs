@@ -36,6 +36,7 @@ internal sealed class SiteFollower : IDisposable
     private long? _surveyedAt;
     private bool _isSurveying;
     private bool _isClosed;
+    private bool _hasMoved;
 
     /// <param name="survey">Is disposed with this.</param>
     /// <param name="open">Makes a running pump.</param>
@@ -104,18 +105,24 @@ internal sealed class SiteFollower : IDisposable
         }
     }
 
-    /// <summary>A seed has denied the client. Returns whether others are still to be asked.</summary>
-    public bool MayHaveOtherCredentials()
+    /// <summary>A seed has denied a pump. Returns whether another seed accepts the client, or may yet.</summary>
+    public bool MayHaveOtherCredentials(ClientPump denied)
     {
         lock (_lock)
         {
-            bool asks = _survey.HasSeveralSeeds && !_map.IsSurveyed && _current.Site.Use == SiteUse.Undecided;
-            if (asks)
+            if (denied != _current)
             {
-                Want(OutagePause);
+                // The survey was quicker than the denial, and the pump is about to hand its operations over.
+                return !_hasMoved;
             }
 
-            return asks;
+            if (denied.Site.Use != SiteUse.Undecided || !_survey.HasSeveralSeeds)
+            {
+                return false;
+            }
+
+            Want(OutagePause);
+            return !_map.IsSurveyed || !_map.IsEmpty;
         }
     }
 
@@ -232,6 +239,7 @@ internal sealed class SiteFollower : IDisposable
             _log?.LogWarning(
                 "cluster {Next} has become the primary, so the client leaves cluster {Before}",
                 new ClusterId(choice.ClusterId), new ClusterId(before.ClusterId));
+            _hasMoved = true;
             ClientMetrics.OnSiteChanged();
             Interlocked.Exchange(ref _left, new CancellationTokenSource()).Cancel();
         }

@@ -60,7 +60,16 @@ internal sealed class SiteGate(ClientPump pump)
     }
 
     /// <summary>True = the lookup is repeated, because its user may exist only at another site.</summary>
-    public bool TryHoldDenied(Call lookup) => Follower?.MayHaveOtherCredentials() == true && TryHold(lookup);
+    public bool TryHoldDenied(Call lookup)
+    {
+        bool isHeld = Follower?.MayHaveOtherCredentials(pump) == true;
+        if (isHeld)
+        {
+            pump.Delay(lookup, BackoffKind.NoLeader);
+        }
+
+        return isHeld;
+    }
 
     /// <summary>True = the cluster is no primary, and the client looks for one.</summary>
     public bool OnRejected(RegionError error)

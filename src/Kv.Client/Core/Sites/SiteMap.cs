@@ -99,7 +99,7 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
         }
 
         return $"no site is known to be the primary: {string.Join("; ", clusters)}. To use one site in any case, give "
-            + "only those of its seeds that respond, or give it as the only one of the client's Sites";
+            + "only those of its seeds that respond, or in .NET give it as the only one of Sites";
     }
 
     private IEnumerable<SiteReport> ReportsOf(string seed) =>
