@@ -68,7 +68,7 @@ public sealed class AccessMatrixTests(ITestOutputHelper output)
                 .Concat(["/dashboard/cluster.json", "/dashboard/region.json", "/dashboard/main.js"]))
             {
                 using var page = await http.GetAsync($"http://{server.Options.HttpAddress}{path}", Token);
-                bool allowed = path is "/healthz" or "/readyz" || Has(user, AccessRight.Monitor);
+                bool allowed = path is "/healthz" or "/readyz" or "/primaryz" || Has(user, AccessRight.Monitor);
                 Assert.Equal(!allowed, (int)page.StatusCode == (user is "anonymous" or "wrong" ? 401 : 403));
                 cells++;
             }

@@ -63,7 +63,7 @@ class Lease:
         if self._pid != os.getpid():
             return "it stays with the parent process after a fork"
         if self._has_left_site:
-            return "another cluster has taken the place of the one that granted it"
+            return "the cluster that granted it was replaced, by a promotion or by a new cluster"
         if self._problem:
             return self._problem
         if self._seconds_left() <= 0:
