@@ -17,7 +17,7 @@ from kvstore._failure import Failure
 
 
 class LosingProxy(grpc.GenericRpcHandler):
-    """Passes each call to a store, and loses the responses for which `losses` yields True."""
+    """Passes each call to a store, and loses the responses for which `losses` yields True, except to a lookup."""
 
     def __init__(self, losses):
         self.losses = losses
@@ -27,7 +27,8 @@ class LosingProxy(grpc.GenericRpcHandler):
         def forward(request, context):
             headers = [pair for pair in details.invocation_metadata if pair[0] != "user-agent"]
             response = self.channel.unary_unary(details.method)(request, metadata=headers, timeout=60)
-            return context.abort(grpc.StatusCode.UNAVAILABLE, "lost") if next(self.losses) else response
+            is_lost = not details.method.endswith("/Routes") and next(self.losses)
+            return context.abort(grpc.StatusCode.UNAVAILABLE, "lost") if is_lost else response
 
         return grpc.unary_unary_rpc_method_handler(forward)
 

@@ -128,7 +128,7 @@ class MultiplexTests(unittest.IsolatedAsyncioTestCase):
         while len(pending) > 2:
             _, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
         cancelled, other = pending
-        moves = self.enterContext(mock.patch.object(kv._connection, "move_past"))
+        moves = self.enterContext(mock.patch.object(kv._connection.sites.cluster, "move_past"))
         cancelled.cancel()
         await asyncio.sleep(0)
         self.assertTrue(ended.wait(PATIENCE))  # Without a further turn of the event loop.
