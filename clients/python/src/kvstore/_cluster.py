@@ -74,6 +74,7 @@ class Cluster:
         self.id = cluster_id  # 0 = whichever responds.
         self.current = site.seeds.all()[random.randrange(len(site.addresses))]
         self.foreign = frozenset[Machine]()  # The seeds of other clusters.
+        self.is_gone = False  # A new cluster without its data has all its addresses.
         self.headers: Headers = []
         self.streams = weakref.WeakSet[Stream]()
 

@@ -118,7 +118,8 @@ class Connection:
         while time.monotonic() < retries.deadline and not self.closed.is_set:
             check_not_forked(pid, "call")
             # A write in doubt keeps its site and its token: elsewhere, or as another user, it would be applied again.
-            if not in_doubt and not await retries.prepare():
+            may_move = not in_doubt or (retries.cluster.is_gone and moves is None)
+            if may_move and not await retries.prepare():
                 continue
             if not in_doubt and moves not in (None, self.sites.moves):
                 raise SiteChangedError("another site has become the primary")

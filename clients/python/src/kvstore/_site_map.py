@@ -117,6 +117,9 @@ class SiteMap:
             self._term = max(self._term, chosen.term) if chosen.is_primary else self._term
         return chosen
 
+    def are_paired(self, cluster: Report, other_id: int) -> bool:
+        return self.reports[other_id] in self._family_of(cluster)
+
     def _reports_of(self, seed: str) -> list[Report]:
         return [report for (address, _), report in self.by_machine.items() if address == seed]
 

@@ -156,6 +156,7 @@ class Sites:
         if before.id not in (0, cluster.id):
             _log.warning("cluster %016x has taken the place of cluster %016x", cluster.id, before.id)
             self.moves += 1
+            before.is_gone = not self._map.are_paired(chosen, before.id)
         self.cluster = cluster
         for stream in [] if cluster is before else list(before.streams):
             stream.close()
