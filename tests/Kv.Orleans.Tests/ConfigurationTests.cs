@@ -2,15 +2,39 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Kv.Client;
 using Kv.Client.Testing;
+using Kv.Orleans.Clustering;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 
 namespace Kv.Orleans.Tests;
 
 public sealed class ConfigurationTests
 {
     private static string Page => File.ReadAllText($"{Providers.RepositoryRoot}/docs/guide/orleans.md");
+
+    [Theory]
+    [InlineData(null, 3)]
+    [InlineData(90, 90)]
+    public async Task StoppingSilo_TriesBrieflyToRecordItsExit_UnlessTheApplicationSetsATime(int? set, int seconds)
+    {
+        var options = new ClusterMembershipOptions();
+        if (set is { } own)
+        {
+            options.MaxJoinAttemptTime = TimeSpan.FromSeconds(own);
+        }
+
+        var lifecycle = new SiloLifecycleSubject(NullLogger<SiloLifecycleSubject>.Instance);
+        new ExitPatience(Options.Create(options)).Participate(lifecycle);
+
+        await lifecycle.OnStart(TestContext.Current.CancellationToken);
+        await lifecycle.OnStop(TestContext.Current.CancellationToken);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), options.MaxJoinAttemptTime);
+    }
 
     [Fact]
     public async Task SectionOfTheManual_ChoosesTheProviders_AndTheirClusters()

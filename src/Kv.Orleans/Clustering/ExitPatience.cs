@@ -18,7 +18,8 @@ internal sealed class ExitPatience(IOptions<ClusterMembershipOptions> options) :
 
     private Task ShortenAsync(CancellationToken cancellationToken)
     {
-        if (options.Value.MaxJoinAttemptTime > Patience)
+        // A time that the application has set stays.
+        if (options.Value.MaxJoinAttemptTime == new ClusterMembershipOptions().MaxJoinAttemptTime)
         {
             options.Value.MaxJoinAttemptTime = Patience;
         }
