@@ -84,6 +84,10 @@ public sealed class PairTests
                 "--yes")).Succeeded();
             Assert.Equal(price, await sites.Reader.GetTextAsync("price"));
         }
+
+        KvctlResult first = await Kvctl.RunAsync(
+            sites.Standby.Seeds, "restore", folder["points/a1"], "--missing", "--dry-run");
+        Assert.Contains($"the newest beside it is {folder["points/b1"]}", first.Succeeded().Error);
     }
 
     [Theory]
