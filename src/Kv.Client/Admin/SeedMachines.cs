@@ -9,7 +9,7 @@ internal sealed class SeedMachines(string[] seeds, TimeProvider clock)
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(10);
 
     /// <summary>One name that resolves slowly must not hold up the calls to the other seeds for long.</summary>
-    private static readonly TimeSpan ResolveTimeoutMax = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan ResolveTimeoutMax = TimeSpan.FromMilliseconds(500);
 
     private volatile Resolved? _resolved;
 

@@ -18,18 +18,25 @@ public static class HostDialer
     /// </summary>
     public static async Task<int> CountMachinesAsync(string host, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        IPAddress[] addresses = await FindAddressesAsync(host, timeout, cancellationToken).ConfigureAwait(false);
+        return addresses.Distinct().CountBy(static one => one.AddressFamily)
+            .Select(static family => family.Value).DefaultIfEmpty(1).Max();
+    }
+
+    /// <summary>Empty for a name that cannot be resolved in time.</summary>
+    public static async Task<IPAddress[]> FindAddressesAsync(
+        string host, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         try
         {
-            IPAddress[] addresses = await ResolveAsync(host, cancellationToken).WaitAsync(timeout, cancellationToken)
+            return await ResolveAsync(host, cancellationToken).WaitAsync(timeout, cancellationToken)
                 .ConfigureAwait(false);
-            return addresses.Distinct().CountBy(static one => one.AddressFamily)
-                .Select(static family => family.Value).DefaultIfEmpty(1).Max();
         }
         catch (Exception e) when (e is SocketException or ArgumentException or TimeoutException
             or OperationCanceledException)
         {
             // The attempt to connect reports it.
-            return 1;
+            return [];
         }
     }
 

@@ -102,6 +102,31 @@ public sealed class FollowingTests
 
     [Long]
     [Fact]
+    public async Task SeedsOfTheStandbyUnderOtherNames_ReadIt_WhileOneIsDown()
+    {
+        await using Sites sites = await Sites.ConnectAsync(
+            await TestCluster.StartAsync(1, 2), await TestCluster.StartAsync(3, 2));
+        await sites.Writer.PutAsync("stock", "100");
+        await sites.FollowAsync();
+        await sites.WaitEqualAsync();
+        string[] seeds = [.. sites.Standby.Seeds.Select(seed => seed.Replace("127.0.0.1", "localhost"))];
+        Assert.NotEqual(sites.Standby.Seeds, seeds);
+        await sites.Standby.KillAsync(0);
+        string python = $"""
+            import kvstore
+            print(kvstore.Client("{string.Join(',', seeds)}", timeout=20).get("stock").decode())
+            """;
+
+        await using KvClient kv = await KvClient.ConnectAsync(
+            new KvClientOptions { Seeds = seeds, OperationTimeout = TimeSpan.FromSeconds(20) });
+
+        Assert.Equal("100", await kv.GetTextAsync("stock"));
+        Assert.Equal("100", (await Kvctl.RunAsync(seeds, "get", "stock")).Succeeded().Output.Trim());
+        Assert.Equal("100", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
+    }
+
+    [Long]
+    [Fact]
     public async Task EmergencyPromotion_IsFollowed_DemotesTheReturningPrimary_AndItsLostWritesAreSaved()
     {
         await using Sites sites = await Sites.StartAsync();

@@ -46,6 +46,11 @@ class Report:
         """No other cluster can have taken its place."""
         return self.is_primary and not self.partners
 
+    @property
+    def is_fresh(self) -> bool:
+        """Its mode has never changed, so it has never been a standby, and has no write of another cluster."""
+        return self.mode is None or self.mode.epoch == 0
+
     def add(self, routes: pb.RoutesResponse) -> None:
         self.stores.update(store.client_address for store in routes.stores)
         self.partners.update(routes.site.partner_ids)

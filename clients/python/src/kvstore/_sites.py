@@ -13,6 +13,7 @@ import weakref
 from contextlib import suppress
 from dataclasses import replace
 
+from ._aliases import find_aliases
 from ._cluster import Cluster, OpenSite
 from ._credentials import Headers
 from ._failure import NO_GATEWAY, Failure
@@ -156,7 +157,7 @@ class Sites:
         if before.id not in (0, cluster.id):
             _log.warning("cluster %016x has taken the place of cluster %016x", cluster.id, before.id)
             self.moves += 1
-            before.is_gone = not self._map.are_paired(chosen, before.id)
+            before.is_gone = chosen.is_fresh and not self._map.are_paired(chosen, before.id)
         self.cluster = cluster
         for stream in [] if cluster is before else list(before.streams):
             stream.close()
@@ -194,6 +195,7 @@ class Sites:
                     run_in_thread("kvstore-site", self._ask(site, seed, asked[-1]))
                 except RuntimeError:  # No thread can be started.
                     await self._ask(site, seed, asked[-1])
+        self._add_aliases()
         for done in asked:
             await done.wait()
         with self._lock():
@@ -203,6 +205,18 @@ class Sites:
                 self.cluster = Cluster(next(site for site in self._sites if mute.address in site.addresses))
                 self.cluster.current = mute
             self._decide()
+
+    def _add_aliases(self) -> None:
+        """They matter only for the first choice, in which a silent seed may otherwise be another site's."""
+        with self._lock():
+            if self._map.current is not None or self._map.has_several_sites:
+                return
+            advertised = [(report, set(report.stores)) for report in self._map.reports.values()]
+        for report, stores in advertised:
+            aliases = find_aliases(self._sites[0].addresses, stores)
+            with self._lock():
+                report.stores.update(aliases)
+                self._decide()
 
     async def _ask(self, site: OpenSite, seed: Seed, done: Signal) -> None:
         try:

@@ -11,6 +11,9 @@ internal interface ISeedProbe : IDisposable
     /// <summary>The machines that the seeds stand for, as <see cref="SeedMachine"/> writes them.</summary>
     ValueTask<IReadOnlyList<string>> ListMachinesAsync();
 
-    /// <summary>Returns the cluster's id, stores and site; null = the machine did not tell them in time.</summary>
+    /// <summary>
+    /// Returns the cluster's id, stores and site; null = the machine did not tell them in time. A seed that is another
+    /// name for a store is among the stores.
+    /// </summary>
     Task<RoutesResponse?> AskAsync(string machine);
 }
