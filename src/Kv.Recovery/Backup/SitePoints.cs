@@ -18,7 +18,13 @@ internal static class SitePoints
 
         // The backups of a former primary may go on, with its old term and its old data.
         PointCandidate[] earlier = [.. ofPair.Where(point => point.Time <= time)];
-        ulong term = earlier.Select(static point => point.Term).DefaultIfEmpty().Max();
+        if (earlier.Length == 0)
+        {
+            // Its oldest point is the one that the error has to name.
+            return ofPair.MinBy(static point => point.Time)?.ClusterId ?? own;
+        }
+
+        ulong term = earlier.Max(static point => point.Term);
         ulong[] primaries = [.. earlier.Where(point => point.Term == term).Select(point => point.ClusterId).Distinct()];
         return primaries is [var only] ? only : own;
     }

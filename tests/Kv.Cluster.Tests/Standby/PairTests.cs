@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using Kv.Base;
 using Kv.Client;
+using Kv.Cluster.Tests.Backups;
 using Kv.Cluster.Tests.Releases;
 using Kv.Ctl.Playground;
 
@@ -88,6 +90,9 @@ public sealed class PairTests
         KvctlResult first = await Kvctl.RunAsync(
             sites.Standby.Seeds, "restore", folder["points/a1"], "--missing", "--dry-run");
         Assert.Contains($"the newest beside it is {folder["points/b1"]}", first.Succeeded().Error);
+        (await Kvctl.RunAsync(
+                sites.Standby.Seeds, "restore", folder["points"], "--at", "2020-01-01T00:00Z", "--missing"))
+            .FailedWith(1, $"of cluster {new ClusterId(BackupLab.Open(folder["points/a1"]).Manifest.ClusterId)}");
     }
 
     [Theory]
