@@ -183,6 +183,12 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 return answer;
             }
 
+            // Just after a bootstrap, a founder may not have joined while the others elect their leader.
+            if (failures.Exists(static failure => failure.IsRedirect || failure.IsUnknown))
+            {
+                failures.RemoveAll(static failure => Protocol.StoreSuccession.IsFromEmptyStore(failure.Cause.Detail));
+            }
+
             left = timeout - clock.GetElapsedTime(start);
             if (left <= RetryWait || !failures.TrueForAll(static failure => failure.IsPassing))
             {

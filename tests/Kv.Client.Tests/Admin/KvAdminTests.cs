@@ -68,6 +68,25 @@ public sealed class KvAdminTests
     }
 
     [Fact]
+    public async Task Call_WhileASeedHasNotJoined_WaitsForTheOthersElection_ButNotForThatSeedAlone()
+    {
+        int calls = 0;
+        await using AdminStore empty =
+            await AdminStore.FailingAsync(StatusCode.FailedPrecondition, Protocol.StoreSuccession.NoCluster);
+        await using AdminStore member = await AdminStore.StartAsync(
+            (_, _) => ++calls == 1 ? throw AdminStore.Unknown() : new ValueTask<object>(new StoreListResponse()));
+        await using var alone = new KvAdmin([Nobody, empty.Address], Patience, _clock);
+        await using var admin = new KvAdmin([member.Address, empty.Address], Patience);
+
+        await admin.StoreListAsync(Token);
+
+        Assert.Equal(2, calls);
+        KvException failure = await Assert.ThrowsAsync<KvException>(() => alone.StoreListAsync(Token).AsTask());
+        Assert.Contains("no cluster yet", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(0, _clock.GetTimestamp());
+    }
+
+    [Fact]
     public async Task Call_NoStoreKnowsPlacement_SaysSoWithWhatEachSaidLast()
     {
         int calls = 0;
