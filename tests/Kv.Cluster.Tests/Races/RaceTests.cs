@@ -71,6 +71,10 @@ public sealed class RaceTests(ITestOutputHelper output)
             {
                 PausePlace[] places = drawsPlaces ? Shuffled(Enum.GetValues<PausePlace>())[..2] : mix.Places;
                 IEnumerable<ReadPath> dealt = shuffled.Where((_, position) => position % Mixes.Length == i);
+
+                // A phase lasts until each of its places has paused a thread, and few reads take a snapshot.
+                dealt = dealt.Union(paths.Where(
+                    path => path.Name == "framed multi-get" && places.Contains(PausePlace.Snapshot)));
                 yield return (mix with { Places = places }, [paths.Single(path => path.Name == mix.Read), .. dealt]);
             }
         }
