@@ -1,13 +1,17 @@
 """Calls over narrow, distant and forgotten connections."""
 
+import asyncio
+import itertools
 import os
 import socket
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from unittest import mock
 
+import grpc
 from store import Store
 from support import PATIENCE, address_of, wait_until
 
@@ -46,6 +50,24 @@ class Line:
                     target.sendall(piece)
 
 
+class Rotation(grpc.GenericRpcHandler):
+    """A load balancer that serves a dead store and two live ones in turn. The first two gets reach the dead."""
+
+    def __init__(self, channel):
+        self.gets = 0
+        self.ended = threading.Event()
+        self._channel = channel
+        self._turn = 0
+
+    def service(self, details):
+        is_get = details.method.endswith("/Get")
+        self.gets += is_get
+        self._turn = 0 if is_get and self.gets <= 2 else self._turn + 1
+        if is_get and self._turn % 3 == 0:
+            return grpc.unary_unary_rpc_method_handler(lambda *_: self.ended.wait() and b"")
+        return grpc.unary_unary_rpc_method_handler(lambda body, _: self._channel.unary_unary(details.method)(body))
+
+
 class LineTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -56,6 +78,23 @@ class LineTests(unittest.TestCase):
         line = Line(self.store.client, pause)
         self.addCleanup(line.close)
         return line
+
+    def test_lone_call_does_not_keep_step_with_a_balancer(self):
+        rotation = Rotation(self.enterContext(grpc.insecure_channel(self.store.client)))
+        server = grpc.server(self.enterContext(ThreadPoolExecutor(64)), [rotation])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        self.addCleanup(lambda: server.stop(0).wait())
+        self.addCleanup(rotation.ended.set)
+
+        async def get():
+            async with kvstore.aio.Client(f"127.0.0.1:{port}", timeout=PATIENCE) as kv:
+                return await kv.get("absent")
+
+        # The chance is replaced, so that the test cannot have bad luck.
+        with mock.patch("random.getrandbits", side_effect=itertools.cycle([0, 1])):
+            self.assertIsNone(asyncio.run(get()))
+        self.assertLess(rotation.gets, 12)
 
     def test_forgotten_connection_is_replaced(self):
         line = self.line(0)

@@ -4,6 +4,7 @@ A prompt response to another call says nothing about an attempt: behind a load b
 attempt's timer restarts only on a sign that the connection is congested, so that the attempt may be queued on it.
 """
 
+import random
 import time
 from collections import Counter, deque
 from collections.abc import Callable
@@ -120,6 +121,10 @@ class Watchdog:
     def _give_up(self, attempt: Attempt) -> None:
         attempt.is_lost = self.heard > attempt.since + attempt.seconds / 2
         if attempt.is_lost and attempt.cancel is not None:
+            # A balancer gives attempts and checks to its stores in turn. With the same number of checks between all
+            # attempts, each could reach the same dead store.
+            if random.getrandbits(1):
+                self._send_check(time.monotonic())
             attempt.cancel()
         elif attempt in self._attempts:
             self.has_closed = True
@@ -130,6 +135,9 @@ class Watchdog:
         if now < self._next_check:
             return
         self._next_check = now + _SLOW_SECONDS
+        self._send_check(now)
+
+    def _send_check(self, now: float) -> None:
         # A call that gRPC cancels before it was written ends the whole connection. So checks have no deadline, and only
         # those before an answered one are cancelled.
         while any(check.done() for check in self._checks):
