@@ -1,5 +1,8 @@
 namespace Kv.Engine;
 
-/// <summary>[Start, End) of one family, deleted by a batch that is written.</summary>
-/// <remarks>A range that <c>IsMeasured</c> is compacted whatever its size.</remarks>
-internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, byte[] End, bool IsMeasured = false);
+/// <summary>[Start, End) of one family, in which rows have been deleted.</summary>
+/// <remarks>
+/// With <c>DeadBytes</c>, a search has found the range worth a compaction. Without, all of its rows are deleted, and it
+/// is compacted if it is large.
+/// </remarks>
+internal readonly record struct DeletedRange(ColumnFamily Family, byte[] Start, byte[] End, long? DeadBytes = null);

@@ -1,25 +1,22 @@
-// Owns when level 0 of aux is compacted. Each resolved intent leaves a tombstone there, which the key's next write has
-// to read from a table. So aux is compacted after every flush while that is cheap. The tuner's thread steps it.
+// Owns the option that has level 0 of aux compacted after every flush. The tuner's thread uses it.
 namespace Kv.Engine.RocksDb;
 
 internal sealed class AuxLevels(int usualLevel0Files)
 {
-    private const long SmallBytesMax = 2 << 20;
-
     /// <summary>
     /// The name of the family whose trigger is lowered; null = none. A family that TableDrop has re-created has another
     /// name, and the usual trigger.
     /// </summary>
     private string? _smallFamily;
 
-    public void Step(DatabaseHandle.Use use)
-    {
-        if (use.Number("rocksdb.num-files-at-level0", ColumnFamily.Aux) == 0 && _smallFamily is null)
-        {
-            return;
-        }
+    /// <inheritdoc cref="CompactionFacts.AuxBytes"/>
+    public long? Measure(DatabaseHandle.Use use) =>
+        use.Number("rocksdb.num-files-at-level0", ColumnFamily.Aux) == 0 && _smallFamily is null
+            ? null
+            : use.Number("rocksdb.live-sst-files-size", ColumnFamily.Aux);
 
-        bool isSmall = use.Number("rocksdb.live-sst-files-size", ColumnFamily.Aux) <= SmallBytesMax;
+    public void Apply(DatabaseHandle.Use use, bool isSmall)
+    {
         string? smallFamily = isSmall ? use.Database.NameOf(ColumnFamily.Aux) : null;
         if (smallFamily != _smallFamily)
         {

@@ -1,14 +1,10 @@
-// Owns whether large values of the data family go into blob files, which compactions do not rewrite, and when their
-// garbage is collected (decision 0038). The tuner's thread steps it; any thread may count and ask.
+// Owns whether large values of the data family go into blob files, which compactions do not rewrite, and the search
+// for their garbage (decision 0038). The tuner's thread steps it; any thread may count and ask.
 // Invariant: MayExist is true before the first blob file is written, and stays so until the engine is closed.
 namespace Kv.Engine.RocksDb;
 
 internal sealed class BlobFiles(RocksDbEngineOptions options)
 {
-    /// <summary>Collecting rewrites the live values, so it waits for this share of garbage.</summary>
-    private const double GarbageShareMax = 0.4;
-
-    private const long CollectedBytesMax = 1L << 30;
     private const int StepsPerDeadSearch = 30;
 
     private readonly BlobSamples _samples = new(options.Folder);
@@ -47,7 +43,8 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
         ? (ulong)Find(database, start.ToArray(), end.ToArray(), live: true).Sum(static sample => sample.Bytes)
         : 0;
 
-    public void Step(DatabaseHandle.Use use, long freeBytes, SpaceReclaimer reclaimer)
+    /// <inheritdoc cref="CompactionFacts.Blobs"/>
+    public (long Count, long Bytes, long GarbageBytes) Step(DatabaseHandle.Use use, SpaceReclaimer reclaimer)
     {
         lock (Beginning)
         {
@@ -56,15 +53,13 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
 
         if (!_mayExist)
         {
-            return;
+            return default;
         }
 
         long bytes = use.Number("rocksdb.live-blob-file-size");
         long garbage = use.Number("rocksdb.live-blob-file-garbage-size");
         long count = use.Number("rocksdb.num-blob-files");
         bool mayCollect = use.Database.Damage.Values.Step(use.Database, reclaimer);
-        bool collects = mayCollect && garbage >= Math.Max(options.ReclaimBytesMin, bytes * GarbageShareMax);
-        Apply(use, collects ? CutoffFor(bytes, count, freeBytes) : 0);
 
         // A view keeps files after they have left the engine, so the directory is also listed now and then.
         bool isSearchDue = ++_stepCount % StepsPerDeadSearch == 0;
@@ -78,13 +73,27 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
             _searchedAtBytes = Volatile.Read(ref _writtenBytes);
             CompactDeadKeys(use.Database, garbage + Math.Max(options.ReclaimBytesMin, bytes / 4), reclaimer);
         }
+
+        return mayCollect ? (count, bytes, garbage) : default;
     }
 
-    /// <summary>The oldest share of the files whose values may be rewritten at once; 0 = there is no space.</summary>
-    private static double CutoffFor(long bytes, long count, long freeBytes)
+    /// <summary>Has RocksDB write blob files, and collect the garbage of their oldest share.</summary>
+    public void Apply(DatabaseHandle.Use use, double cutoff)
     {
-        long files = Math.Min(CollectedBytesMax, freeBytes / 4) / Math.Max(1, bytes / Math.Max(1, count));
-        return files == 0 ? 0 : Math.Min(1, (files + 0.5) / count);
+        (string, double) wanted = (use.Database.NameOf(ColumnFamily.Data), cutoff);
+        if (_mayExist && wanted != _applied)
+        {
+            // The oldest files go first even without garbage, since RocksDB reaches the others only after them.
+            use.SetOptions(
+                ColumnFamily.Data,
+                ("enable_blob_files", options.BlobBytesMin > 0 ? 1 : 0),
+                ("min_blob_size", options.BlobBytesMin),
+                ("blob_file_size", options.TableBytes),
+                ("enable_blob_garbage_collection", cutoff > 0 ? 1 : 0),
+                ("blob_garbage_collection_age_cutoff", cutoff),
+                ("blob_garbage_collection_force_threshold", cutoff < 1 ? 0 : CompactionPlan.GarbageShareMax / 2));
+            _applied = wanted;
+        }
     }
 
     private bool AreWritesMostlyLarge()
@@ -120,24 +129,6 @@ internal sealed class BlobFiles(RocksDbEngineOptions options)
         if (dead.Sum(static sample => sample.Bytes) >= bytesMin)
         {
             reclaimer.Add([new DeletedRange(ColumnFamily.Data, dead[0].Key, [.. dead[^1].Key, 0])]);
-        }
-    }
-
-    private void Apply(DatabaseHandle.Use use, double cutoff)
-    {
-        (string, double) wanted = (use.Database.NameOf(ColumnFamily.Data), cutoff);
-        if (wanted != _applied)
-        {
-            // The oldest files go first even without garbage, since RocksDB reaches the others only after them.
-            use.SetOptions(
-                ColumnFamily.Data,
-                ("enable_blob_files", options.BlobBytesMin > 0 ? 1 : 0),
-                ("min_blob_size", options.BlobBytesMin),
-                ("blob_file_size", options.TableBytes),
-                ("enable_blob_garbage_collection", cutoff > 0 ? 1 : 0),
-                ("blob_garbage_collection_age_cutoff", cutoff),
-                ("blob_garbage_collection_force_threshold", cutoff < 1 ? 0 : GarbageShareMax / 2));
-            _applied = wanted;
         }
     }
 }

@@ -247,6 +247,7 @@ internal sealed unsafe class DatabaseOptions : IDisposable
         Native.OptionsSetDebtSlowdownBytes(pointer, DebtSlowdownBytes);
         Native.OptionsSetDebtStopBytes(pointer, DebtStopBytes);
         Native.OptionsSetTargetFileSizeBase(pointer, (ulong)options.TableBytes);
+        Native.OptionsSetMaxCompactionBytes(pointer, RocksDbEngineOptions.CompactionTables * (ulong)options.TableBytes);
 
         int compression = (int)options.Compression;
         int* levels = stackalloc int[LevelCount];

@@ -117,16 +117,16 @@ internal sealed class DeletedKeys(ColumnFamily family, long reclaimBytesMin)
 
         DeadRange[] compacted = chosen.ToArray();
         long bytesMin = Math.Min(reclaimBytesMin, Math.Max(SmallFamilyBytesMin, familyBytes / 2));
-        long freedBytes = 0;
+        List<DeletedRange> freed = [];
         foreach (DeadRange range in compacted)
         {
             // Tables of several levels have each counted the same rows.
-            freedBytes += DeadBytes(use, ranges, range.Start, range.End);
+            freed.Add(new DeletedRange(family, range.Start, range.End, DeadBytes(use, ranges, range.Start, range.End)));
         }
 
-        if (freedBytes >= bytesMin)
+        if (freed.Sum(static range => range.DeadBytes) >= bytesMin)
         {
-            reclaimer.Add([.. compacted.Select(one => new DeletedRange(family, one.Start, one.End, IsMeasured: true))]);
+            reclaimer.Add(freed);
             lock (_lock)
             {
                 _ranges.RemoveOverlapping(compacted);

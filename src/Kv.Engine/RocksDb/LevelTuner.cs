@@ -1,9 +1,6 @@
-// Owns the options that change while the engine is open: the data family's shape and the indexes follow the size, and
-// level 0 is compacted early when reads dominate or a large store comes to rest (decision 0027).
-// Its thread also measures the backlog, and collects blob files and deleted keys.
+// Owns the options that change while the engine is open: the data family's shape and the indexes follow the size
+// (decision 0027). Its thread also measures the backlog, gathers the facts for CompactionPlan, and starts its work.
 // Invariant: speed and free space depend on it, but no data does. A step that fails is reported and tried again.
-using Kv.Engine.Files;
-
 namespace Kv.Engine.RocksDb;
 
 internal sealed class LevelTuner : IDisposable
@@ -15,17 +12,8 @@ internal sealed class LevelTuner : IDisposable
 
     private const long FlushBytesMin = 1 << 20;
 
-    /// <summary>Each look of a read into a file of level 0 pays for compacting so many bytes.</summary>
-    private const int BytesPerLook = 512;
-
-    /// <summary>Free space, in sizes of the compaction: one that fills the disk would stop the store.</summary>
-    internal const int FreeTimesMin = 4;
-
     /// <summary>A store rests once it has taken under a hundredth of a memtable in so many steps in a row.</summary>
     private const int RestingSteps = 3;
-
-    /// <summary>Fewer files are not worth rewriting the level below without a reader.</summary>
-    private const int RestingFilesMin = 4;
 
     private readonly DatabaseHandle _database;
     private readonly RocksDbEngineOptions _options;
@@ -41,7 +29,7 @@ internal sealed class LevelTuner : IDisposable
     private long _looks;
     private long _countedBytes;
     private int _quietSteps;
-    private bool _compacts;
+    private CompactionPlan _plan;
 
     // Written by the tuner's thread, read by any.
     private long _dataBytes;
@@ -81,15 +69,37 @@ internal sealed class LevelTuner : IDisposable
     {
         Run("measure_backlog", use => _backlog.Measure(use, Shape));
         Run("measure_backlog", _backlog.MeasureLevel0Compaction);
-        Run("shape_levels", use => ShapeLevels(use, freeBytes));
-        Run("shape_levels", _auxLevels.Step);
         Run("partition_indexes", _indexes.Step);
-        Run("collect_blobs", use => _database.State.Blobs.Step(use, freeBytes, _reclaimer));
         Run("find_deleted_keys", use => _database.State.DeletedData.Step(use, _reclaimer));
         Run("find_deleted_keys", use => _database.State.DeletedAux.Step(use, _reclaimer));
-        long besideBytes = Shape.MemtableBytes + Math.Min(_dataBytes, 2 * Shape.BaseLevelBytes);
-        Run("find_deleted_keys", use => _database.State.Skips.Step(use, besideBytes, freeBytes, _reclaimer));
+        CompactionFacts facts = Measure(freeBytes);
+        _plan = CompactionPlan.Next(facts);
+        Run("shape_levels", use => ShapeLevels(use, facts));
+        Run("shape_levels", use => _auxLevels.Apply(use, _plan.Aux));
+        Run("collect_blobs", use => _database.State.Blobs.Apply(use, _plan.BlobShare));
+        if (_plan.SkippedRange)
+        {
+            _reclaimer.Add([_database.State.Skips.TakeRange()]);
+        }
+
+        _reclaimer.Retry();
         _database.State.Gaps.Step();
+    }
+
+    private CompactionFacts Measure(long freeBytes)
+    {
+        var facts = new CompactionFacts
+        {
+            FreeBytes = freeBytes,
+            ReclaimBytesMin = _options.ReclaimBytesMin,
+            Shape = Shape,
+            DataBytes = _dataBytes,
+        };
+        Run("shape_levels", use => facts = MeasureLevel0(use, facts));
+        Run("shape_levels", use => facts = facts with { AuxBytes = _auxLevels.Measure(use) });
+        Run("collect_blobs", use => facts = facts with { Blobs = _database.State.Blobs.Step(use, _reclaimer) });
+        Run("find_deleted_keys", use => facts = facts with { Skips = _database.State.Skips.Measure(use) });
+        return facts;
     }
 
     private void Run(string name, Action<DatabaseHandle.Use> step) => _options.Maintenance.TryRun(name, () =>
@@ -101,53 +111,60 @@ internal sealed class LevelTuner : IDisposable
         }
     });
 
-    private void ShapeLevels(DatabaseHandle.Use use, long freeBytes)
+    private CompactionFacts MeasureLevel0(DatabaseHandle.Use use, CompactionFacts facts)
     {
         (long reads, long writes) = _counted;
         _counted = (_database.State.Load.Reads, _database.State.Load.Writes);
         (reads, writes) = (_counted.Reads - reads, _counted.Writes - writes);
         bool rests = IsResting();
-        if (reads == 0 && writes == 0 && !_compacts && !rests)
+        if (reads == 0 && writes == 0 && !_plan.Level0 && !(rests && ExceedsMemory))
         {
-            return;
+            return facts;
         }
 
-        long dataBytes = use.Number("rocksdb.estimate-live-data-size");
-        Volatile.Write(ref _dataBytes, dataBytes);
-        LevelShape shape = Shape;
+        Volatile.Write(ref _dataBytes, use.Number("rocksdb.estimate-live-data-size"));
         long files = use.Number("rocksdb.num-files-at-level0");
-        bool flushes = reads > ReadsPerWriteToFlush * writes
+        bool isMemtableIdle = reads > ReadsPerWriteToFlush * writes
             && use.Number("rocksdb.cur-size-active-mem-table") > FlushBytesMin;
-        long runs = files + (flushes ? 1 : 0);
+        long runs = files + (isMemtableIdle ? 1 : 0);
         _looks = runs == 0 || reads < ReadsPerWriteMin * writes ? 0 : _looks + (reads * runs);
-        long bytes = (runs * shape.MemtableBytes) + Math.Min(dataBytes, shape.BaseLevelBytes);
-        bool isWorthIt = _looks * BytesPerLook > bytes || (rests && files >= RestingFilesMin);
-        _compacts = isWorthIt && freeBytes > FreeTimesMin * bytes;
-        if (_compacts && flushes)
+        return facts with
         {
-            use.Flush();
-        }
-
-        Apply(use, _compacts ? shape with { Level0Files = 1 } : shape);
+            Shape = Shape,
+            DataBytes = _dataBytes,
+            ExceedsMemory = ExceedsMemory,
+            IsResting = rests,
+            Level0Files = files,
+            IsMemtableIdle = isMemtableIdle,
+            Level0Looks = _looks,
+        };
     }
 
-    /// <summary>Beyond memory, each file of level 0 costs every scan a read from the disk.</summary>
     private bool IsResting()
     {
         long writtenBytes = _database.State.Load.WrittenBytes - _countedBytes;
         _countedBytes += writtenBytes;
         _quietSteps = writtenBytes < Shape.MemtableBytes / 100 ? Math.Min(_quietSteps + 1, RestingSteps) : 0;
-        return _quietSteps == RestingSteps && ExceedsMemory;
+        return _quietSteps == RestingSteps;
+    }
+
+    private void ShapeLevels(DatabaseHandle.Use use, CompactionFacts facts)
+    {
+        if (_plan.Level0 && facts.IsMemtableIdle)
+        {
+            use.Flush();
+        }
+
+        Apply(use, _plan.Level0 ? facts.Shape with { Level0Files = 1 } : facts.Shape);
     }
 
     private void Run()
     {
-        var files = new PosixFileSystem();
         while (!_closed.Wait(_options.TuneInterval))
         {
             // Without the free space, no step starts work that needs some.
             long freeBytes = 0;
-            _options.Maintenance.TryRun("measure_free_space", () => freeBytes = files.FreeBytes(_database.Folder));
+            _options.Maintenance.TryRun("measure_free_space", () => freeBytes = _options.FreeBytes(_database.Folder));
             Step(freeBytes);
         }
     }

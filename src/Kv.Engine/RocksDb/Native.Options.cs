@@ -129,6 +129,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_target_file_size_base")]
     internal static partial void OptionsSetTargetFileSizeBase(nint options, ulong bytes);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_options_set_max_compaction_bytes")]
+    internal static partial void OptionsSetMaxCompactionBytes(nint options, ulong bytes);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_options_set_compression_per_level")]
     internal static partial void OptionsSetCompressionPerLevel(nint options, int* levels, nuint count);
 

@@ -1,3 +1,5 @@
+using Kv.Engine.Files;
+
 namespace Kv.Engine.RocksDb;
 
 /// <summary>
@@ -7,6 +9,9 @@ namespace Kv.Engine.RocksDb;
 /// </summary>
 public sealed record RocksDbEngineOptions
 {
+    /// <summary>A compaction below level 0 rewrites at most about so many tables. A store keeps that space.</summary>
+    public const int CompactionTables = 16;
+
     /// <summary>
     /// The folder RocksDB owns alone. Created, parents included, only with <see cref="CreateIfMissing"/>.
     /// </summary>
@@ -23,6 +28,9 @@ public sealed record RocksDbEngineOptions
     /// never was at one moment: only for a store that trusts none of it any more.
     /// </summary>
     public bool IsLogCut { get; init; }
+
+    /// <summary>Tells the free space of a folder's disk.</summary>
+    internal Func<string, long> FreeBytes { get; init; } = new PosixFileSystem().FreeBytes;
 
     /// <summary>The open clears it on a file system without hard links.</summary>
     internal bool UsesHardLinks { get; init; } = true;

@@ -1,5 +1,5 @@
-// Owns the compactions that scans earn. Where tombstones are too scattered for gaps, a range is compacted once stepping
-// over them has cost as much as rewriting it. Any thread adds; the tuner's thread steps.
+// Owns the count of tombstones that scans skip where they are too scattered for gaps. Any thread adds; the tuner's
+// thread measures.
 // It also chooses the walks that count their tombstones.
 // Invariant: only speed and the metrics of skipped rows depend on it.
 using Kv.Engine.Shortcuts;
@@ -10,9 +10,6 @@ internal sealed class SkipCosts
 {
     /// <summary>A walk over a queue skips up to so many tombstones, although gaps cover the rest.</summary>
     private const int FreeCount = 2 * GapIterator.TombstonesMin;
-
-    /// <summary>A compaction rewrites about so many bytes in the time of one skip.</summary>
-    private const int BytesPerSkip = 32;
 
     /// <summary>One in so many long walks counts its skips to the end.</summary>
     internal const int WalksPerSample = 8;
@@ -31,6 +28,7 @@ internal sealed class SkipCosts
     /// <summary>The walk that has skipped most since the last step.</summary>
     private (WalkRange Range, long Count) _worst;
 
+    private WalkRange _measured;
     private long _oldestSnapshot;
 
     /// <summary>Whether a walk that has skipped nothing so far keeps counting.</summary>
@@ -59,11 +57,8 @@ internal sealed class SkipCosts
         }
     }
 
-    /// <param name="use">The database.</param>
-    /// <param name="besideBytes">What a compaction rewrites outside its range.</param>
-    /// <param name="freeBytes">Of the disk.</param>
-    /// <param name="reclaimer">Runs the compaction.</param>
-    public void Step(DatabaseHandle.Use use, long besideBytes, long freeBytes, SpaceReclaimer reclaimer)
+    /// <inheritdoc cref="CompactionFacts.Skips"/>
+    public (long Count, long RangeBytes) Measure(DatabaseHandle.Use use)
     {
         (WalkRange Range, long Count) worst;
         long count;
@@ -76,19 +71,22 @@ internal sealed class SkipCosts
 
         if (worst.Count == 0 || HasLastingSnapshot(use))
         {
-            return;
+            return default;
         }
 
-        WalkRange walk = worst.Range;
-        long bytes = besideBytes + (long)SpaceReclaimer.TableBytes(use, walk.Family, walk.Start.Span, walk.End.Span);
-        if (count * BytesPerSkip >= bytes && freeBytes > LevelTuner.FreeTimesMin * bytes)
+        WalkRange walk = _measured = worst.Range;
+        return (count, (long)SpaceReclaimer.TableBytes(use, walk.Family, walk.Start.Span, walk.End.Span));
+    }
+
+    /// <summary>The range that was measured last. The count starts again.</summary>
+    public DeletedRange TakeRange()
+    {
+        lock (_lock)
         {
-            reclaimer.Add([new DeletedRange(walk.Family, walk.Start.ToArray(), walk.End.ToArray(), IsMeasured: true)]);
-            lock (_lock)
-            {
-                _count = 0;
-            }
+            _count = 0;
         }
+
+        return new DeletedRange(_measured.Family, _measured.Start.ToArray(), _measured.End.ToArray(), DeadBytes: 0);
     }
 
     /// <summary>No compaction can drop the tombstones that are newer than a snapshot.</summary>

@@ -16,15 +16,20 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
     private readonly DatabaseHandle _database;
     private readonly Maintenance _maintenance;
     private readonly ulong _bytesMin;
+    private readonly long _partBytes;
+    private readonly Func<long> _freeBytes;
+    private readonly List<DeletedRange> _withoutRoom = [];
     private readonly Queue<DeletedRange> _waiting = new();
     private readonly Thread _thread;
     private bool _closed;
 
-    public SpaceReclaimer(DatabaseHandle database, long bytesMin, Maintenance maintenance)
+    public SpaceReclaimer(DatabaseHandle database, RocksDbEngineOptions options)
     {
-        _maintenance = maintenance;
+        _maintenance = options.Maintenance;
         _database = database;
-        _bytesMin = (ulong)bytesMin;
+        _bytesMin = (ulong)options.ReclaimBytesMin;
+        _partBytes = RocksDbEngineOptions.CompactionTables * options.TableBytes;
+        _freeBytes = () => options.FreeBytes(database.Folder);
         _thread = new Thread(Run) { Name = "kv-reclaim", IsBackground = true };
         _thread.Start();
     }
@@ -40,6 +45,19 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
             }
 
             Monitor.Pulse(_waiting);
+        }
+    }
+
+    /// <summary>Has the ranges that lacked free space looked at again.</summary>
+    public void Retry()
+    {
+        lock (_waiting)
+        {
+            if (_withoutRoom.Count > 0)
+            {
+                Add(_withoutRoom);
+                _withoutRoom.Clear();
+            }
         }
     }
 
@@ -95,19 +113,36 @@ internal sealed unsafe class SpaceReclaimer : IDisposable
         {
             using DatabaseHandle.Use use = _database.Enter();
             ulong tableBytes = TableBytes(use, range.Family, range.Start, range.End);
-            if (range.IsMeasured || tableBytes + BlobBytes(range) >= _bytesMin)
+            if (range.DeadBytes is null && tableBytes + BlobBytes(range) < _bytesMin)
+            {
+                _database.State.DeletedIn(range.Family).Add(new DeadRange(range.Start, range.End, (long)tableBytes));
+            }
+            else if (HasRoom(use, range, range.DeadBytes ?? (long)tableBytes))
             {
                 Compact(use, range);
             }
             else
             {
-                _database.State.DeletedIn(range.Family).Add(new DeadRange(range.Start, range.End, (long)tableBytes));
+                lock (_waiting)
+                {
+                    _withoutRoom.Add(range);
+                }
             }
         }
         catch (EngineException) when (Volatile.Read(ref _closed))
         {
             // Dispose has cut it short.
         }
+    }
+
+    private bool HasRoom(DatabaseHandle.Use use, DeletedRange range, long deadBytes)
+    {
+        string family = use.Database.NameOf(range.Family);
+        long bytes = LiveTables.Where(use.Pointer, static _ => true)
+            .Where(table => table.FamilyName == family
+                && table.FirstKey.SequenceCompareTo(range.End) < 0 && table.LastKey.SequenceCompareTo(range.Start) >= 0)
+            .Sum(static table => table.Bytes);
+        return CompactionPlan.HasRoomForRange(bytes - deadBytes, _partBytes, _freeBytes());
     }
 
     private ulong BlobBytes(DeletedRange range) =>

@@ -16,8 +16,7 @@ internal static class VolumeSizes
     /// <summary>The log gets smaller by whole segments, so it needs some of them.</summary>
     private const int SegmentsMin = 4;
 
-    /// <summary>A compaction of the engine rewrites at most about so many tables at a time.</summary>
-    private const int CompactionTables = 16;
+    private const int CompactionTables = RocksDbEngineOptions.CompactionTables;
 
     /// <summary>Size of the smallest volume that the folder lies on; MaxValue = it cannot be told.</summary>
     public static long VolumeBytes(string dataFolder)

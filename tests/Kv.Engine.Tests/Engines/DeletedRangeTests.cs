@@ -36,6 +36,48 @@ public sealed class DeletedRangeTests : IDisposable
     }
 
     [Fact]
+    public void Range_WaitsWhileItsNeighboursWouldFillTheDisk()
+    {
+        long freeBytes = 400_000;
+        int lookCount = 0;
+        using RocksDbEngine engine = RocksDbEngine.Open(new()
+        {
+            Folder = _folder.FullName,
+            CreateIfMissing = true,
+            ReclaimBytesMin = 1,
+            FreeBytes = _ =>
+            {
+                Interlocked.Increment(ref lookCount);
+                return Volatile.Read(ref freeBytes);
+            },
+        });
+        using IEngineBatch batch = engine.NewBatch();
+        byte[] value = new byte[10_000];
+        for (byte key = 0; key < 100; key++)
+        {
+            new Random(key).NextBytes(value);
+            batch.Put(ColumnFamily.Data, [key], value);
+        }
+
+        engine.Write(batch, sync: false);
+        engine.Flush();
+        batch.Clear();
+        batch.DeleteRange(ColumnFamily.Data, [0], [50]);
+        engine.Write(batch, sync: false);
+
+        StepUntil(() => Volatile.Read(ref lookCount) >= 3);
+        Assert.True(TableBytes > 1_000_000);
+        Volatile.Write(ref freeBytes, 600_000);
+        StepUntil(() => TableBytes < 600_000);
+
+        void StepUntil(Func<bool> holds) => Wait.Until(() =>
+        {
+            engine.Tuner.Step(freeBytes);
+            return holds();
+        });
+    }
+
+    [Fact]
     public async Task TombstonesOfASmallAux_AreDropped_BeforeLevel0IsFull()
     {
         using RocksDbEngine engine = Open();
@@ -51,7 +93,7 @@ public sealed class DeletedRangeTests : IDisposable
             engine.Flush();
         }
 
-        engine.Tuner.Step(freeBytes: 0);
+        engine.Tuner.Step(freeBytes: 16 << 20);
 
         await Wait.UntilAsync(() => TableBytes < 10_000);
     }

@@ -1,0 +1,85 @@
+// Owns every decision to compact beyond RocksDB's own. Pure.
+// Invariant: no compaction starts without the free space for what it writes, since one that fills the disk stops the
+// store. Work that only gains speed needs several times as much, and all such work of one plan shares the free space.
+namespace Kv.Engine.RocksDb;
+
+/// <param name="Level0">Level 0 of data is compacted early, for readers or because a large store rests.</param>
+/// <param name="Aux">Level 0 of aux is compacted after every flush.</param>
+/// <param name="SkippedRange">The range in which scans skip most tombstones is compacted.</param>
+/// <param name="BlobShare">The oldest share of the blob files whose garbage is collected; 0 = none.</param>
+internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool SkippedRange, double BlobShare)
+{
+    /// <summary>Collecting blob files rewrites their live values, so it waits for this share of garbage.</summary>
+    public const double GarbageShareMax = 0.4;
+
+    /// <summary>The free space that optional work needs, in sizes of what it writes.</summary>
+    private const int FreeTimesMin = 4;
+
+    /// <summary>Each look of a read into a file of level 0 pays for compacting so many bytes.</summary>
+    private const int BytesPerLook = 512;
+
+    /// <summary>A compaction rewrites about so many bytes in the time of one skipped tombstone.</summary>
+    private const int BytesPerSkip = 32;
+
+    /// <summary>Fewer files are not worth rewriting the level below without a reader.</summary>
+    private const int RestingFilesMin = 4;
+
+    /// <summary>Each resolved intent leaves a tombstone in aux, which the key's next write has to read.</summary>
+    private const long SmallAuxBytesMax = 2 << 20;
+
+    private const long CollectedBytesMax = 1L << 30;
+
+    /// <summary>The cheapest work is served first.</summary>
+    public static CompactionPlan Next(CompactionFacts facts)
+    {
+        long room = facts.FreeBytes / FreeTimesMin;
+        bool aux = facts.AuxBytes is <= SmallAuxBytesMax and long auxBytes && TryTake(ref room, auxBytes);
+
+        long level0Bytes = Level0Bytes(facts);
+        bool isRead = facts.Level0Looks * BytesPerLook > level0Bytes;
+        bool rests = facts is { IsResting: true, ExceedsMemory: true, Level0Files: >= RestingFilesMin };
+        bool level0 = (isRead || rests) && TryTake(ref room, level0Bytes);
+
+        long skippedBytes = facts.Skips.RangeBytes + BytesBesideARange(facts);
+        bool skipped = facts.Skips.Count * BytesPerSkip >= skippedBytes && TryTake(ref room, skippedBytes);
+        return new CompactionPlan(level0, aux, skipped, ShareOfBlobFiles(facts, room));
+    }
+
+    /// <summary>
+    /// Whether a range may be compacted now. That is how a full store gets space back, so it needs no margin. RocksDB
+    /// compacts a large range in parts, and frees each part before it begins the next.
+    /// </summary>
+    /// <param name="liveBytes">What stays of the tables that overlap the range.</param>
+    /// <param name="partBytes">The size of such a part.</param>
+    /// <param name="freeBytes">Of the disk.</param>
+    public static bool HasRoomForRange(long liveBytes, long partBytes, long freeBytes) =>
+        Math.Min(liveBytes, partBytes) < freeBytes;
+
+    private static bool TryTake(ref long room, long bytes)
+    {
+        bool fits = bytes < room;
+        room -= fits ? bytes : 0;
+        return fits;
+    }
+
+    private static long Level0Bytes(CompactionFacts facts)
+    {
+        long runs = facts.Level0Files + (facts.IsMemtableIdle ? 1 : 0);
+        return (runs * facts.Shape.MemtableBytes) + Math.Min(facts.DataBytes, facts.Shape.BaseLevelBytes);
+    }
+
+    private static long BytesBesideARange(CompactionFacts facts) =>
+        facts.Shape.MemtableBytes + Math.Min(facts.DataBytes, 2 * facts.Shape.BaseLevelBytes);
+
+    private static double ShareOfBlobFiles(CompactionFacts facts, long room)
+    {
+        (long count, long bytes, long garbageBytes) = facts.Blobs;
+        if (count == 0 || garbageBytes < Math.Max(facts.ReclaimBytesMin, bytes * GarbageShareMax))
+        {
+            return 0;
+        }
+
+        long files = Math.Min(CollectedBytesMax, room) / Math.Max(1, bytes / count);
+        return files == 0 ? 0 : Math.Min(1, (files + 0.5) / count);
+    }
+}
