@@ -139,6 +139,18 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
     }
 
     [Fact]
+    public async Task WholeNumber_MayBeAString_OrEndInPointZero()
+    {
+        const string Adds =
+            """{"operations":[{"op":"add","key":"whole","by":"100"},{"op":"add","key":"whole","by":5.0}]}""";
+
+        Assert.Equal(200, (await SendAsync("POST transact", Adds)).Status);
+        Assert.Equal(200, (await SendAsync("POST add/whole?by=2.0")).Status);
+        Assert.Equal(400, (await SendAsync("POST add/whole?by=2.5")).Status);
+        Assert.Equal("107", await store.Kv.GetTextAsync("whole", Token));
+    }
+
+    [Fact]
     public async Task Conditions_FollowTheETag()
     {
         string tag = (await SendAsync("PUT keys/c?ttl_ms=9000000", "1", "If-None-Match: *"))["ETag"];

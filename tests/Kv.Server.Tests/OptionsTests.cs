@@ -88,6 +88,17 @@ public class OptionsTests
     }
 
     [Fact]
+    public void ChoicesAndNumbers_AreReadInAnyCase_AndBetweenSpaces()
+    {
+        ServerOptions options = Read(
+            [], "--log-level", "WARN", "--log-format", " Json ", "--set", "http.api=True ",
+            "--set", "raft.tickMs= 200ms ", "--set", "store.readLoops=5.0");
+
+        Assert.Equal((LogLevel.Warning, true, true), (options.LogLevel, options.LogAsJson, options.HasHttpApi));
+        Assert.Equal((200, 5), (options.Store.TickMs, options.Store.ReadLoops));
+    }
+
+    [Fact]
     public void SplitKeys_ComeAsAListOrFromAFile_InEveryKeyForm()
     {
         using var folder = new TestFolder();

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Kv.Base;
 using Kv.Placement;
 
 namespace Kv.Server.Options;
@@ -32,15 +33,12 @@ internal static class SettingText
         _ => Count(text, setting.Min, setting.Max),
     };
 
-    public static bool Flag(string text) => text switch
-    {
-        "true" => true,
-        "false" => false,
-        _ => throw new FormatException("true or false"),
-    };
+    public static bool Flag(string text) => OneOf(text, "true", "false") == "true";
 
+    /// <summary>Returns the choice as it is spelled in <paramref name="allowed"/>.</summary>
     public static string OneOf(string text, params string[] allowed) =>
-        allowed.Contains(text, StringComparer.Ordinal) ? text : throw new FormatException(string.Join(" or ", allowed));
+        Array.Find(allowed, choice => choice.Equals(text.Trim(), StringComparison.OrdinalIgnoreCase))
+        ?? throw new FormatException(string.Join(" or ", allowed));
 
     /// <summary>An address to listen on: an IP address, or localhost, and a port from 1 to 65535.</summary>
     public static IPEndPoint Listen(string text)
@@ -75,6 +73,7 @@ internal static class SettingText
     private static long Number(string text, (string Suffix, long Factor)[] units, long min, long max, string what)
     {
         string allowed = string.Create(CultureInfo.InvariantCulture, $"{what}, from {min} to {max}");
+        text = text.Trim();
         foreach ((string suffix, long factor) in units)
         {
             if (!text.EndsWith(suffix, StringComparison.Ordinal))
@@ -82,8 +81,7 @@ internal static class SettingText
                 continue;
             }
 
-            string digits = text[..^suffix.Length].Trim();
-            return long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out long number)
+            return WholeNumber.Parse(text[..^suffix.Length]) is >= 0 and long number
                 && number <= long.MaxValue / factor
                 && number * factor >= min
                 && number * factor <= max

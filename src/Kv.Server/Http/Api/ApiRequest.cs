@@ -1,7 +1,6 @@
 // Owns the reading of one request to /v1. Keys are bytes, so path and query are decoded from the raw target: the
 // framework's own versions resolve "..", keep "%2F" and replace invalid UTF-8.
 using System.Buffers;
-using System.Globalization;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
@@ -66,7 +65,7 @@ internal sealed partial class ApiRequest(HttpContext http, RoutedCall call, Limi
     public string? Text(string name) => Bytes(name)?.ToStringUtf8();
 
     public long? Number(string name, long min, long max = long.MaxValue) => Text(name) is not { } text ? null
-        : long.TryParse(text, CultureInfo.InvariantCulture, out long number) && number >= min && number <= max ? number
+        : WholeNumber.Parse(text) is { } number && number >= min && number <= max ? number
         : throw GatewayException.Invalid($"{name} must be a whole number from {min} to {max}");
 
     public bool Flag(string name) => Text(name)?.ToUpperInvariant() switch

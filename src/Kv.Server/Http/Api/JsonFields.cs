@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
 using Google.Protobuf;
+using Kv.Base;
 using Kv.Server.Routing;
 
 namespace Kv.Server.Http.Api;
@@ -67,7 +68,7 @@ internal readonly struct JsonFields
     public ByteString? Bytes(string name) => Find(name) is { } field ? Decode(field, name) : null;
 
     public long? Number(string name, long min) => Find(name) is not { } field ? null
-        : field.ValueKind == JsonValueKind.Number && field.TryGetInt64(out long number) && number >= min ? number
+        : WholeNumber.Parse(DigitsOf(field, name)) is { } number && number >= min ? number
         : throw Error($"{name} must be a whole number from {min} to {long.MaxValue}");
 
     /// <summary>Reads a number, or a string with its digits.</summary>
@@ -105,6 +106,9 @@ internal readonly struct JsonFields
             throw Error($"{name} is not valid {encoding}");
         }
     }
+
+    private string DigitsOf(JsonElement field, string name) =>
+        field.ValueKind == JsonValueKind.String ? TextOf(field, name) : field.GetRawText();
 
     private string TextOf(JsonElement field, string name) =>
         field.ValueKind == JsonValueKind.String ? field.GetString()! : throw Error($"{name} must be a string");
