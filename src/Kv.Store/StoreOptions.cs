@@ -123,10 +123,11 @@ public sealed record StoreOptions
     /// <summary>Scans, ReadIndex reads and gets from the disk waiting for each read loop.</summary>
     public int ReadsWaitingMax { get; init; } = 4_096;
 
-    /// <summary>
-    /// Loops that run them: one for scans and confirmed reads, the others for gets from the disk.
-    /// </summary>
+    /// <summary>Loops that run scans, confirmed reads and gets from the disk.</summary>
     public int ReadLoops { get; init; } = 4;
+
+    /// <summary>So many of them share the scans while the data fits in memory.</summary>
+    public int ScanLoops { get; init; } = 1;
 
     /// <summary>Loops that apply committed entries, each for a part of the regions.</summary>
     public int ApplyLoops { get; init; } = 1;

@@ -48,6 +48,7 @@ internal sealed record MemoryBudget(long Bytes)
         long bytes = options.MemoryBytesMax > 0 ? options.MemoryBytesMax : Available();
         StoreOptions store = options.Store;
         long proposals = Math.Max(EntryCodec.WriteBytesMax(store.Limits), bytes / 32);
+        int scanLoops = ScanLoopsFor(Environment.ProcessorCount);
         long Follow(string key, long now, long most) => given.Contains(key) ? now : Math.Min(now, most);
 
         return options with
@@ -58,6 +59,10 @@ internal sealed record MemoryBudget(long Bytes)
                 ApplyLoops = given.Contains("store.applyLoops")
                     ? store.ApplyLoops
                     : ApplyLoopsFor(bytes, Environment.ProcessorCount),
+                ScanLoops = scanLoops,
+                ReadLoops = given.Contains("store.readLoops")
+                    ? store.ReadLoops
+                    : Math.Max(store.ReadLoops, scanLoops + 1),
                 RequestBytesMax = bytes / 8,
                 RewriteBytesMax = Follow("limits.rewriteBytesMax", store.RewriteBytesMax, bytes / 16),
                 LoadedOutcomeBytesMax = bytes / 32,
@@ -73,6 +78,9 @@ internal sealed record MemoryBudget(long Bytes)
             },
         };
     }
+
+    /// <summary>Half of the cores. The others send the pages, which costs about as much as reading them.</summary>
+    public static int ScanLoopsFor(int cores) => Math.Clamp(cores / 2, 1, 32);
 
     /// <summary>One for four cores. Each has a batch of its own, for which a budget has room once per GiB.</summary>
     public static int ApplyLoopsFor(long bytes, int cores) =>

@@ -173,7 +173,7 @@ internal static class SettingTable
             static (s, v) => s with { RequestsWaitingMax = (int)v }),
         Number("raft.readsWaitingMax", "reads waiting for each read loop", 1, 1_000_000,
             static (s, v) => s with { ReadsWaitingMax = (int)v }),
-        Number("store.readLoops", "read loops: one for scans, the rest for gets from the disk", 1, 256,
+        Number("store.readLoops", "read loops, for scans and for gets from the disk", 1, 256,
             static (s, v) => s with { ReadLoops = (int)v }),
         Number("store.applyLoops", "apply loops, each for a part of the regions", 1, StoreOptions.ApplyLoopsMax,
             static (s, v) => s with { ApplyLoops = (int)v }),

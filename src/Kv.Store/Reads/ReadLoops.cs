@@ -1,6 +1,7 @@
-// Owns which read loop a read goes to. The first runs scans and confirmed reads, whose answers then go out together (in
-// turn over all loops a scan costs a third more CPU time); the others take multi-gets and gets that need the disk in
-// turn, so that one that waits long does not hold up all. Beyond memory, scans wait for the disk too, and take turns.
+// Owns which read loop a read goes to. Scans and confirmed reads take turns on the first loops, of which a machine with
+// few cores has one: there the answers go out together, and in turn a scan costs a third more CPU time. Multi-gets and
+// gets that need the disk take turns on all loops but the first, so that one that waits long does not hold up all.
+// Beyond memory, scans wait for the disk too, and go with those.
 // A read passes over the loops that another region keeps busy with slow reads.
 using Kv.Base;
 using Kv.Engine;
@@ -13,11 +14,16 @@ internal sealed class ReadLoops
     private readonly ReadLoop[] _loops;
     private readonly IEngine _engine;
     private readonly TimeProvider _clock;
+    private readonly uint _scanLoops;
     private uint _turn;
+    private uint _scanTurn;
 
     public ReadLoops(IEngine engine, TimeProvider clock, RegionClock regionClock, StoreOptions options)
     {
         Invariant.Require(options.ReadLoops > 0);
+
+        // Slow scans of one region can occupy all loops on which they take turns, so the last is left to the others.
+        _scanLoops = (uint)Math.Max(1, Math.Min(options.ScanLoops, options.ReadLoops - 1));
         _engine = engine;
         _clock = clock;
         Skipped = new SkippedRows(clock);
@@ -51,7 +57,9 @@ internal sealed class ReadLoops
         Array.ForEach(_loops, loop => loop.SetLookAt(lookAt));
 
     /// <summary>A scan or a confirmed read. False = too many wait.</summary>
-    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory ? TryPostGet(read) : TryPostFrom(0, read);
+    public bool TryPost(ReadRequest read) => _engine.ExceedsMemory
+        ? TryPostGet(read)
+        : TryPostFrom((int)(Interlocked.Increment(ref _scanTurn) % _scanLoops), read);
 
     /// <summary>
     /// A multi-get under lease, or a get under lease that was not in memory. False = too many wait.

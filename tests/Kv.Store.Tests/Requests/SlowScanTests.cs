@@ -39,6 +39,29 @@ public sealed class SlowScanTests
         Assert.Equal(expectedCount, servedCount);
     }
 
+    [Theory]
+    [InlineData(1, new[] { 12, 0, 0, 0 })]
+    [InlineData(2, new[] { 6, 6, 0, 0 })]
+    [InlineData(8, new[] { 4, 4, 4, 0 })]
+    public void Scans_TakeTurnsOnTheirLoops_AndLeaveTheLastFree(int scanLoops, int[] expectedCounts)
+    {
+        using var rig = new StoreRig(options: new StoreOptions { ScanLoops = scanLoops });
+        rig.Ask(ScanOf(StoreRig.Left));
+        int[] counts = new int[4];
+        int running = 0;
+        for (int i = 0; i < 12; i++)
+        {
+            rig.Store.Door.Submit(ScanOf(StoreRig.Left), new Sink(() => counts[running]++));
+        }
+
+        for (; running < counts.Length; running++)
+        {
+            rig.Store.Pumps.Single(pump => pump.Name == $"read{running + 1}").RunOnce();
+        }
+
+        Assert.Equal(expectedCounts, counts);
+    }
+
     private static Request ScanOf(ulong region) =>
         new() { RegionId = region, Version = StoreRig.Version, Scan = new ScanRequest() };
 
