@@ -29,12 +29,14 @@ internal static class ImportCommand
             HelpName = "text|kvctl",
             CustomParser = result => CommandArguments.Parse(result, NotationText.Parse),
         };
+        Option<string?> keyField = Field("key");
+        Option<string?> valueField = Field("value");
         Option<bool> dryRun = CommandArguments.DryRun(
             "Checks the input and counts good and bad lines, and writes nothing.");
         var command = new Command(
             "import", "Imports the rows of a file. Bad lines are skipped, and fail the command at the end.")
         {
-            path, concurrency, resume, notation, dryRun,
+            path, concurrency, resume, notation, keyField, valueField, dryRun,
         };
         runner.Attach(command, (context, cancellationToken) => RunAsync(
             context,
@@ -47,11 +49,25 @@ internal static class ImportCommand
                 Concurrency = context.Parsed.GetValue(concurrency),
                 CheckpointPath = context.Parsed.GetValue(resume),
                 Notation = context.Parsed.GetValue(notation),
+                Fields = FieldsOf(context.Parsed.GetValue(keyField), context.Parsed.GetValue(valueField)),
                 IsDryRun = context.Parsed.GetValue(dryRun),
             },
             cancellationToken));
         return command;
     }
+
+    private static Option<string?> Field(string part) => new($"--{part}-field")
+    {
+        Description = $"The CSV column or JSON property that has the {part} (default: {part}). With this option, "
+            + "all further ones are left out.",
+        HelpName = "name",
+        CustomParser = result => CommandArguments.Parse(result, static name =>
+            name.Trim() is { Length: > 0 } trimmed ? trimmed : throw new FormatException("the name is empty")),
+    };
+
+    private static RowFields? FieldsOf(string? key, string? value) => key is null && value is null
+        ? null
+        : new RowFields(key ?? RowFields.Usual.Key, value ?? RowFields.Usual.Value);
 
     private static async Task<int> RunAsync(
         CommandContext context, string path, ImportOptions options, CancellationToken cancellationToken)

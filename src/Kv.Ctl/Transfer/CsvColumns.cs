@@ -2,13 +2,17 @@ using System.Text;
 
 namespace Kv.Ctl.Transfer;
 
-/// <summary>Where a CSV file has its keys and values, by its first line.</summary>
+/// <summary>Where a CSV file has its keys and values, by its header.</summary>
 internal sealed class CsvColumns
 {
     private readonly string[] _names;
+    private readonly int _key;
+    private readonly int _value;
 
-    private CsvColumns(byte delimiter, string[] names, bool isPadded)
+    private CsvColumns(byte delimiter, string[] names, RowFields fields, bool isPadded)
     {
+        _key = Array.FindIndex(names, fields.IsKey);
+        _value = Array.FindIndex(names, fields.IsValue);
         IsPadded = isPadded;
         Delimiter = delimiter;
         _names = names;
@@ -17,17 +21,17 @@ internal sealed class CsvColumns
     public byte Delimiter { get; }
 
     /// <summary>
-    /// Whether the first line has a space after its delimiter, so that those of the rows are no data.
+    /// Whether the header has a space after its delimiter, so that those of the rows are no data.
     /// </summary>
     public bool IsPadded { get; }
 
     /// <summary>
     /// A column that no row has a place for; null = there is none. Columns without a name may be there.
     /// </summary>
-    public string? UnknownName => _names.FirstOrDefault(static name => name is not ("key" or "value" or ""));
+    public string? UnknownName => _names.Where((name, i) => i != _key && i != _value && name != "").FirstOrDefault();
 
     /// <summary>The columns that <paramref name="header"/> names; null when key and value are not among them.</summary>
-    public static CsvColumns? Of(string header)
+    public static CsvColumns? Of(string header, RowFields wanted)
     {
         foreach (byte delimiter in ",;\t|"u8)
         {
@@ -41,11 +45,11 @@ internal sealed class CsvColumns
                 continue;
             }
 
-            string[] names = [.. fields.Select(static field => field.Trim().ToLowerInvariant())];
-            if (names.Count(static name => name == "key") == 1 && names.Count(static name => name == "value") == 1)
+            string[] names = [.. fields.Select(static field => field.Trim())];
+            if (names.Count(wanted.IsKey) == 1 && names.Count(wanted.IsValue) == 1)
             {
                 return new CsvColumns(
-                    delimiter, names, header.Contains($"{(char)delimiter} ", StringComparison.Ordinal));
+                    delimiter, names, wanted, header.Contains($"{(char)delimiter} ", StringComparison.Ordinal));
             }
         }
 
@@ -67,31 +71,19 @@ internal sealed class CsvColumns
                 return null;
             }
 
-            string key = "";
-            string value = "";
-            for (int i = 0; i < Math.Max(fields.Count, _names.Length); i++)
+            error = WhyBad(fields);
+            if (error is not null)
             {
-                string name = i < _names.Length ? _names[i] : "";
-                if (i >= fields.Count && name.Length > 0)
-                {
-                    error = $"it has {fields.Count} columns, and no '{name}'";
-                    return null;
-                }
-
-                string field = i < fields.Count ? fields[i] : "";
-                key = name == "key" ? field : key;
-                value = name == "value" ? field : value;
-                if (name.Length == 0 && field.Length > 0)
-                {
-                    error = $"it has more columns than the first line names: '{field}'";
-                    return null;
-                }
+                return null;
             }
 
+            string key = fields[_key];
+            string value = fields[_value];
             return new RowText(new(key, Encoding: null), new(value, Encoding: null))
             {
-                Warning =
-                    HasStrayBlank(row, fields) ? "a field begins or ends with a space, which is imported too" : null,
+                Warning = HasStrayBlank(row, [key, value])
+                    ? "a field begins or ends with a space, which is imported too"
+                    : null,
             };
         }
         catch (FormatException cause)
@@ -99,6 +91,18 @@ internal sealed class CsvColumns
             error = cause.Message;
             return null;
         }
+    }
+
+    private string? WhyBad(List<string> fields)
+    {
+        if (_names.Skip(fields.Count).FirstOrDefault(static name => name != "") is { } missing)
+        {
+            return $"it has {fields.Count} columns, and no '{missing}'";
+        }
+
+        string? unnamed = fields.Where((field, i) => field != "" && (i >= _names.Length || _names[i] == ""))
+            .FirstOrDefault();
+        return unnamed is null ? null : $"it has more columns than the header names: '{unnamed}'";
     }
 
     /// <summary>A space inside quotes is meant; one next to a delimiter or the end of the line may not be.</summary>

@@ -14,6 +14,12 @@ internal sealed record ImportOptions
     /// <summary>What strings mean that could mean two things; unknown = it is found out.</summary>
     public Notation Notation { get; init; }
 
+    /// <summary>The columns or properties that the user has named; null = key and value, and no unknown one.</summary>
+    public RowFields? Fields { get; init; }
+
+    /// <summary>The memory for rows that are sorted together. One such run is read while another is written.</summary>
+    public long RunBytesMax { get; init; } = Math.Min(256L << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16);
+
     /// <summary>Only check the lines: nothing is put, and no checkpoint is kept.</summary>
     public bool IsDryRun { get; init; }
 

@@ -1,57 +1,36 @@
-using System.Globalization;
-using System.Threading.Channels;
 using Kv.Base;
 using Kv.Client;
 using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Transfer;
 
 /// <summary>
-/// Imports the rows of a file: many batches at a time, lines of one key in their order, a checkpoint that never claims
-/// more than was acknowledged. Bad lines are counted and passed over; a put that fails for any other reason stops the
-/// import. A dry run only reads and counts. One run each.
+/// Imports the rows of a file in sorted runs, with a checkpoint that never claims more than was acknowledged. Bad lines
+/// are counted and passed over; a put that fails for any other reason stops the import. A dry run only reads and
+/// counts. One run each.
 /// </summary>
 internal sealed class ImportRunner : IDisposable
 {
-    /// <summary>
-    /// Lines waiting for each of the concurrent writes; bounds what a stop or a crash leaves to do again.
-    /// </summary>
-    private const int LinesPerWorkerMax = 128;
-
-    private const int BatchBytesTarget = 128 * 1024;
-
-    /// <summary>
-    /// Lines between the oldest that is not acknowledged and the newest read: bounds memory when one key is slow.
-    /// </summary>
-    private const int WindowLinesMax = 64 * 1024;
-
-    /// <summary>A checkpoint may be kept behind every so many lines.</summary>
-    private const int LinesPerMark = 256;
-
-    /// <summary>
-    /// A put whose outcome is not known is put again, as a new write: the line's key shall have the line's value either
-    /// way.
-    /// </summary>
-    private const int AttemptsMax = 5;
+    /// <summary>Rows from a pipe wait no longer for further ones.</summary>
+    private static readonly TimeSpan PipePatience = TimeSpan.FromSeconds(1);
 
     private readonly IKvData _data;
     private readonly ImportOptions _options;
     private readonly TransferCounters _counters;
-    private readonly TextWriter _messages;
+    private readonly ImportMessages _messages;
     private readonly TimeProvider _clock;
-    private readonly ImportWindow _window = new(WindowLinesMax);
-    private readonly ByteWindow _line = WriteWindow.NewLine();
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ImportPuts _puts;
+    private readonly ImportWindow _window;
+    private ImportRun _run = new(ImportRun.FirstBytes);
 
-    /// <summary>Wakes the reader when a write has ended.</summary>
-    private readonly Channel<bool> _written = Channel.CreateBounded<bool>(1);
+    /// <summary>Ends when the run of a pipe has to be written; null = it has not waited yet.</summary>
+    private Task? _runDue;
 
-    private readonly Lock _lock = new();
-    private Exception? _failure;
-    private long _failedLine;
-    private long _badCount;
+    /// <summary>Writes the run before. Until it ends, nothing else uses the window or the checkpoint's file.</summary>
+    private Task _writing = Task.CompletedTask;
+    private bool _isMarkDue;
     private long _unreadableCount;
-    private long _importedCount;
     private long _importedBefore;
     private long _expiredCount;
     private long _nextSave;
@@ -63,40 +42,33 @@ internal sealed class ImportRunner : IDisposable
         _data = data;
         _options = options;
         _counters = counters;
-        _messages = messages;
+        _messages = new ImportMessages(options, messages);
         _clock = clock;
+        _puts = new ImportPuts(data, counters, _messages, clock, _stop);
+        _window = new ImportWindow(_puts, options.Concurrency, clock);
     }
 
     public async Task<ImportSummary> RunAsync(Stream input, CancellationToken cancellationToken)
     {
         using RowReader reader = await OpenAsync(input, cancellationToken);
         long resumedLine = await SkipDoneAsync(reader, cancellationToken);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Channel<ImportLine>[] queues = Enumerable.Range(0, _options.Concurrency)
-            .Select(_ => Channel.CreateBounded<ImportLine>(LinesPerWorkerMax)).ToArray();
-        Task[] workers = queues.Select(queue => PutAllAsync(queue.Reader, stop)).ToArray();
+        await using CancellationTokenRegistration link = cancellationToken.Register(_stop.Cancel);
         try
         {
-            await ReadAllAsync(reader, queues, stop.Token);
+            await ReadAllAsync(reader, isPipe: !input.CanSeek);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
             // By the caller or after a failure; either is told below.
         }
         finally
         {
-            foreach (Channel<ImportLine> queue in queues)
-            {
-                queue.Writer.Complete();
-            }
-
-            await Task.WhenAll(workers);
-            SaveCheckpoint();
+            await FinishAsync();
         }
 
-        if (_failure is not null)
+        if (_puts.Failure is (Exception cause, long line))
         {
-            throw Stopped(_failure);
+            throw Stopped(cause, line);
         }
 
         if (cancellationToken.IsCancellationRequested)
@@ -104,21 +76,20 @@ internal sealed class ImportRunner : IDisposable
             throw new CtlException(
                 ExitCode.Interrupted,
                 _options.IsDryRun
-                    ? $"the dry run was stopped after {_importedCount} good lines; nothing was imported"
-                    : $"the import was stopped after {_importedCount} acknowledged lines; {HowToGoOn}");
+                    ? $"the dry run was stopped after {_counters.Rows} good lines; nothing was imported"
+                    : $"the import was stopped after {_counters.Rows} acknowledged lines; {HowToGoOn}");
         }
 
-        return new ImportSummary(_importedCount, resumedLine, _badCount) { ExpiredCount = _expiredCount };
+        return new ImportSummary(_counters.Rows, resumedLine, _messages.BadCount) { ExpiredCount = _expiredCount };
     }
 
-    public void Dispose() => _window.Dispose();
+    public void Dispose() => _stop.Dispose();
 
     // What is worth nothing unless it is whole is read to its end before a row is put, where it can be read twice.
     private async ValueTask<RowReader> OpenAsync(Stream input, CancellationToken cancellationToken)
     {
         long start = input.CanSeek ? input.Position : 0;
-        RowReader reader =
-            await RowReader.OpenAsync(input, _options.InputName, _options.Notation, cancellationToken);
+        RowReader reader = await RowReader.OpenAsync(input, _options, cancellationToken);
         if (!input.CanSeek || reader.IsPlainLines)
         {
             return reader;
@@ -130,7 +101,7 @@ internal sealed class ImportRunner : IDisposable
         }
 
         input.Position = start;
-        return await RowReader.OpenAsync(input, _options.InputName, _options.Notation, cancellationToken);
+        return await RowReader.OpenAsync(input, _options, cancellationToken);
     }
 
     private async ValueTask<long> SkipDoneAsync(RowReader reader, CancellationToken cancellationToken)
@@ -148,92 +119,95 @@ internal sealed class ImportRunner : IDisposable
                 + "name that input, or remove the checkpoint to import from the start");
         }
 
-        _badCount = checkpoint.BadCount;
+        _messages.BadCount = checkpoint.BadCount;
         _unreadableCount = checkpoint.BadCount;
         _importedBefore = checkpoint.ImportedCount;
         return checkpoint.Line;
     }
 
-    private async Task ReadAllAsync(
-        RowReader reader, Channel<ImportLine>[] queues, CancellationToken cancellationToken)
+    private async Task ReadAllAsync(RowReader reader, bool isPipe)
     {
-        long linesSinceMark = 0;
-        while (await reader.ReadAsync(cancellationToken) is { } line)
+        while (await (isPipe ? ReadPipeAsync(reader) : reader.ReadAsync(_stop.Token)) is { } line)
         {
             while (reader.Warnings.TryDequeue(out string? warning))
             {
-                Tell(warning);
+                _messages.Warn(warning);
             }
 
             if (!line.IsWhole)
             {
                 // The text ends within it. What is known now holds up to the line before; this one may yet go on.
-                Mark(reader);
-                await TakeLineAsync(line, queues, cancellationToken);
+                await EndRunAsync(reader);
+                Take(line);
                 return;
             }
 
-            await TakeLineAsync(line, queues, cancellationToken);
-            _counters.MoveTo(reader.InputOffset);
-            if (++linesSinceMark >= LinesPerMark)
+            Take(line);
+            if (_run.IsFull || _isMarkDue)
             {
-                linesSinceMark = 0;
-                Mark(reader);
-                if (_clock.GetTimestamp() >= _nextSave)
-                {
-                    SaveCheckpoint();
-                }
+                await EndRunAsync(reader);
             }
         }
 
-        Mark(reader);
+        await EndRunAsync(reader);
     }
 
-    private async ValueTask TakeLineAsync(
-        InputRow line, Channel<ImportLine>[] queues, CancellationToken cancellationToken)
+    private async ValueTask<InputRow?> ReadPipeAsync(RowReader reader)
     {
+        ValueTask<InputRow?> read = reader.ReadAsync(_stop.Token);
+        if (read.IsCompleted || _run.Count == 0)
+        {
+            return await read;
+        }
+
+        Task<InputRow?> waiting = read.AsTask();
+        _runDue ??= Task.Delay(PipePatience, _clock);
+        if (await Task.WhenAny(waiting, _runDue) != waiting)
+        {
+            // A reader that is in a read has no position, so the mark follows the next line.
+            await HandOverAsync(endOffset: null, mark: null);
+            _isMarkDue = true;
+        }
+
+        return await waiting;
+    }
+
+    private void Take(InputRow line)
+    {
+        TimeSpan? timeLeft = line.Row?.Expires is { } end ? end - _clock.GetUtcNow() : null;
         if (line.Row is not { } row)
         {
-            if (line.Error is { } error)
-            {
-                CountUnreadable(line.Line, error);
-            }
-
-            return;
+            Skip(line, line.Error);
         }
-
-        TimeSpan? timeLeft = row.Expires - _clock.GetUtcNow();
-        if (WhyBad(row, timeLeft) is { } reason)
+        else if (WhyBad(row, timeLeft) is { } reason)
         {
-            CountUnreadable(line.Line, reason);
-            return;
+            Skip(line, reason);
         }
-
-        if (timeLeft <= TimeSpan.Zero && row.Sequence is null)
+        else if (timeLeft <= TimeSpan.Zero && row.Sequence is null)
         {
-            Interlocked.Increment(ref _expiredCount);
-            return;
+            _expiredCount++;
+            _run.Skip();
         }
-
-        if (_options.IsDryRun)
+        else if (_options.IsDryRun)
         {
             _counters.AddRow(row.Key.Length + row.Value.Length);
-            _importedCount++;
-            return;
+            _run.Skip();
         }
-
-        var taken = new ImportLine(line.Number, line.Line, row);
-        while (!_line.HasRoom)
+        else
         {
-            await _written.Reader.ReadAsync(cancellationToken);
+            _run.Add(new ImportLine(line.Line, row));
         }
+    }
 
-        _line.Add(taken.Bytes);
-        await _window.BeginAsync(line.Number, cancellationToken);
-
-        // Lines of one key wait in one queue, so that the last of them wins.
-        uint queue = Crc32C.Compute(row.Key.Span) % (uint)queues.Length;
-        await queues[queue].Writer.WriteAsync(taken, cancellationToken);
+    private void Skip(InputRow line, string? whyBad)
+    {
+        _run.Skip();
+        if (whyBad is not null)
+        {
+            // Counted here too, in order, for the marks.
+            _unreadableCount++;
+            _messages.AddBadLine(line.Line, whyBad);
+        }
     }
 
     /// <summary>What the client would reject, so that a dry run finds it too.</summary>
@@ -241,173 +215,82 @@ internal sealed class ImportRunner : IDisposable
         ? $"the value has {row.Value.Length} bytes, more than {_data.ValueBytesMax}"
         : timeLeft > RemainingTtl.Max ? "\"expires\" is more than 100 years from now" : null;
 
-    /// <summary>What has gathered during one write becomes the next batch.</summary>
-    private async Task PutAllAsync(ChannelReader<ImportLine> lines, CancellationTokenSource stop)
+    private async Task EndRunAsync(RowReader reader)
     {
-        await foreach (ImportLine first in lines.ReadAllAsync(CancellationToken.None))
-        {
-            List<ImportLine> batch = first.FitsBatch ? TakeBatch(first, lines) : [first];
-            var began = Instant.Now(_clock);
-            await PutLinesAsync(batch, stop);
-            _line.Complete(batch.Sum(static line => line.Bytes), Instant.Now(_clock).MsSince(began));
-            _written.Writer.TryWrite(true);
-        }
+        _isMarkDue = false;
+        await HandOverAsync(reader.InputOffset, MarkOf(reader));
+        _stop.Token.ThrowIfCancellationRequested();
     }
 
-    private static List<ImportLine> TakeBatch(ImportLine first, ChannelReader<ImportLine> waiting)
+    /// <summary>Waits for the run before, and starts to write this one.</summary>
+    private async Task HandOverAsync(long? endOffset, ImportCheckpoint? mark)
     {
-        List<ImportLine> batch = [first];
-        int bytes = first.Bytes;
-        while (bytes < BatchBytesTarget && batch.Count < LinesPerWorkerMax)
-        {
-            if (!waiting.TryPeek(out ImportLine next) || !next.FitsBatch)
-            {
-                break;
-            }
-
-            waiting.TryRead(out _);
-            batch.Add(next);
-            bytes += next.Bytes;
-        }
-
-        return batch;
+        await _writing;
+        ImportRun run = _run;
+        _run = run.Next(_options.RunBytesMax);
+        _runDue = null;
+        _writing = Task.Run(() => WriteAsync(run, endOffset ?? _counters.Position, mark));
     }
 
-    private async Task PutLinesAsync(List<ImportLine> lines, CancellationTokenSource stop)
+    /// <summary>Returns when the last batch is in flight, or the import has stopped.</summary>
+    private async Task WriteAsync(ImportRun run, long endOffset, ImportCheckpoint? mark)
     {
-        if (stop.IsCancellationRequested)
+        long startOffset = _counters.Position;
+        double sentCount = 0;
+        foreach (ImportLine[] batch in run.Batches(() => _window.BatchBytes))
         {
-            return;
-        }
-
-        try
-        {
-            await (lines is [ImportLine only]
-                ? PutAsync(only.Row, stop.Token)
-                : _data.PutManyAsync(lines.Select(static line => line.Row), stop.Token));
-            Interlocked.Add(ref _importedCount, lines.Count);
-            foreach (ImportLine line in lines)
+            if (_stop.IsCancellationRequested)
             {
-                _counters.AddRow(line.Bytes);
-                _window.End(line.Number, isImported: true);
-            }
-        }
-        catch (KvException) when (lines.Count > 1)
-        {
-            // Single puts show which line fails, and why.
-            foreach (ImportLine line in lines)
-            {
-                await PutLinesAsync([line], stop);
-            }
-        }
-        catch (KvInvalidRequestException cause)
-        {
-            CountBad(lines[0].Line, cause.Message);
-            _window.End(lines[0].Number, isImported: false);
-        }
-        catch (Exception) when (stop.IsCancellationRequested)
-        {
-            // Cancelled, or a second failure. Not acknowledged: the line stays open, and no checkpoint passes it.
-        }
-        catch (Exception cause)
-        {
-            lock (_lock)
-            {
-                _failure ??= cause;
-                _failedLine = _failedLine == 0 ? lines[0].Line : _failedLine;
-            }
-
-            await stop.CancelAsync();
-        }
-    }
-
-    private async ValueTask PutAsync(KeyValueRow row, CancellationToken cancellationToken)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            long importedBefore = Interlocked.Read(ref _importedCount);
-            try
-            {
-                await PutValueAsync(row, cancellationToken);
-                if (row.Sequence is { } next
-                    && next - await _data.GetSequenceAsync(row.Key, cancellationToken) is > 0 and var missing)
-                {
-                    // Never back: no number is handed out twice.
-                    await _data.NextSequenceAsync(row.Key, missing, cancellationToken);
-                }
-
                 return;
             }
-            catch (KvUndeterminedException) when (attempt < AttemptsMax && !cancellationToken.IsCancellationRequested)
-            {
-            }
-            catch (KvTimeoutException) when (Interlocked.Read(ref _importedCount) > importedBefore)
-            {
-                // The cluster takes other rows of this import, which may use up the user's rate limit.
-            }
+
+            await _window.AddAsync(batch);
+            sentCount += batch.Length;
+            _counters.MoveTo(startOffset + (long)((endOffset - startOffset) * sentCount / run.Count));
+            SaveCheckpointIfDue();
         }
+
+        // After a stop, the run before may not have been sent whole.
+        if (mark is not null && !_stop.IsCancellationRequested)
+        {
+            _window.Mark(mark);
+        }
+
+        _counters.MoveTo(endOffset);
+        SaveCheckpointIfDue();
     }
 
-    private async ValueTask PutValueAsync(KeyValueRow row, CancellationToken cancellationToken)
+    /// <summary>Also writes the rows that were read before the input failed.</summary>
+    private async Task FinishAsync()
     {
-        if (row.IsAbsent)
+        await using (_window)
         {
-            return;
+            await HandOverAsync(endOffset: null, mark: null);
+            await _writing;
         }
 
-        if (row.Expires is not { } end)
-        {
-            await _data.PutAsync(row.Key, row.Value, cancellationToken);
-        }
-        else if (end - _clock.GetUtcNow() is { Ticks: > 0 } left)
-        {
-            await _data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(left), cancellationToken);
-        }
+        SaveCheckpoint();
     }
 
-    // Counted by the reader, in order: what a mark says about lines that never began.
-    private void CountUnreadable(long number, string reason)
+    private ImportCheckpoint? MarkOf(RowReader reader)
     {
-        _unreadableCount++;
-        CountBad(number, reason);
-    }
-
-    private void Tell(string message)
-    {
-        lock (_lock)
+        if (_options is not { CheckpointPath: not null, IsDryRun: false })
         {
-            _messages.WriteLine(MessageText.OneLine(message));
+            return null;
         }
+
+        (long number, long offset, string sha256) = reader.Position;
+        return new ImportCheckpoint(number, offset, sha256, _importedBefore, _unreadableCount)
+        {
+            Notation = reader.Notation,
+        };
     }
 
-    private void CountBad(long number, string reason)
+    private void SaveCheckpointIfDue()
     {
-        lock (_lock)
+        if (_clock.GetTimestamp() >= _nextSave)
         {
-            _badCount++;
-            if (_badCount <= _options.BadLinesShown)
-            {
-                _messages.WriteLine(
-                    string.Create(
-                        CultureInfo.InvariantCulture, $"{_options.InputName}:{number}: {MessageText.OneLine(reason)}"));
-            }
-            else if (_badCount == _options.BadLinesShown + 1)
-            {
-                _messages.WriteLine($"{_options.InputName}: further bad lines are counted only");
-            }
-        }
-    }
-
-    private void Mark(RowReader reader)
-    {
-        if (_options is { CheckpointPath: not null, IsDryRun: false })
-        {
-            TextPosition position = reader.Position;
-            _window.Mark(new ImportCheckpoint(
-                position.Number, position.Offset, position.Sha256, _importedBefore, _unreadableCount)
-            {
-                Notation = reader.Notation,
-            });
+            SaveCheckpoint();
         }
     }
 
@@ -429,12 +312,12 @@ internal sealed class ImportRunner : IDisposable
         }
     }
 
-    private CtlException Stopped(Exception cause)
+    private CtlException Stopped(Exception cause, long line)
     {
         CtlException known = CtlFailures.Explain(cause);
         return new CtlException(
             known.ExitCode,
-            $"the import stopped at line {_failedLine} after {_importedCount} acknowledged lines: {known.Message}; "
+            $"the import stopped at line {line} after {_counters.Rows} acknowledged lines: {known.Message}; "
                 + $"{HowToGoOn}",
             cause);
     }
@@ -442,11 +325,4 @@ internal sealed class ImportRunner : IDisposable
     private string HowToGoOn => _options.CheckpointPath is { } path
         ? $"run the same command again to resume from checkpoint {path}"
         : "with --resume FILE an import can resume where it stopped";
-
-    private readonly record struct ImportLine(long Number, long Line, KeyValueRow Row)
-    {
-        public int Bytes => Row.Key.Length + Row.Value.Length;
-
-        public bool FitsBatch => Bytes < BatchBytesTarget && Row is { IsAbsent: false, Sequence: null };
-    }
 }

@@ -38,6 +38,9 @@ internal sealed class RecordReader : IDisposable
     /// <summary>What ends a record; changed only between two of them.</summary>
     public IRecordCutter Cutter { get; set; } = new LineCutter();
 
+    /// <summary>False = no position will be saved, so their hashes need not mean anything.</summary>
+    public bool KeepsHash { get; init; } = true;
+
     /// <summary>Number of the record read last; 0 before the first.</summary>
     public long Number { get; private set; }
 
@@ -163,7 +166,7 @@ internal sealed class RecordReader : IDisposable
             _hash.AppendData(_buffer, _start + before, count - before);
             _watchedOffset = -1;
         }
-        else
+        else if (KeepsHash)
         {
             _hash.AppendData(_buffer, _start, count);
         }

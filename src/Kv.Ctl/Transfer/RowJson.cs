@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
+using Kv.Base;
 using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Protocol;
@@ -104,19 +106,21 @@ internal static partial class RowJson
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> line, out KeyValueRow row, [NotNullWhen(false)] out string? error)
     {
-        row = TryRead(line, out RowText text, out error) ? text.ToRow(Notation.Kvctl, out error) ?? default : default;
+        bool isRead = TryRead(line, fields: null, out RowText text, out error);
+        row = isRead ? text.ToRow(Notation.Kvctl, out error) ?? default : default;
         return error is null;
     }
 
     /// <summary>Reads the strings of a row; false, with the reason, when it is none.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> json, out RowText row, [NotNullWhen(false)] out string? error)
+    public static bool TryRead(
+        ReadOnlySpan<byte> json, RowFields? fields, out RowText row, [NotNullWhen(false)] out string? error)
     {
         row = default;
         try
         {
-            error = Read(json, out row);
+            error = Read(json, fields, out row);
         }
-        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
+        catch (Exception cause) when (cause is JsonException or InvalidOperationException or DecoderFallbackException)
         {
             // InvalidOperationException: a string that is not UTF-8, or holds half a character.
             error = Utf8.IsValid(json) ? "it is not JSON: " + cause.Message : NotUtf8;
@@ -125,7 +129,7 @@ internal static partial class RowJson
         return error is null;
     }
 
-    private static string? Read(ReadOnlySpan<byte> json, out RowText row)
+    private static string? Read(ReadOnlySpan<byte> json, RowFields? fields, out RowText row)
     {
         row = default;
         var reader = new Utf8JsonReader(json);
@@ -134,6 +138,12 @@ internal static partial class RowJson
             return """it is not an object such as {"key":"k","value":"v"}""";
         }
 
+        return fields is null ? ReadOwn(ref reader, out row) : NamedJson.Read(ref reader, json, fields, out row);
+    }
+
+    private static string? ReadOwn(ref Utf8JsonReader reader, out RowText row)
+    {
+        row = default;
         string? key = null;
         string? value = null;
         string? keyEncoding = null;
@@ -154,7 +164,7 @@ internal static partial class RowJson
 
             if (name == SequenceName)
             {
-                if (reader.TokenType != JsonTokenType.Number || !reader.TryGetInt64(out long next) || next < 0)
+                if (ReadWholeNumber(ref reader) is not (>= 0 and long next))
                 {
                     return $"\"{SequenceName}\" is not a non-negative integer";
                 }
@@ -176,7 +186,7 @@ internal static partial class RowJson
                 "value" + EncodingSuffix => Take(ref reader, name, ref valueEncoding),
                 "expires" => Take(ref reader, name, ref expires),
                 _ => $"it has a property '{name}'; only \"key\" and \"value\" are known, "
-                    + "with their encodings and \"expires\"",
+                    + $"with their encodings and \"expires\"; {RowFields.Advice}",
             };
             if (error is not null)
             {
@@ -201,6 +211,13 @@ internal static partial class RowJson
         };
         return expires is null ? null : ReadExpiry(expires, ref row);
     }
+
+    private static long? ReadWholeNumber(ref Utf8JsonReader reader) => reader.TokenType switch
+    {
+        JsonTokenType.Number => WholeNumber.Parse(Encoding.UTF8.GetString(reader.ValueSpan)),
+        JsonTokenType.String => WholeNumber.Parse(reader.GetString()),
+        _ => null,
+    };
 
     private static string? ReadExpiry(string text, ref RowText row)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Unicode;
 using Kv.Base;
 using Kv.Ctl.Data;
+using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Transfer;
 
@@ -18,7 +19,11 @@ internal sealed class RowReader : IDisposable
     /// <summary>How far rows are looked at to find out what their strings mean.</summary>
     private const int AheadBytes = 256 * 1024;
 
+    /// <summary>So many lines may stand above the header of a CSV file.</summary>
+    private const int TitleLinesMax = 20;
+
     private readonly RecordReader _records;
+    private readonly RowFields? _fields;
     private readonly Stream _input;
     private readonly Stream _text;
     private readonly string _name;
@@ -26,13 +31,16 @@ internal sealed class RowReader : IDisposable
     private CsvColumns? _columns;
     private InputRecord? _again;
 
-    private RowReader(Stream input, Stream text, string name, Notation notation)
+    private RowReader(Stream input, Stream text, ImportOptions options)
     {
         _input = input;
         _text = text;
-        _name = name;
-        _records = new RecordReader(text, RowJson.RowBytesMax);
-        Notation = notation;
+        _name = options.InputName;
+        _fields = options.Fields;
+        _records = new RecordReader(text, RowJson.RowBytesMax) { KeepsHash = options.CheckpointPath is not null };
+
+        // kvctl writes no other names, so such strings are themselves.
+        Notation = options is { Notation: Notation.Unknown, Fields: not null } ? Notation.Text : options.Notation;
     }
 
     /// <summary>What strings mean that do not say so themselves; may be unknown until it matters.</summary>
@@ -58,11 +66,10 @@ internal sealed class RowReader : IDisposable
     private long Offset => _records.Offset;
 
     /// <param name="input">Stays the caller's.</param>
-    /// <param name="name">Its name in messages.</param>
-    /// <param name="notation">Unknown = to be found out.</param>
+    /// <param name="options">Its name, and what the user has said about its form.</param>
     /// <param name="cancellationToken">Ends the wait for the first line.</param>
     public static async ValueTask<RowReader> OpenAsync(
-        Stream input, string name, Notation notation, CancellationToken cancellationToken)
+        Stream input, ImportOptions options, CancellationToken cancellationToken)
     {
         Stream text;
         try
@@ -71,10 +78,10 @@ internal sealed class RowReader : IDisposable
         }
         catch (InvalidDataException cause)
         {
-            throw CtlException.Failure($"{name} {cause.Message}; nothing was imported", cause);
+            throw CtlException.Failure($"{options.InputName} {cause.Message}; nothing was imported", cause);
         }
 
-        var reader = new RowReader(input, text, name, notation);
+        var reader = new RowReader(input, text, options);
         try
         {
             await reader.RecogniseAsync(cancellationToken);
@@ -114,7 +121,7 @@ internal sealed class RowReader : IDisposable
                 : new InputRow(record.Number, record.Line, record.IsWhole, Row: null, wrong);
         }
 
-        if (!RowJson.TryRead(record.Bytes.Span, out RowText row, out string? error))
+        if (!RowJson.TryRead(record.Bytes.Span, _fields, out RowText row, out string? error))
         {
             return Bad(record, error);
         }
@@ -222,7 +229,8 @@ internal sealed class RowReader : IDisposable
     private async ValueTask RecogniseAsync(CancellationToken cancellationToken)
     {
         string head = await FirstLineAsync(cancellationToken);
-        if (head is "{" || head.StartsWith('['))
+        RowFields fields = _fields ?? RowFields.Usual;
+        if (head is "{" || IsArrayStart(head))
         {
             _records.Cutter = new JsonCutter();
             return;
@@ -235,27 +243,23 @@ internal sealed class RowReader : IDisposable
 
         if (head.StartsWith("sep=", StringComparison.OrdinalIgnoreCase))
         {
-            await ReadRecordAsync(cancellationToken);
+            await SkipLineAsync(cancellationToken);
             head = await FirstLineAsync(cancellationToken);
         }
 
-        _columns = CsvColumns.Of(head);
+        _columns = CsvColumns.Of(head, fields) ?? await SkipTitleAsync(fields, cancellationToken);
         if (_columns is not null)
         {
-            if (_columns.UnknownName is { } unknown)
+            if (_fields is null && _columns.UnknownName is { } unknown)
             {
                 throw CtlException.Failure(
-                    $"{_name} has a column '{unknown}', and only key and value are known: remove it; nothing was "
-                        + "imported");
+                    $"{_name} has a column '{unknown}' beside key and value; {RowFields.Advice}; nothing was imported");
             }
 
-            // No version of kvctl has written CSV: its strings are themselves. Blank lines may stand before the names.
+            // No version of kvctl has written CSV: its strings are themselves.
             Notation = Notation == Notation.Unknown ? Notation.Text : Notation;
             _records.Cutter = new CsvCutter(_columns.Delimiter, _columns.IsPadded);
-            while (await ReadRecordAsync(cancellationToken) is { } record && record.Bytes.Span.Trim(" \t"u8).IsEmpty)
-            {
-            }
-
+            await SkipLineAsync(cancellationToken);
             return;
         }
 
@@ -265,8 +269,48 @@ internal sealed class RowReader : IDisposable
         {
             throw CtlException.Failure(
                 $"{_name} has no format that import reads: lines of JSON such as "
-                    + """{"key":"k","value":"v"}, an array of them, or CSV whose first line names the columns key """
-                    + $"and value; it begins with '{Shorten(head)}'");
+                    + """{"key":"k","value":"v"}, an array of them, or CSV whose header names the columns """
+                    + $"'{fields.Key}' and '{fields.Value}', once each; it begins with '{Shorten(head)}'. "
+                    + "--key-field and --value-field name other columns");
+        }
+    }
+
+    /// <summary>A title such as "[Draft] Prices" is none.</summary>
+    private static bool IsArrayStart(string line) =>
+        line.StartsWith('[') && !(line[1..].TrimStart() is [char first, ..] && char.IsLetter(first)
+            && !line.Contains('{', StringComparison.Ordinal));
+
+    /// <summary>Takes the lines above a header, and returns its columns; null = the text has no header.</summary>
+    private async ValueTask<CsvColumns?> SkipTitleAsync(RowFields fields, CancellationToken cancellationToken)
+    {
+        ReadOnlyMemory<byte> ahead = await PeekAsync(HeadBytesMax, cancellationToken);
+        string[] lines =
+        [
+            .. Encoding.UTF8.GetString(ahead.Span).TrimStart('\ufeff').Split('\r', '\n')
+                .Select(static line => line.Trim(' ', '\t')).Where(static line => line != "")
+                .TakeWhile(static line => line[0] != '{').Take(TitleLinesMax + 1),
+        ];
+        int count = Array.FindIndex(lines, line => CsvColumns.Of(line, fields) is not null);
+        if (count < 0)
+        {
+            return null;
+        }
+
+        for (int i = 0; i < count; i++)
+        {
+            await SkipLineAsync(cancellationToken);
+        }
+
+        Warnings.Enqueue(
+            $"{_name}: skipped {QuantityText.Of(count, "line", "lines")} above the header, from '{Shorten(lines[0])}'");
+        return CsvColumns.Of(lines[count], fields);
+    }
+
+    /// <summary>Takes the next line that is not blank.</summary>
+    private async ValueTask SkipLineAsync(CancellationToken cancellationToken)
+    {
+        while (await ReadRecordAsync(cancellationToken) is { } record && record.Bytes.Span.Trim(" \t"u8).IsEmpty)
+        {
         }
     }
 
@@ -311,7 +355,7 @@ internal sealed class RowReader : IDisposable
             length = length < 0 ? ahead.Length - start : length;
             ReadOnlyMemory<byte> next = cutter.Trim(ahead.Slice(start, length));
             start += length;
-            if (RowJson.TryRead(next.Span, out RowText other, out _))
+            if (RowJson.TryRead(next.Span, _fields, out RowText other, out _))
             {
                 evidence.Add(other, next.Span);
             }

@@ -24,9 +24,11 @@ internal sealed class TransferCounters
     /// <summary>Where it ends; 0 while that is not known.</summary>
     public long PositionMax => Interlocked.Read(ref _positionMax);
 
-    public void AddRow(int bytes)
+    public void AddRow(int bytes) => AddRows(1, bytes);
+
+    public void AddRows(int count, long bytes)
     {
-        Interlocked.Increment(ref _rows);
+        Interlocked.Add(ref _rows, count);
         Interlocked.Add(ref _bytes, bytes);
     }
 

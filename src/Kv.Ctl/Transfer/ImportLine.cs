@@ -1,0 +1,12 @@
+using Kv.Ctl.Data;
+
+namespace Kv.Ctl.Transfer;
+
+/// <summary>A good row of an import, and the line that it begins in.</summary>
+internal readonly record struct ImportLine(long Line, KeyValueRow Row)
+{
+    public int Bytes => Row.Key.Length + Row.Value.Length;
+
+    /// <summary>A sequence takes calls of its own.</summary>
+    public bool FitsBatch => Row is { IsAbsent: false, Sequence: null };
+}

@@ -1,0 +1,116 @@
+using Kv.Client;
+using Kv.Ctl.Data;
+
+namespace Kv.Ctl.Transfer;
+
+/// <summary>
+/// Puts the batches of an import. A row that the cluster rejects is a bad line, and any other failure cancels
+/// <paramref name="stop"/>. Thread-safe.
+/// </summary>
+internal sealed class ImportPuts(
+    IKvData data, TransferCounters counters, ImportMessages messages, TimeProvider clock, CancellationTokenSource stop)
+{
+    /// <summary>
+    /// A put whose outcome is not known is put again, as a new write: the line's key shall have the line's value either
+    /// way.
+    /// </summary>
+    private const int AttemptsMax = 5;
+
+    private readonly Lock _lock = new();
+
+    /// <summary>The first failure; null = there is none.</summary>
+    public (Exception Cause, long Line)? Failure { get; private set; }
+
+    /// <summary>Returns how many lines the cluster has rejected; null = the import has stopped meanwhile.</summary>
+    public async Task<int?> PutAsync(ImportLine[] lines)
+    {
+        if (stop.IsCancellationRequested)
+        {
+            return null;
+        }
+
+        try
+        {
+            await (lines is [ImportLine only]
+                ? PutRowAsync(only.Row)
+                : data.PutManyAsync(lines.Select(static line => line.Row), stop.Token));
+            counters.AddRows(lines.Length, lines.Sum(static line => line.Bytes));
+            return 0;
+        }
+        catch (KvException) when (lines.Length > 1)
+        {
+            // Single puts show which line fails, and why.
+            int? rejectedCount = 0;
+            foreach (ImportLine line in lines)
+            {
+                rejectedCount += await PutAsync([line]);
+            }
+
+            return rejectedCount;
+        }
+        catch (KvInvalidRequestException cause)
+        {
+            messages.AddBadLine(lines[0].Line, cause.Message);
+            return 1;
+        }
+        catch (Exception) when (stop.IsCancellationRequested)
+        {
+            // Cancelled, or a second failure.
+            return null;
+        }
+        catch (Exception cause)
+        {
+            lock (_lock)
+            {
+                Failure ??= (cause, lines[0].Line);
+            }
+
+            await stop.CancelAsync();
+            return null;
+        }
+    }
+
+    private async ValueTask PutRowAsync(KeyValueRow row)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            long importedBefore = counters.Rows;
+            try
+            {
+                await PutValueAsync(row);
+                if (row.Sequence is { } next
+                    && next - await data.GetSequenceAsync(row.Key, stop.Token) is > 0 and var missing)
+                {
+                    // Never back: no number is handed out twice.
+                    await data.NextSequenceAsync(row.Key, missing, stop.Token);
+                }
+
+                return;
+            }
+            catch (KvUndeterminedException) when (attempt < AttemptsMax && !stop.IsCancellationRequested)
+            {
+            }
+            catch (KvTimeoutException) when (counters.Rows > importedBefore)
+            {
+                // The cluster takes other rows of this import, which may use up the user's rate limit.
+            }
+        }
+    }
+
+    private async ValueTask PutValueAsync(KeyValueRow row)
+    {
+        if (row.IsAbsent)
+        {
+            return;
+        }
+
+        if (row.Expires is not { } end)
+        {
+            await data.PutAsync(row.Key, row.Value, stop.Token);
+        }
+        else if (end - clock.GetUtcNow() is { Ticks: > 0 } left)
+        {
+            await data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(left), stop.Token);
+        }
+    }
+}

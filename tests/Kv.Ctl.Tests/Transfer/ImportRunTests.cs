@@ -1,0 +1,109 @@
+using System.IO.Pipelines;
+using System.Text;
+using Kv.Base;
+using Kv.Ctl.Data;
+using Kv.Ctl.Tests.Fakes;
+using Kv.Ctl.Transfer;
+
+namespace Kv.Ctl.Tests.Transfer;
+
+/// <summary>An import sorts its rows in runs.</summary>
+public sealed class ImportRunTests
+{
+    private readonly MemoryData _data = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Some keys differ only far behind their shared start, or only by zeros at the end.</summary>
+    [Fact]
+    [Seeded]
+    public void Batches_HaveEveryRowOnce_InKeyOrder_AndThoseOfAKeyInTheirOwn()
+    {
+        var random = new DeterministicRandom(TestVariables.Seed());
+        var run = new ImportRun(long.MaxValue);
+        for (int line = 0; line < 20_000; line++)
+        {
+            byte[] key = [.. "row/"u8, (byte)random.Next(3), .. new byte[random.Next(12)]];
+            key = random.Chance(0.5) ? key : [.. key, (byte)random.Next(50)];
+            run.Add(new ImportLine(line, new KeyValueRow(key, new byte[random.Next(100)])));
+        }
+
+        ImportLine[][] batches = [.. run.Batches(() => 4_000)];
+
+        ImportLine[] lines = [.. batches.SelectMany(batch => batch)];
+        Assert.Equal(Enumerable.Range(0, 20_000), lines.Select(line => (int)line.Line).Order());
+        Assert.All(
+            batches, batch => Assert.Equal(batch.Select(KeyOf).Order(StringComparer.Ordinal), batch.Select(KeyOf)));
+        Assert.All(batches, batch => Assert.InRange(batch.Sum(line => line.Bytes), 1, 4_000));
+        Assert.All(lines.GroupBy(KeyOf, line => line.Line), ofKey => Assert.Equal(ofKey.Order(), ofKey));
+
+        static string KeyOf(ImportLine line) => Convert.ToHexString(line.Row.Key.Span);
+    }
+
+    [Fact]
+    [Seeded]
+    public async Task KeysThatRepeatAcrossRuns_KeepTheirLastValues_WhileBatchesOvertakeEachOther()
+    {
+        var random = new DeterministicRandom(TestVariables.Seed());
+        (string Key, string Value)[] rows =
+            [.. Enumerable.Range(0, 4_000).Select(i => ($"k{random.Next(300)}", $"{i}"))];
+        _data.BeforePut = async (key, _) => await Task.Delay(key[^1] == '7' && key[^2] == '1' ? 3 : 0, Token);
+
+        await ImportAsync(Csv(rows), runBytesMax: 20_000);
+
+        Assert.All(
+            rows.GroupBy(row => row.Key),
+            key => Assert.Equal(key.Last().Value, Encoding.UTF8.GetString(_data[key.Key]!)));
+    }
+
+    [Theory]
+    [InlineData(true, 5 << 20)]
+    [InlineData(false, 13 << 20)]
+    public async Task Import_ReadsNoFurtherAheadThanTwoRuns(bool isSorted, long aheadMax)
+    {
+        const int Count = 24_000;
+        const int LineBytes = 1_008;
+        string value = new('v', 1_000);
+        using MemoryStream input =
+            Csv(Enumerable.Range(0, Count).Select(i => ($"{(isSorted ? i : Count - i):000000}", value)));
+        long putCount = 0;
+        long ahead = 0;
+        _data.BeforePut = (_, _) =>
+        {
+            ahead = Math.Max(ahead, input.Position - (++putCount * LineBytes));
+            return default;
+        };
+
+        await ImportAsync(input, runBytesMax: 6 << 20);
+
+        Assert.InRange(ahead, aheadMax / 4, aheadMax);
+    }
+
+    [Fact]
+    public async Task RowsOfAPipe_AreWritten_WhileItStaysOpen()
+    {
+        var pipe = new Pipe();
+        Task import = ImportAsync(pipe.Reader.AsStream(), runBytesMax: 1 << 20);
+
+        foreach (string key in (string[])["b", "a"])
+        {
+            await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes($$"""{"key":"{{key}}","value":"1"}""" + "\n"), Token);
+            await Wait.UntilAsync(() => _data[key] is not null);
+        }
+
+        await pipe.Writer.CompleteAsync();
+        await import;
+        Assert.Equal(2, _data.Acknowledged.Count);
+    }
+
+    private static MemoryStream Csv(IEnumerable<(string Key, string Value)> rows) =>
+        new(Encoding.UTF8.GetBytes("key,value\n" + string.Concat(rows.Select(row => $"{row.Key},{row.Value}\n"))));
+
+    private async Task ImportAsync(Stream input, long runBytesMax)
+    {
+        var options = new ImportOptions { InputName = "rows", Concurrency = 64, RunBytesMax = runBytesMax };
+        using var runner =
+            new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, TimeProvider.System);
+        await Task.Run(() => runner.RunAsync(input, Token), Token);
+    }
+}
