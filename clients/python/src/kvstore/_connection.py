@@ -2,7 +2,6 @@
 
 import copy
 import os
-import secrets
 import time
 from contextlib import suppress
 from typing import TypeVar
@@ -51,11 +50,10 @@ class Connection:
 
     @property
     def key_turns(self) -> KeyTurns:
-        return self._queues()[1]
+        return self._queues(os.getpid())[1]
 
-    def _queues(self) -> tuple[Window, KeyTurns]:
+    def _queues(self, pid: int) -> tuple[Window, KeyTurns]:
         """A child process must not wait for its parent's callers."""
-        pid = os.getpid()
         if pid not in self._queues_by_pid:
             self._queues_by_pid.setdefault(pid, (Window(min(ATTEMPT_SECONDS, self.timeout / 2)), KeyTurns()))
         return self._queues_by_pid[pid]
@@ -170,7 +168,7 @@ class Connection:
     ) -> bytes | Failure | None:
         """Waits for its turn, and records a failure. None = its turn did not come in time."""
         pid = os.getpid()
-        window, turn, seconds = self._queues()[0], Turn(retries.deadline, retries.timeout), None
+        window, turn, seconds = self._queues(pid)[0], Turn(retries.deadline, retries.timeout), None
         try:
             if not await window.enter(turn, urgent=urgent):
                 retries.record_own(Failure("unavailable", _OVERLOADED))
@@ -204,4 +202,4 @@ class Connection:
 
     def _new_identity(self) -> Headers:
         now_ms = time.time_ns() // 1_000_000 + self._clock_offset_ms
-        return [("idempotency-key", secrets.token_hex(16)), ("kv-first-sent", str(now_ms))]
+        return [("idempotency-key", os.urandom(16).hex()), ("kv-first-sent", str(now_ms))]

@@ -20,6 +20,9 @@ from ._waiting import run_in_thread
 # None = nothing was done, and the call has to be sent alone.
 Outcome = bytes | Failure | None
 
+# A write without these bytes has no such mutation, and need not be parsed.
+_GET_AND_PUT = pb.Mutation(kind=pb.MUTATION_KIND_GET_AND_PUT).SerializeToString()
+
 _BODY_BYTES_MAX = 4096
 _CALLS_MIN = 4
 _CALLS_MAX = 64
@@ -39,6 +42,8 @@ def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
     if len(body) > _BODY_BYTES_MAX:
         return False
     if method == "Write" and identity:
+        if _GET_AND_PUT not in body:
+            return True
         return all(one.kind != pb.MUTATION_KIND_GET_AND_PUT for one in pb.WriteRequest.FromString(body).mutations)
     return method == "Get"
 

@@ -55,14 +55,14 @@ class Retries:
         return following
 
     def attempt_seconds(self) -> float:
-        rounds = min(self.count // len(self.cluster.seeds), 5)
+        rounds = min(self.count // len(self.cluster.seeds), 5) if self.count else 0
         return min(self.deadline - time.monotonic(), min(ATTEMPT_SECONDS, self.timeout / 2) * 2.0**rounds)
 
     def silence_at(self, seed: Seed) -> float:
         """A store that has responded with a failure may need the whole time."""
-        last = self._failures.get(str(seed))
         if not seed.loses_attempts or self.count >= _LOSSY_ATTEMPTS_MAX:
             return self.attempt_seconds()
+        last = self._failures.get(str(seed))
         return min(self.attempt_seconds(), ATTEMPT_SECONDS if last and last.trailers else _LOSSY_ATTEMPT_SECONDS)
 
     def record_own(self, failure: Failure) -> None:

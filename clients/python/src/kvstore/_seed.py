@@ -115,6 +115,7 @@ class Seed:
         count_message(self._peer, body)
         is_lossy = self.loses_attempts
         if silence < SILENCE_SECONDS_MIN and not is_lossy:
+            watchdog.linger.end()
             return await _send(watchdog.channel, path, body, identity + headers, silence)
         attempt = watchdog.begin(silence)
         try:
@@ -131,7 +132,8 @@ class Seed:
                 left = attempt.began + seconds - time.monotonic()
                 if left <= 0:
                     return _UNSENT
-                outcome = await _send(watchdog.channel, path, body, identity + headers, left, attempt, is_lossy)
+                watched = (watchdog, attempt)
+                outcome = await _send(watchdog.channel, path, body, identity + headers, left, watched, is_lossy)
         finally:
             watchdog.end(attempt)
         if isinstance(outcome, bytes):
@@ -208,7 +210,7 @@ async def _send(
     body: bytes,
     headers: Headers,
     seconds: float,
-    attempt: Attempt | None = None,
+    watched: tuple[Watchdog, Attempt] | None = None,
     may_be_lost: bool = False,
 ) -> bytes | Failure:
     try:
@@ -222,14 +224,27 @@ async def _send(
         return to_failure(error)
     except ValueError as error:
         return _CLOSED if str(error).startswith("Cannot invoke RPC") else Failure("in_doubt", str(error))
-    if attempt is not None:
-        attempt.cancel = call.cancel
-    return await _result_of(call, seconds)
-
-
-async def _result_of(call: grpc.Future, seconds: float) -> bytes | Failure:
     done = Signal()
-    call.add_done_callback(lambda _: done.set())
+    if watched is None:
+        call.add_done_callback(lambda _: done.set())
+    else:
+        _watch(call, done, *watched)
+    return await _result_of(call, done, seconds)
+
+
+def _watch(call: grpc.Future, done: Signal, watchdog: Watchdog, attempt: Attempt) -> None:
+    attempt.cancel = call.cancel
+    caller = threading.get_ident()
+
+    def may_linger() -> bool:
+        """A call that is done already runs its callback on the caller's thread."""
+        return threading.get_ident() != caller and watchdog.has_only(attempt) and not uses_gevent()
+
+    watchdog.linger.end()
+    call.add_done_callback(lambda _: watchdog.linger.after(done.set, may_linger))
+
+
+async def _result_of(call: grpc.Future, done: Signal, seconds: float) -> bytes | Failure:
     try:
         if not await done.wait(seconds):
             return NO_RESPONSE

@@ -70,6 +70,8 @@ class Batch:
 
 
 def to_bytes(data: Data) -> bytes:
+    if type(data) is bytes:
+        return data
     if not isinstance(data, str | bytes | bytearray | memoryview):
         raise TypeError(f"keys and values are str or bytes, not {type(data).__name__}")
     try:

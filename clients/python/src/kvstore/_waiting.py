@@ -47,9 +47,13 @@ class Signal:
     async def _suspend(self, timeout: float | None) -> None:
         loop = asyncio.get_running_loop()
         woken = loop.create_future()
-        # Unlike set_result, cancel may be called twice.
-        with self._waking(lambda: loop.call_soon_threadsafe(woken.cancel)):
-            await asyncio.wait([woken], timeout=timeout)
+        timer = None if timeout is None else loop.call_later(timeout, _wake, woken)
+        try:
+            with self._waking(lambda: loop.call_soon_threadsafe(_wake, woken)):
+                await woken
+        finally:
+            if timer is not None:
+                timer.cancel()
 
     @contextmanager
     def _waking(self, wake: Callable[[], object]) -> Iterator[None]:
@@ -60,6 +64,11 @@ class Signal:
             yield
         finally:
             self._waiters.discard(wake)
+
+
+def _wake(woken: "asyncio.Future[None]") -> None:
+    if not woken.done():
+        woken.set_result(None)
 
 
 def run_blocking(coroutine: Coroutine[object, None, T]) -> T:

@@ -13,6 +13,7 @@ from contextlib import suppress
 import grpc
 
 from ._exit import outlive_exit
+from ._linger import Linger
 from ._process import process
 from ._tcp import TRANSFER_BYTES_MIN, Traffic, addresses_of, moved_bytes, traffic_to
 from ._waiting import run_in_thread
@@ -53,6 +54,7 @@ class Watchdog:
         self.channel = channel
         self.heard = 0.0
         self.has_closed = False
+        self.linger = Linger()
         self._address = address
         self._attempts: dict[Attempt, None] = {}
         self._is_running = False
@@ -67,6 +69,9 @@ class Watchdog:
     @property
     def attempt_count(self) -> int:
         return len(self._attempts)
+
+    def has_only(self, attempt: Attempt) -> bool:
+        return len(self._attempts) == 1 and attempt in self._attempts
 
     def begin(self, silence_seconds: float) -> Attempt:
         attempt = Attempt(silence_seconds)

@@ -49,9 +49,10 @@ class Window:
     def leave(self, turn: Turn, seconds: float | None) -> None:
         """`seconds` is the time of a result. A failure says nothing about the queue."""
         with self._lock:
-            self._waiting.discard(turn)
             count = self._flying.pop(turn, 0)
-            if count and seconds is not None:
+            if not count:
+                self._waiting.discard(turn)
+            elif seconds is not None:
                 self._note(count, seconds)
             self._admit()
 
