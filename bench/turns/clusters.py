@@ -151,14 +151,14 @@ class Cluster:
         command += ["--via", self.shape.via, "--http", ",".join(self._http)] if self.shape.via else []
         return command
 
-    def start_load(self) -> None:
+    def start_load(self, *, fills: bool = True) -> None:
         command = self._load_command()
         # The client has its final code and number of threads from the start.
         steady = {"DOTNET_TieredCompilation": "0", "DOTNET_HillClimbing_Disable": "1"}
         self.load = subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=steady | self._environment
         )
-        self.ask("fill")
+        self.ask("fill" if fills else "take")
 
     def ask(self, command: str) -> list[int]:
         """Sends a line to the load generator (DrivenLoad.cs)."""
@@ -214,7 +214,7 @@ class Cluster:
         shutil.rmtree(self.folder)
 
     def _kvctl_command(self, words: tuple[str, ...]) -> list[str]:
-        program = self._checkout / "artifacts/native/kvctl"
+        program = Path(self._environment.get("BENCH_KVCTL", self._checkout / "artifacts/native/kvctl"))
         if not program.exists():
             program = self._checkout / "src/Kv.Ctl/bin/Release/net10.0/kvctl"
         return [str(program), *words, "--seeds", self.seeds, "--output", "json", "--timeout", "1m"]

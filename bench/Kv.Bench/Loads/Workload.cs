@@ -1,3 +1,4 @@
+using System.Text;
 using Kv.Base;
 using Kv.Bench.Results;
 
@@ -75,6 +76,7 @@ internal sealed class Workload(ITarget target, Records records)
         LoadKind.Put or LoadKind.Watched => PutAsync(random.Next(records.LoadedCount), random.NextUInt64()),
         LoadKind.Get => GetAsync(random.Next(records.LoadedCount)),
         LoadKind.Scan => ScanAsync(random.Next(records.LoadedCount - ScanRows), ScanRows),
+        LoadKind.Browse => BrowseAsync(random.NextUInt64()),
         LoadKind.Pair => PutBothAsync(random, distance: 1),
         LoadKind.Apart => PutBothAsync(random, distance: records.LoadedCount / 2),
         LoadKind.Room => BookAsync(random, rooms: 1),
@@ -151,6 +153,18 @@ internal sealed class Workload(ITarget target, Records records)
     {
         await GetAsync(number);
         await PutAsync(number, salt);
+    }
+
+    /// <summary>Such a key is 16 hexadecimal digits, and its value begins with it.</summary>
+    private Task<int> BrowseAsync(ulong place) => target.ScanAsync(
+        Encoding.ASCII.GetBytes($"{place:x16}"), [(byte)'g'], ScanRows, CheckImported, CancellationToken.None);
+
+    private static void CheckImported(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (!value.StartsWith(key))
+        {
+            throw new InvalidOperationException($"the value of key {Convert.ToHexString(key)} was not imported");
+        }
     }
 
     private async Task ScanAsync(int first, int count)

@@ -40,6 +40,9 @@ internal enum LoadKind
 
     /// <summary>Reads one key, and replaces its value if it is unchanged.</summary>
     Hot,
+
+    /// <summary>Scans the rows that bench/turns/bulk.py has imported.</summary>
+    Browse,
 }
 
 /// <summary>
