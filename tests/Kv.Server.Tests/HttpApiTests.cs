@@ -144,7 +144,7 @@ public sealed class HttpApiTests(HttpApiTests.Store store) : IClassFixture<HttpA
         const string Adds =
             """{"operations":[{"op":"add","key":"whole","by":"100"},{"op":"add","key":"whole","by":5.0}]}""";
 
-        Assert.Equal(200, (await SendAsync("POST transact", Adds)).Status);
+        Assert.Equal(204, (await SendAsync("POST transact", Adds)).Status);
         Assert.Equal(200, (await SendAsync("POST add/whole?by=2.0")).Status);
         Assert.Equal(400, (await SendAsync("POST add/whole?by=2.5")).Status);
         Assert.Equal("107", await store.Kv.GetTextAsync("whole", Token));

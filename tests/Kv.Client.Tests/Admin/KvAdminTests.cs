@@ -73,10 +73,10 @@ public sealed class KvAdminTests
         int calls = 0;
         await using AdminStore empty =
             await AdminStore.FailingAsync(StatusCode.FailedPrecondition, Protocol.StoreSuccession.NoCluster);
-        await using AdminStore member = await AdminStore.StartAsync(
+        await using AdminStore joined = await AdminStore.StartAsync(
             (_, _) => ++calls == 1 ? throw AdminStore.Unknown() : new ValueTask<object>(new StoreListResponse()));
         await using var alone = new KvAdmin([Nobody, empty.Address], Patience, _clock);
-        await using var admin = new KvAdmin([member.Address, empty.Address], Patience);
+        await using var admin = new KvAdmin([joined.Address, empty.Address], Patience);
 
         await admin.StoreListAsync(Token);
 
