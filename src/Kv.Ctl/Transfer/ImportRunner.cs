@@ -1,5 +1,4 @@
 using Kv.Base;
-using Kv.Client;
 using Kv.Ctl.Data;
 
 namespace Kv.Ctl.Transfer;
@@ -324,5 +323,6 @@ internal sealed class ImportRunner : IDisposable
 
     private string HowToGoOn => _options.CheckpointPath is { } path
         ? $"run the same command again to resume from checkpoint {path}"
-        : "with --resume FILE an import can resume where it stopped";
+        : "rows are written in key order, so import all lines again; with --resume FILE an import can resume where "
+            + "it stopped";
 }

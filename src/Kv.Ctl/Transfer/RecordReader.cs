@@ -190,7 +190,9 @@ internal sealed class RecordReader : IDisposable
             Array.Resize(ref _buffer, _buffer.Length * 2);
         }
 
-        int count = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken);
+        // A read of standard input cannot be canceled.
+        int count = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask()
+            .WaitAsync(cancellationToken);
         _end += count;
         _isAtEnd = count == 0;
     }

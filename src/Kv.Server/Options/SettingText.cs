@@ -81,7 +81,7 @@ internal static class SettingText
                 continue;
             }
 
-            return WholeNumber.Parse(text[..^suffix.Length]) is >= 0 and long number
+            return WholeNumber.Parse(text.AsSpan()[..^suffix.Length]) is >= 0 and long number
                 && number <= long.MaxValue / factor
                 && number * factor >= min
                 && number * factor <= max

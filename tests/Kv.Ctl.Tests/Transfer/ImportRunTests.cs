@@ -96,6 +96,25 @@ public sealed class ImportRunTests
         Assert.Equal(2, _data.Acknowledged.Count);
     }
 
+    [Fact]
+    public async Task Import_IsInterrupted_WhileItsPipeIsIdle()
+    {
+        var pipe = new Pipe();
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes("""{"key":"a","value":"1"}""" + "\n"), Token);
+        using var interrupt = new CancellationTokenSource();
+        var options = new ImportOptions { InputName = "rows", Concurrency = 1 };
+        using var runner =
+            new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, TimeProvider.System);
+        Task import = runner.RunAsync(pipe.Reader.AsStream(), interrupt.Token);
+        await Wait.UntilAsync(() => _data["a"] is not null);
+
+        await interrupt.CancelAsync();
+
+        CtlException stop = await Assert.ThrowsAsync<CtlException>(() => import);
+        await pipe.Writer.CompleteAsync();
+        Assert.Contains("import all lines again", stop.Message, StringComparison.Ordinal);
+    }
+
     private static MemoryStream Csv(IEnumerable<(string Key, string Value)> rows) =>
         new(Encoding.UTF8.GetBytes("key,value\n" + string.Concat(rows.Select(row => $"{row.Key},{row.Value}\n"))));
 
