@@ -8,11 +8,13 @@ using Kv.Ctl.Transfer;
 namespace Kv.Ctl.Tests.Transfer;
 
 /// <summary>An import sorts its rows in runs.</summary>
-public sealed class ImportRunTests
+public sealed class ImportRunTests : IAsyncDisposable
 {
     private readonly MemoryData _data = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _data.DisposeAsync();
 
     /// <summary>Some keys differ only far behind their shared start, or only by zeros at the end.</summary>
     [Fact]
