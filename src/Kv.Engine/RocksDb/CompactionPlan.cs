@@ -29,10 +29,11 @@ internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool Skipp
 
     private const long CollectedBytesMax = 1L << 30;
 
-    /// <summary>The cheapest work is served first.</summary>
+    /// <summary>Work that frees space is served first, and then the cheapest.</summary>
     public static CompactionPlan Next(CompactionFacts facts)
     {
         long room = facts.FreeBytes / FreeTimesMin;
+        double blobShare = TakeBlobFiles(ref room, facts);
         bool aux = facts.AuxBytes is <= SmallAuxBytesMax and long auxBytes && TryTake(ref room, auxBytes);
 
         long level0Bytes = Level0Bytes(facts);
@@ -42,7 +43,7 @@ internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool Skipp
 
         long skippedBytes = facts.Skips.RangeBytes + BytesBesideARange(facts);
         bool skipped = facts.Skips.Count * BytesPerSkip >= skippedBytes && TryTake(ref room, skippedBytes);
-        return new CompactionPlan(level0, aux, skipped, ShareOfBlobFiles(facts, room));
+        return new CompactionPlan(level0, aux, skipped, blobShare);
     }
 
     /// <summary>
@@ -71,7 +72,8 @@ internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool Skipp
     private static long BytesBesideARange(CompactionFacts facts) =>
         facts.Shape.MemtableBytes + Math.Min(facts.DataBytes, 2 * facts.Shape.BaseLevelBytes);
 
-    private static double ShareOfBlobFiles(CompactionFacts facts, long room)
+    /// <summary>Returns the share of the blob files that fits.</summary>
+    private static double TakeBlobFiles(ref long room, CompactionFacts facts)
     {
         (long count, long bytes, long garbageBytes) = facts.Blobs;
         if (count == 0 || garbageBytes < Math.Max(facts.ReclaimBytesMin, bytes * GarbageShareMax))
@@ -79,7 +81,9 @@ internal readonly record struct CompactionPlan(bool Level0, bool Aux, bool Skipp
             return 0;
         }
 
-        long files = Math.Min(CollectedBytesMax, room) / Math.Max(1, bytes / count);
+        long fileBytes = Math.Max(1, bytes / count);
+        long files = Math.Min(count, Math.Min(CollectedBytesMax, room) / fileBytes);
+        room -= files * fileBytes;
         return files == 0 ? 0 : Math.Min(1, (files + 0.5) / count);
     }
 }

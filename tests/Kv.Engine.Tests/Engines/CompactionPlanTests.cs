@@ -24,10 +24,10 @@ public sealed class CompactionPlanTests
     [InlineData(0, false, false, false, 0)]
     [InlineData(5, true, false, false, 0)]
     [InlineData(200, true, false, false, 0.15)]
-    [InlineData(400, true, true, false, 0)]
-    [InlineData(900, true, true, false, 0.45)]
-    [InlineData(1_200, true, true, true, 0)]
-    [InlineData(3_000, true, true, true, 1)]
+    [InlineData(400, true, false, false, 0.35)]
+    [InlineData(1_280, false, false, false, 1)]
+    [InlineData(1_700, true, true, false, 1)]
+    [InlineData(2_500, true, true, true, 1)]
     public void AllWork_SharesAQuarterOfTheFreeSpace(long freeMebi, bool aux, bool level0, bool skips, double blobs) =>
         Assert.Equal(
             new CompactionPlan(level0, aux, skips, blobs),
