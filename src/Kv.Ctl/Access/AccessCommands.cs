@@ -29,7 +29,7 @@ internal static class AccessCommands
         {
             PolicyEdit.Editing(
                 runner,
-                new("mode", "Sets the access mode.") { mode.AcceptOnlyFromAmong("off", "audit", "on") },
+                new("mode", "Sets the access mode.") { mode.OneOf("off", "audit", "on") },
                 edit => edit.Policy.Mode = Enum.Parse<AccessMode>(edit.Parsed.GetRequiredValue(mode), true)),
             PolicyEdit.Reading(runner, new("status", "Shows the access mode."), static (context, response) =>
                 context.Print(new Report().Fact("mode", "mode", Cell.Of(RequestNames.Of(response.Policy.Mode)))
@@ -57,7 +57,7 @@ internal static class AccessCommands
         key.Arity = ArgumentArity.ZeroOrOne;
         var command = new Command("explain", "Says whether mode on allows an action, and by which roles.")
         {
-            name, action.AcceptOnlyFromAmong([.. Actions.Keys]), key,
+            name, action.OneOf([.. Actions.Keys]), key,
         };
         var range = new RangeOptions();
         range.AddTo(command);

@@ -24,7 +24,7 @@ internal static class RoleCommands
             BuildChange(runner, name, new("revoke", "Takes back a right, as it was granted."), Revoke),
             PolicyEdit.Editing(
                 runner,
-                new("audit", "Logs the permitted data requests too.") { name, state.AcceptOnlyFromAmong("on", "off") },
+                new("audit", "Logs the permitted data requests too.") { name, state.OneOf("on", "off") },
                 edit => SetAudit(edit, edit.Parsed.GetRequiredValue(name), edit.Parsed.GetValue(state) == "on")),
             PolicyEdit.Editing(runner, new("remove", "Removes a role, also from its users.") { name }, edit =>
             {
@@ -50,7 +50,7 @@ internal static class RoleCommands
         var all = new Option<bool>("--all") { Description = "Selects all keys." };
         var range = new RangeOptions();
         command.Add(name);
-        command.Add(right.AcceptOnlyFromAmong([.. Rights.Keys]));
+        command.Add(right.OneOf([.. Rights.Keys]));
         command.Add(all);
         range.AddTo(command);
         return PolicyEdit.Editing(runner, command, edit =>

@@ -31,8 +31,8 @@ internal static class CompletionCommands
         {
             Description = $"{Shells}.",
             CustomParser = result => CommandArguments.Parse(
-                result, text => Shells.Split('|').Contains(text, StringComparer.Ordinal)
-                    ? text
+                result, text => Shells.Split('|').Contains(Choices.Plain(text))
+                    ? Choices.Plain(text)
                     : throw new FormatException($"'{text}' is not a supported shell: {Shells}")),
         };
         var command = new Command(

@@ -142,7 +142,7 @@ internal sealed class GlobalOptions
 
     private static OutputFormat ParseFormat(ArgumentResult result)
     {
-        switch (result.Tokens[^1].Value)
+        switch (Choices.Plain(result.Tokens[^1].Value))
         {
             case "table":
                 return OutputFormat.Table;

@@ -27,7 +27,7 @@ internal static class ImportCommand
             Description = "How to read strings that begin with 0x, b64: or text:. text: literally; kvctl: as on the "
                 + "command line (default: detected; kvctl, with a warning, if the rows fit both).",
             HelpName = "text|kvctl",
-            CustomParser = result => CommandArguments.Parse(result, NotationText.Parse),
+            CustomParser = result => CommandArguments.Parse(result, text => NotationText.Parse(Choices.Plain(text))),
         };
         Option<string?> keyField = Field("key");
         Option<string?> valueField = Field("value");

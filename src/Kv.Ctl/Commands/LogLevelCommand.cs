@@ -11,7 +11,7 @@ internal static class LogLevelCommand
     public static Command Build(CommandRunner runner)
     {
         var level = new Argument<string>("level") { Description = "The lowest level that is logged." };
-        level.AcceptOnlyFromAmong("trace", "debug", "info", "warn", "error");
+        level.OneOf("trace", "debug", "info", "warn", "error");
         var only = new Option<ulong?>("--store") { Description = "The store's id (default: all).", HelpName = "id" };
         var command = new Command("log-level", "Sets the log level of running stores, until they restart.")
         {

@@ -51,7 +51,7 @@ internal static class PlacementRulesCommands
             HelpName = $"{SpreadBy}|{Require}|{LeadersPrefer} ...",
             AllowMultipleArgumentsPerToken = true,
         };
-        clear.AcceptOnlyFromAmong(SpreadBy, Require, LeadersPrefer);
+        clear.AnyOf(SpreadBy, Require, LeadersPrefer);
         Option<bool> dryRun = CommandArguments.DryRun(
             "Shows how the cluster would satisfy the rules, and changes nothing.");
         var command = new Command("set",

@@ -15,6 +15,8 @@ public sealed class CommandLineTests
     [InlineData("region show x", "region: 'x' is not an id")]
     [InlineData("exists a b", "'b'")]
     [InlineData("get a --output xml", "'xml'")]
+    [InlineData("debug log-level loud", "'loud' is not one of trace, debug, info, warn, error")]
+    [InlineData("placement rules set --clear require nothing", "'nothing' is not one of")]
     [InlineData("get a --timeout soon", "--timeout: 'soon'")]
     [InlineData("get a --seeds localhost", "seed 'localhost'")]
     [InlineData("get a --seeds ,", "no seed")]
@@ -35,6 +37,28 @@ public sealed class CommandLineTests
         result.FailedWith(2, part, "--help'");
         Assert.Equal("", result.Output);
         Assert.Null(_ctl.Connection);
+    }
+
+    [Theory]
+    [InlineData("debug log-level WARN", "level", "warn")]
+    [InlineData("access mode On", "mode", "on")]
+    [InlineData("role grant r READ --all", "right", "read")]
+    [InlineData("completion Bash", "shell", "bash")]
+    public void Choice_MayHaveAnyCase(string line, string name, string choice)
+    {
+        System.CommandLine.ParseResult parsed = CtlCommandLine.Build(CtlRun.Bare).Parse(line);
+
+        Assert.Empty(parsed.Errors);
+        Assert.Equal(choice, parsed.GetValue<string>(name));
+    }
+
+    [Fact]
+    public async Task ChoiceOfAnOption_MayHaveAnyCase()
+    {
+        CtlResult result = await _ctl.RunAsync("import", "-", "--notation", "TEXT", "-o", " JSON");
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.StartsWith("{", result.Output, StringComparison.Ordinal);
     }
 
     [Fact]
