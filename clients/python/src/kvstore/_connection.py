@@ -4,7 +4,7 @@ import copy
 import os
 import time
 from contextlib import suppress
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from google.protobuf.message import Message
 
@@ -13,6 +13,7 @@ from ._credentials import Headers
 from ._errors import InDoubtError, UnavailableError
 from ._failure import Failure
 from ._key_turns import KeyTurns
+from ._multiplex import Response
 from ._nearest import NEAR_SECONDS, find_nearer
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
@@ -124,8 +125,8 @@ class Connection:
             outcome = await self._attempt(retries, method, body, identity, urgent=urgent or in_doubt)
             if outcome is None:
                 break
-            if isinstance(outcome, bytes):
-                return result.FromString(outcome)
+            if not isinstance(outcome, Failure):
+                return result.FromString(outcome) if isinstance(outcome, bytes) else cast(R, outcome)
             if outcome.kind == "wrong_value":
                 raise outcome.to_error()
             if in_doubt and (outcome.is_final or outcome.kind in ("first_sent", "not_primary")):
@@ -154,7 +155,7 @@ class Connection:
                 continue
             seed = retries.cluster.current
             outcome = await seed.call("Write", body, [], retries.headers, left, left)
-            if isinstance(outcome, bytes):
+            if not isinstance(outcome, Failure):
                 return
             outcome = retries.record(seed, outcome)
             if outcome.kind == "in_doubt":
@@ -165,7 +166,7 @@ class Connection:
 
     async def _attempt(
         self, retries: Retries, method: str, body: bytes, identity: Headers, *, urgent: bool
-    ) -> bytes | Failure | None:
+    ) -> Response | Failure | None:
         """Waits for its turn, and records a failure. None = its turn did not come in time."""
         pid = os.getpid()
         window, turn, seconds = self._queues(pid)[0], Turn(retries.deadline, retries.timeout), None
@@ -178,7 +179,7 @@ class Connection:
             began = time.monotonic()
             left = retries.deadline - began
             outcome = await seed.call(method, body, identity, retries.headers, retries.silence_at(seed), left)
-            seconds = time.monotonic() - began if isinstance(outcome, bytes) else None
+            seconds = None if isinstance(outcome, Failure) else time.monotonic() - began
         finally:
             window.leave(turn, seconds)
         # Under gevent, a fork copies the calls in progress.

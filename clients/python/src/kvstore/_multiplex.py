@@ -15,10 +15,13 @@ from ._exit import outlive_exit
 from ._failure import INTERRUPTED, NO_RESPONSE, Failure, from_trailers, to_failure
 from ._process import process
 from ._proto import kv_pb2 as pb
-from ._waiting import run_in_thread
+from ._spare_threads import SpareThreads
+
+# The results of a group are parsed already.
+Response = bytes | pb.GetResponse | pb.WriteResponse
 
 # None = nothing was done, and the call has to be sent alone.
-Outcome = bytes | Failure | None
+Outcome = Response | Failure | None
 
 # A write without these bytes has no such mutation, and need not be parsed.
 _GET_AND_PUT = pb.Mutation(kind=pb.MUTATION_KIND_GET_AND_PUT).SerializeToString()
@@ -35,6 +38,8 @@ _STREAMS_MAX = 256
 
 # Interrupted calls are sent again alone, so that the next cancellation does not interrupt them too.
 _PAUSE_AFTER_CANCEL_SECONDS = 0.2
+
+_readers = SpareThreads("kvstore-multiplex", idle_seconds=0.1)
 
 
 def may_multiplex(method: str, body: bytes, identity: Headers) -> bool:
@@ -69,7 +74,7 @@ class Multiplexer:
         if time.monotonic() < self._streams.paused_until:
             return None
         loop = asyncio.get_running_loop()
-        key = (loop, channel, round(seconds, 1), *headers)
+        key = (loop, channel, int(10 * seconds + 0.5), *headers)
         group = self._open.get(key)
         if group is None or len(group.waiters) == _CALLS_MAX:
             group = self._open[key] = Group(loop, self._streams)
@@ -123,7 +128,7 @@ class Group:
             with process.calling_grpc():
                 send = channel.unary_stream("/kv.v1.Gateway/Multiplex")
                 self._stream = outlive_exit(send(self._request.SerializeToString(), timeout=seconds, metadata=headers))
-            run_in_thread("kvstore-multiplex", self._read(self._stream))
+            _readers.run(self._read(self._stream))
         except (ValueError, RuntimeError) as error:  # The channel is closed, or no thread can be started.
             is_unsent = str(error).startswith("Cannot invoke RPC")
             self._fail(Failure("unreachable" if is_unsent else "in_doubt", str(error)))
@@ -178,7 +183,7 @@ class Group:
 def _outcome_of(result: pb.MultiplexedResult) -> Outcome:
     kind = result.WhichOneof("outcome")
     if kind == "get":
-        return result.get.SerializeToString()
+        return result.get
     if kind == "write":
-        return result.write.SerializeToString()
+        return result.write
     return from_trailers(result.failure.message, dict(result.failure.trailers))

@@ -130,5 +130,6 @@ class Retries:
         seed = self.cluster.current
         silence = self.silence_at(seed) if time.monotonic() < self.deadline else ATTEMPT_SECONDS
         outcome = await seed.call("Routes", LOOKUP, [], self._credentials, silence, silence)
+        assert isinstance(outcome, bytes | Failure)  # Only gets and writes are multiplexed.
         if failure := self._sites.take(seed, self._credentials, outcome):
             await self.pause(self.record(seed, failure), deadline)

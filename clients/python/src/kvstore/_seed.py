@@ -6,14 +6,14 @@ import sys
 import threading
 import time
 import weakref
-from functools import partial
+from functools import lru_cache, partial
 
 import grpc
 
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
 from ._failure import INTERRUPTED, LOST, NO_RESPONSE, Failure, to_failure
-from ._multiplex import Multiplexer, may_multiplex
+from ._multiplex import Multiplexer, Response, may_multiplex
 from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
 from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Attempt, Watchdog, count_message
@@ -108,19 +108,18 @@ class Seed:
 
     async def call(
         self, method: str, body: bytes, identity: Headers, headers: Headers, silence: float, seconds: float
-    ) -> bytes | Failure:
+    ) -> Response | Failure:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
         watchdog = self._open()
         path = _ROUTES if method == "Routes" else f"/kv.v1.Gateway/{method}"
-        count_message(self._peer, body)
+        count_message(self._peer, len(body))
         is_lossy = self.loses_attempts
         if silence < SILENCE_SECONDS_MIN and not is_lossy:
             watchdog.linger.end()
             return await _send(watchdog.channel, path, body, identity + headers, silence)
         attempt = watchdog.begin(silence)
         try:
-            work = max(min(_WORK_SHARE * silence, silence - _RESPONSE_SECONDS_MIN), silence / 2)
-            headers = [*headers, ("kv-work-ms", str(max(1, int(work * 1000))))]
+            headers = [*headers, _work_header(silence)]
             outcome = None
             is_busy = watchdog.attempt_count >= _MULTIPLEXED_ATTEMPTS_MIN and not is_lossy
             if is_busy and not is_blocking.get() and may_multiplex(method, body, identity):
@@ -136,8 +135,8 @@ class Seed:
                 outcome = await _send(watchdog.channel, path, body, identity + headers, left, watched, is_lossy)
         finally:
             watchdog.end(attempt)
-        if isinstance(outcome, bytes):
-            count_message(self._peer, outcome)
+        if not isinstance(outcome, Failure):
+            count_message(self._peer, len(outcome) if isinstance(outcome, bytes) else outcome.ByteSize())
             watchdog.on_response(attempt)
         elif outcome.kind == "in_doubt" and not outcome.trailers and outcome is not INTERRUPTED:
             if attempt.is_lost:
@@ -202,6 +201,12 @@ class Seed:
         if self._pem_files is None:
             return grpc.insecure_channel(target, options)
         return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._pem_files), options)
+
+
+@lru_cache
+def _work_header(silence: float) -> tuple[str, str]:
+    work = max(min(_WORK_SHARE * silence, silence - _RESPONSE_SECONDS_MIN), silence / 2)
+    return "kv-work-ms", str(max(1, int(work * 1000)))
 
 
 async def _send(
@@ -311,7 +316,7 @@ class Stream:
         with process.calling_grpc():
             try:
                 response = bytes(next(self._call))
-                count_message(self._peer, response)
+                count_message(self._peer, len(response))
                 return response
             except grpc.RpcError as error:
                 return to_failure(error)

@@ -22,7 +22,7 @@ class Signal:
 
     def __init__(self) -> None:
         self.is_set = False
-        self._waiters = set[Callable[[], object]]()
+        self._waiters: set[Callable[[], object]] = set()
 
     def set(self) -> None:
         self.is_set = True

@@ -33,8 +33,8 @@ _HEADER_BYTES = 400
 _message_bytes = Counter[tuple[str, int]]()
 
 
-def count_message(address: tuple[str, int], message: bytes) -> None:
-    _message_bytes[address] += len(message) + _HEADER_BYTES
+def count_message(address: tuple[str, int], size: int) -> None:
+    _message_bytes[address] += size + _HEADER_BYTES
 
 
 class Attempt:
@@ -149,7 +149,7 @@ class Watchdog:
             self._checks.popleft().cancel()
         if len(self._checks) < _OPEN_CHECKS_MAX:
             with suppress(ValueError, RuntimeError):  # The channel is closed, or no thread can be started.
-                count_message(self._address, b"")
+                count_message(self._address, 0)
                 self._checks.append(outlive_exit(self.channel.unary_unary(HEALTH_CHECK).future(b"")))
                 self._checks[-1].add_done_callback(lambda check: self._on_check(check, now))
 

@@ -147,6 +147,9 @@ class Client:
 
         A read from the "nearest" replica is linearizable too, unless `max_staleness` lets it miss recent writes.
         """
+        if (read_from, max_staleness) == ("leader", 0):
+            read = await self._connection.read(to_bytes(key))
+            return read.value if read.found else None
         entry = await self.get_entry(key, read_from=read_from, max_staleness=max_staleness)
         return entry.value if entry else None
 
