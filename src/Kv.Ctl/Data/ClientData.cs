@@ -46,16 +46,13 @@ internal sealed class ClientData : IKvData
             {
                 batch.Put(row.Key, row.Value);
             }
-            else if (end - Now is { Ticks: > 0 } left)
+            else
             {
-                batch.Put(row.Key, row.Value, new PutOptions { TimeToLive = RemainingTtl.Capped(left) });
+                batch.Put(row.Key, row.Value, new PutOptions { TimeToLive = RemainingTtl.Capped(end - Now) });
             }
         }
 
-        if (batch.Count > 0)
-        {
-            await _client.BatchAsync(batch, cancellationToken);
-        }
+        await _client.BatchAsync(batch, cancellationToken);
     }
 
     public async ValueTask PutExpiringAsync(

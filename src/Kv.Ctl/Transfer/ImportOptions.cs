@@ -17,11 +17,9 @@ internal sealed record ImportOptions
     /// <summary>The columns or properties that the user has named; null = key and value, and no unknown one.</summary>
     public RowFields? Fields { get; init; }
 
-    /// <summary>
-    /// The memory for rows that are sorted together. One such run is read while another is written, and about three
-    /// more wait for the garbage collector.
-    /// </summary>
-    public long RunBytesMax { get; init; } = Math.Min(256L << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
+    /// <summary>The memory for rows that are sorted together. One such run is read while another is written.</summary>
+    public int RunBytesMax { get; init; } =
+        (int)Math.Min(256 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
 
     /// <summary>Only check the lines: nothing is put, and no checkpoint is kept.</summary>
     public bool IsDryRun { get; init; }

@@ -108,9 +108,9 @@ internal sealed class ImportPuts(
         {
             await data.PutAsync(row.Key, row.Value, stop.Token);
         }
-        else if (end - clock.GetUtcNow() is { Ticks: > 0 } left)
+        else
         {
-            await data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(left), stop.Token);
+            await data.PutExpiringAsync(row.Key, row.Value, RemainingTtl.Capped(end - clock.GetUtcNow()), stop.Token);
         }
     }
 }

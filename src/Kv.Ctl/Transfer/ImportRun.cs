@@ -2,15 +2,13 @@
 // stores compact sorted rows less often.
 // Invariant: the rows of one key leave in the order in which they came.
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 
 namespace Kv.Ctl.Transfer;
 
-/// <param name="budgetBytes">The run is full once its rows take so much memory.</param>
-internal sealed class ImportRun(long budgetBytes)
+internal sealed class ImportRun
 {
     /// <summary>The first run is small, so that an import writes at once, and shows a denial at once.</summary>
-    public const long FirstBytes = 16 << 10;
+    public const int FirstBytes = 16 << 10;
 
     public const int BatchRowsMax = 128;
 
@@ -18,27 +16,33 @@ internal sealed class ImportRun(long budgetBytes)
     private const int LineBytes = 128;
 
     /// <summary>Rows that come in order gain nothing from a longer run.</summary>
-    private const long SortedBytesMax = 2 << 20;
-
-    /// <summary>Rows are kept in arrays of this size, which the garbage collector does not move.</summary>
-    private const int ChunkBytes = 2 << 20;
+    private const int SortedBytesMax = 2 << 20;
 
     private const int Growth = 4;
 
     /// <summary>Rows from all over the key space are written at so many places, which keeps many stores busy.</summary>
     private const int LaneCount = 8;
 
-    private readonly List<ImportLine> _lines = [];
-    private Memory<byte> _unused;
-    private long _bytes;
+    private readonly int _budgetBytes;
+    private readonly RunRows _rows;
+    private int _bytes;
     private bool _isSorted = true;
 
     /// <summary>Of the key that all keys begin with.</summary>
     private int _sharedBytes;
 
-    public int Count => _lines.Count;
+    /// <param name="budgetBytes">The run is full once its rows take so much memory.</param>
+    /// <param name="rows">Is cleared, so no other run may still need it.</param>
+    public ImportRun(int budgetBytes, RunRows rows)
+    {
+        _budgetBytes = budgetBytes;
+        _rows = rows;
+        rows.Clear(budgetBytes);
+    }
 
-    public bool IsFull => _bytes >= budgetBytes;
+    public int Count => _rows.Count;
+
+    public bool IsFull => _bytes >= _budgetBytes;
 
     /// <summary>Counts a line that has nothing to write.</summary>
     public void Skip() => _bytes += LineBytes;
@@ -46,24 +50,24 @@ internal sealed class ImportRun(long budgetBytes)
     public void Add(ImportLine line)
     {
         ReadOnlySpan<byte> key = line.Row.Key.Span;
-        _sharedBytes = _lines.Count == 0 ? key.Length : key.CommonPrefixLength(KeyAt(0)[.._sharedBytes]);
-        _isSorted = _isSorted && (_lines.Count == 0 || KeyAt(_lines.Count - 1).SequenceCompareTo(key) <= 0);
-        _lines.Add(line with { Row = line.Row with { Key = Keep(line.Row.Key), Value = Keep(line.Row.Value) } });
+        _sharedBytes = Count == 0 ? key.Length : key.CommonPrefixLength(KeyAt(0)[.._sharedBytes]);
+        _isSorted = _isSorted && (Count == 0 || KeyAt(Count - 1).SequenceCompareTo(key) <= 0);
+        _rows.Add(line);
         _bytes += LineBytes + line.Bytes;
     }
 
-    /// <summary>The empty run that follows this one.</summary>
-    public ImportRun Next(long bytesMax)
+    /// <summary>The empty run that follows this one. It takes the memory of a run that has been written.</summary>
+    public ImportRun Next(int bytesMax, ImportRun written)
     {
-        long most = _isSorted && _lines.Count > 1 ? Math.Min(SortedBytesMax, bytesMax) : bytesMax;
-        return new ImportRun(IsFull ? Math.Min(Growth * budgetBytes, most) : budgetBytes);
+        int most = _isSorted && Count > 1 ? Math.Min(SortedBytesMax, bytesMax) : bytesMax;
+        return new ImportRun(IsFull ? Math.Min(Growth * _budgetBytes, most) : _budgetBytes, written._rows);
     }
 
-    /// <summary>The rows in batches, each in key order.</summary>
+    /// <summary>The rows in batches, each in key order. They stay valid after the run.</summary>
     /// <param name="batchBytes">Is asked for each batch. Only a single row may exceed it.</param>
     public IEnumerable<ImportLine[]> Batches(Func<long> batchBytes)
     {
-        int[] order = [.. Enumerable.Range(0, _lines.Count)];
+        int[] order = [.. Enumerable.Range(0, Count)];
         if (!_isSorted)
         {
             Sort(order);
@@ -82,26 +86,7 @@ internal sealed class ImportRun(long budgetBytes)
         }
     }
 
-    private ReadOnlyMemory<byte> Keep(ReadOnlyMemory<byte> bytes)
-    {
-        int chunkBytes = (int)Math.Min(budgetBytes, ChunkBytes);
-        if (bytes.Length > chunkBytes / 16)
-        {
-            return bytes;
-        }
-
-        if (bytes.Length > _unused.Length)
-        {
-            _unused = GC.AllocateUninitializedArray<byte>(chunkBytes);
-        }
-
-        Memory<byte> kept = _unused[..bytes.Length];
-        _unused = _unused[bytes.Length..];
-        bytes.CopyTo(kept);
-        return kept;
-    }
-
-    private ReadOnlySpan<byte> KeyAt(int index) => CollectionsMarshal.AsSpan(_lines)[index].Row.Key.Span;
+    private ReadOnlySpan<byte> KeyAt(int index) => _rows.KeyAt(index);
 
     /// <summary>Eight bytes of each key decide most comparisons, and lie close together in memory.</summary>
     private void Sort(int[] order)
@@ -147,24 +132,27 @@ internal sealed class ImportRun(long budgetBytes)
 
     private ImportLine[] TakeBatch(ReadOnlySpan<int> lane, long bytesMax)
     {
-        ImportLine first = _lines[lane[0]];
+        ImportLine first = _rows.LineAt(lane[0]);
         int countMax = first.FitsBatch ? Math.Min(lane.Length, BatchRowsMax) : 1;
-        long bytes = first.Bytes;
+        int bytes = first.Bytes;
         int count = 1;
         for (; count < countMax; count++)
         {
-            ImportLine next = _lines[lane[count]];
-            bytes += next.Bytes;
-            if (!next.FitsBatch || bytes > bytesMax)
+            ImportLine next = _rows.LineAt(lane[count]);
+            if (!next.FitsBatch || bytes + next.Bytes > bytesMax)
             {
                 break;
             }
+
+            bytes += next.Bytes;
         }
 
         var batch = new ImportLine[count];
+        Memory<byte> free = GC.AllocateUninitializedArray<byte>(bytes);
         for (int i = 0; i < count; i++)
         {
-            batch[i] = _lines[lane[i]];
+            batch[i] = _rows.LineAt(lane[i]).CopyTo(free);
+            free = free[batch[i].Bytes..];
         }
 
         return batch;

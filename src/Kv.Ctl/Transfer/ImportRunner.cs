@@ -10,9 +10,6 @@ namespace Kv.Ctl.Transfer;
 /// </summary>
 internal sealed class ImportRunner : IDisposable
 {
-    /// <summary>Rows from a pipe wait no longer for further ones.</summary>
-    private static readonly TimeSpan PipePatience = TimeSpan.FromSeconds(1);
-
     private readonly IKvData _data;
     private readonly ImportOptions _options;
     private readonly TransferCounters _counters;
@@ -21,14 +18,11 @@ internal sealed class ImportRunner : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly ImportPuts _puts;
     private readonly ImportWindow _window;
-    private ImportRun _run = new(ImportRun.FirstBytes);
-
-    /// <summary>Ends when the run of a pipe has to be written; null = it has not waited yet.</summary>
-    private Task? _runDue;
+    private ImportRun _run = new(ImportRun.FirstBytes, new RunRows());
+    private ImportRun _runBefore = new(ImportRun.FirstBytes, new RunRows());
 
     /// <summary>Writes the run before. Until it ends, nothing else uses the window or the checkpoint's file.</summary>
     private Task _writing = Task.CompletedTask;
-    private bool _isMarkDue;
     private long _unreadableCount;
     private long _importedBefore;
     private long _expiredCount;
@@ -142,7 +136,7 @@ internal sealed class ImportRunner : IDisposable
             }
 
             Take(line);
-            if (_run.IsFull || _isMarkDue)
+            if (_run.IsFull || (isPipe && _writing.IsCompleted))
             {
                 await EndRunAsync(reader);
             }
@@ -151,6 +145,7 @@ internal sealed class ImportRunner : IDisposable
         await EndRunAsync(reader);
     }
 
+    /// <summary>A pipe may stay silent for long, so its rows wait only for the run before.</summary>
     private async ValueTask<InputRow?> ReadPipeAsync(RowReader reader)
     {
         ValueTask<InputRow?> read = reader.ReadAsync(_stop.Token);
@@ -160,12 +155,10 @@ internal sealed class ImportRunner : IDisposable
         }
 
         Task<InputRow?> waiting = read.AsTask();
-        _runDue ??= Task.Delay(PipePatience, _clock);
-        if (await Task.WhenAny(waiting, _runDue) != waiting)
+        if (await Task.WhenAny(waiting, _writing) != waiting)
         {
-            // A reader that is in a read has no position, so the mark follows the next line.
+            // A reader that is in a read has no position, so these rows get the mark of a later run.
             await HandOverAsync(endOffset: null, mark: null);
-            _isMarkDue = true;
         }
 
         return await waiting;
@@ -194,7 +187,9 @@ internal sealed class ImportRunner : IDisposable
         }
         else
         {
-            _run.Add(new ImportLine(line.Line, row));
+            // A sequence outlives its key's value.
+            KeyValueRow live = timeLeft <= TimeSpan.Zero ? row with { Value = default, IsAbsent = true } : row;
+            _run.Add(new ImportLine(line.Line, live));
         }
     }
 
@@ -216,7 +211,6 @@ internal sealed class ImportRunner : IDisposable
 
     private async Task EndRunAsync(RowReader reader)
     {
-        _isMarkDue = false;
         await HandOverAsync(reader.InputOffset, MarkOf(reader));
         _stop.Token.ThrowIfCancellationRequested();
     }
@@ -226,8 +220,8 @@ internal sealed class ImportRunner : IDisposable
     {
         await _writing;
         ImportRun run = _run;
-        _run = run.Next(_options.RunBytesMax);
-        _runDue = null;
+        _run = run.Next(_options.RunBytesMax, _runBefore);
+        _runBefore = run;
         _writing = Task.Run(() => WriteAsync(run, endOffset ?? _counters.Position, mark));
     }
 

@@ -12,8 +12,6 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
     private const int SequencesAtOnceMax = 32;
     private const int LeasesAtOnceMax = 256;
 
-    private static readonly TimeSpan TtlMin = TimeSpan.FromMilliseconds(1);
-
     private readonly IKvClient _client = data.Client;
 
     public RowLimits Limits => RowLimits.Of(_client);
@@ -121,7 +119,7 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
             }
             else if (row.Expires is { } end)
             {
-                TimeSpan left = end - now > TtlMin ? RemainingTtl.Capped(end - now) : TtlMin;
+                TimeSpan left = RemainingTtl.Capped(end - now);
                 transaction.Put(row.Key, value, new PutOptions { TimeToLive = left });
             }
             else

@@ -22,7 +22,7 @@ public sealed class ImportRunTests : IAsyncDisposable
     public void Batches_HaveEveryRowOnce_InKeyOrder_AndThoseOfAKeyInTheirOwn()
     {
         var random = new DeterministicRandom(TestVariables.Seed());
-        var run = new ImportRun(long.MaxValue);
+        var run = new ImportRun(4 << 20, new RunRows());
         for (int line = 0; line < 20_000; line++)
         {
             byte[] key = [.. "row/"u8, (byte)random.Next(3), .. new byte[random.Next(12)]];
@@ -117,14 +117,54 @@ public sealed class ImportRunTests : IAsyncDisposable
         Assert.Contains("import all lines again", stop.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task RowThatExpiresWhileItWaits_StillReplacesTheEarlierValue()
+    {
+        _data["a"] = [1];
+        using var input = new MemoryStream("""{"key":"a","value":"new","expires":"2030-01-01T00:30:00Z"}"""u8.ToArray());
+        var options = new ImportOptions { InputName = "rows", Concurrency = 1 };
+        using var runner = new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, new HourlyClock());
+
+        await runner.RunAsync(input, Token);
+
+        Assert.Equal("new"u8.ToArray(), _data["a"]);
+    }
+
+    [Fact]
+    public async Task RowOfAPipe_WaitsForNoTimer()
+    {
+        var pipe = new Pipe();
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes("""{"key":"a","value":"1"}""" + "\n"), Token);
+        var options = new ImportOptions { InputName = "rows", Concurrency = 1 };
+        using var runner = new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, new HourlyClock());
+
+        Task import = runner.RunAsync(pipe.Reader.AsStream(), Token);
+
+        await Wait.UntilAsync(() => _data["a"] is not null);
+        await pipe.Writer.CompleteAsync();
+        await import;
+        Assert.Single(_data.Acknowledged);
+    }
+
     private static MemoryStream Csv(IEnumerable<(string Key, string Value)> rows) =>
         new(Encoding.UTF8.GetBytes("key,value\n" + string.Concat(rows.Select(row => $"{row.Key},{row.Value}\n"))));
 
-    private async Task ImportAsync(Stream input, long runBytesMax)
+    private async Task ImportAsync(Stream input, int runBytesMax)
     {
         var options = new ImportOptions { InputName = "rows", Concurrency = 64, RunBytesMax = runBytesMax };
         using var runner =
             new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, TimeProvider.System);
         await Task.Run(() => runner.RunAsync(input, Token), Token);
+    }
+
+    /// <summary>Each reading is an hour after the one before, and no timer fires.</summary>
+    private sealed class HourlyClock : TimeProvider
+    {
+        private DateTimeOffset _now = new(2029, 12, 31, 23, 0, 0, TimeSpan.Zero);
+
+        public override DateTimeOffset GetUtcNow() => _now += TimeSpan.FromHours(1);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
     }
 }
