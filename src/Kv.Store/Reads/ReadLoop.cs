@@ -437,7 +437,7 @@ internal sealed class ReadLoop : Pump
         SetContinuation(page, scan, descriptor, held, rows.Valid ? passed ?? page.Rows[^1].Key : null);
         ReadOnlySpan<byte> middle =
             page.Rows.Count == 0 ? descriptor.Start : KeySpace.ToInternal(page.Rows[page.Rows.Count / 2].Key.Span);
-        read.Region.Load.NoteRead(middle);
+        read.Region.Load.NoteScan(middle, page.Rows);
         read.Region.Load.NoteReadBytes(middle, bytes);
         read.Sink.OnResponse(new Response { Id = read.RequestId, RegionTime = read.Region.RegionTime, Scan = page });
         return true;

@@ -3,6 +3,7 @@
 // as it counts in the rates, by requests and by bytes. No lock: a sample that is lost or seen twice does no harm.
 using Kv.Base;
 using Kv.Protocol;
+using Kv.Protocol.V1;
 
 namespace Kv.Store.Regions;
 
@@ -23,7 +24,13 @@ internal sealed class RegionLoad
     /// <summary>Of ten of the newer samples, at least so many have to lie on each side of a split.</summary>
     private const int NewerTenthsMin = 1;
 
-    private byte[]?[]? _samples;
+    /// <summary>
+    /// A request that a split cuts goes to both regions, and a transaction then costs about four times as much. So a
+    /// split may cut only one request in so many.
+    /// </summary>
+    private const int RequestsPerCutMin = 4;
+
+    private LoadSample?[]? _samples;
     private long _sampleCount;
     private long _reads;
     private long _readBytes;
@@ -52,6 +59,24 @@ internal sealed class RegionLoad
     public void NoteWrite(ReadOnlySpan<byte> key) =>
         MaybeSample(key, Interlocked.Increment(ref _writes) + Volatile.Read(ref _reads));
 
+    /// <summary>A page of a scan, for which the internal key stands.</summary>
+    public void NoteScan(ReadOnlySpan<byte> key, IList<KeyValue> rows)
+    {
+        if (IsSampled(Interlocked.Increment(ref _reads) + Volatile.Read(ref _writes)))
+        {
+            Keep(LoadSample.Spanning(key.ToArray(), rows.Select(static row => row.Key)), times: 1);
+        }
+    }
+
+    /// <summary>A write that commits or prepares its mutations together.</summary>
+    public void NoteTransaction(byte[] key, IEnumerable<Mutation> mutations)
+    {
+        if (IsSampled(Interlocked.Increment(ref _writes) + Volatile.Read(ref _reads)))
+        {
+            Keep(LoadSample.Spanning(key, mutations.SelectMany(static one => new[] { one.Key, one.EndKey })), times: 1);
+        }
+    }
+
     /// <summary>Bytes that were sent to a reader of the internal key.</summary>
     public void NoteReadBytes(ReadOnlySpan<byte> key, long bytes) =>
         SampleBytes(key, bytes, Interlocked.Add(ref _readBytes, bytes));
@@ -78,7 +103,7 @@ internal sealed class RegionLoad
     /// <returns>Each with how many of the samples were for it, and how many samples there are.</returns>
     public (IReadOnlyList<(byte[] Key, int Samples)> Keys, int Samples) HotKeys(RegionDescriptor region)
     {
-        byte[][] keys = SamplesIn(region);
+        byte[][] keys = [.. SamplesIn(region).Select(static sample => sample.Key)];
         return (
             [
                 .. keys.GroupBy(Convert.ToHexString)
@@ -91,14 +116,15 @@ internal sealed class RegionLoad
     /// <summary>The key that halves what the region was asked for lately, or else why no split would do that.</summary>
     public (byte[]? Key, string WhyNone) FindSplitKey(RegionDescriptor region)
     {
-        byte[][] samples = SamplesIn(region);
-        if (FindMiddle([.. samples.Order(KeyOrder.Instance)], region) is not { } middle)
+        LoadSample[] samples = SamplesIn(region);
+        byte[][] keys = [.. samples.Select(static sample => sample.Key)];
+        if (FindMiddle([.. keys.Order(KeyOrder.Instance)], region) is not { } middle)
         {
             return (null, $"the requests of region {region.Id} go to too few keys for a split");
         }
 
         // A key that the load has passed would leave all of it on one side.
-        byte[][] newer = samples[(samples.Length / 2)..];
+        byte[][] newer = keys[(keys.Length / 2)..];
         int before = newer.Count(key => key.AsSpan().SequenceCompareTo(middle) < 0);
         if (Math.Min(before, newer.Length - before) * 10 < newer.Length * NewerTenthsMin)
         {
@@ -106,7 +132,9 @@ internal sealed class RegionLoad
             return (null, $"the requests of region {region.Id} go to {order} keys, so no split would spread them");
         }
 
-        return (middle, "");
+        return samples.Count(sample => sample.IsCutBy(middle)) * RequestsPerCutMin > samples.Length
+            ? (null, $"the scans or transactions of region {region.Id} span its busy keys, so a split would slow them")
+            : (middle, "");
     }
 
     /// <summary>Null = nearly all samples are of one key, or there are too few.</summary>
@@ -131,20 +159,22 @@ internal sealed class RegionLoad
     }
 
     /// <summary>The oldest first.</summary>
-    private byte[][] SamplesIn(RegionDescriptor region)
+    private LoadSample[] SamplesIn(RegionDescriptor region)
     {
-        byte[]?[] samples = _samples ?? [];
+        LoadSample?[] samples = _samples ?? [];
         int oldest = (int)(Volatile.Read(ref _sampleCount) % SamplesMax);
-        IEnumerable<byte[]?> byAge = samples.Skip(oldest).Concat(samples.Take(oldest));
-        return [.. byAge.OfType<byte[]>().Where(key => region.Contains(key))];
+        IEnumerable<LoadSample?> byAge = samples.Skip(oldest).Concat(samples.Take(oldest));
+        return [.. byAge.OfType<LoadSample>().Where(sample => region.Contains(sample.Key))];
     }
+
+    /// <summary>The first request is too, so that the keys of a newly used region are known at once.</summary>
+    private static bool IsSampled(long number) => number % SampleEvery == 1;
 
     private void MaybeSample(ReadOnlySpan<byte> key, long number)
     {
-        // The first request too, so that the keys of a region that has just come to be asked are known at once.
-        if (number % SampleEvery == 1)
+        if (IsSampled(number))
         {
-            Sample(key, times: 1);
+            Keep(LoadSample.OfKey(key.ToArray()), times: 1);
         }
     }
 
@@ -154,18 +184,17 @@ internal sealed class RegionLoad
         long times = (total / BytesPerSample) - ((total - bytes) / BytesPerSample);
         if (times > 0)
         {
-            Sample(key, (int)Math.Min(times, SamplesMax));
+            Keep(LoadSample.OfKey(key.ToArray()), (int)Math.Min(times, SamplesMax));
         }
     }
 
-    private void Sample(ReadOnlySpan<byte> key, int times)
+    private void Keep(LoadSample sample, int times)
     {
-        byte[]?[] samples = _samples ??= new byte[]?[SamplesMax];
-        byte[] copy = key.ToArray();
+        LoadSample?[] samples = _samples ??= new LoadSample?[SamplesMax];
         long end = Interlocked.Add(ref _sampleCount, times);
         for (long number = end - times; number < end; number++)
         {
-            Volatile.Write(ref samples[(int)(number % SamplesMax)], copy);
+            Volatile.Write(ref samples[(int)(number % SamplesMax)], sample);
         }
     }
 }

@@ -42,7 +42,7 @@ internal sealed class WriteDoor(
             return error;
         }
 
-        region!.Load.NoteWrite(keys[0]);
+        NoteLoad(region!.Load, keys[0], write.Mutations);
         RegionDescriptor descriptor = region.Descriptor;
         foreach (byte[] key in keys)
         {
@@ -125,7 +125,7 @@ internal sealed class WriteDoor(
             return refused;
         }
 
-        region.Load.NoteWrite(key);
+        region.Load.NoteTransaction(key, step.Mutations);
         OutcomeOptions options = OptionsOf(transaction?.Session);
         CommandStep command = CommandOf(step, transaction ?? TransactionOf(identity), options);
 
@@ -271,6 +271,19 @@ internal sealed class WriteDoor(
         }
 
         return null;
+    }
+
+    /// <summary>A batch without a check costs little more in two regions, so it counts as no transaction.</summary>
+    private static void NoteLoad(RegionLoad load, byte[] key, IList<Mutation> mutations)
+    {
+        if (mutations.Count > 1 && mutations.Any(static mutation => mutation.Kind == MutationKind.Check))
+        {
+            load.NoteTransaction(key, mutations);
+        }
+        else
+        {
+            load.NoteWrite(key);
+        }
     }
 
     private static bool CoversAll(List<byte[]> starts, byte[]?[] ends, RegionDescriptor region) => starts.Zip(ends).Any(

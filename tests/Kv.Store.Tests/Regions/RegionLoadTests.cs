@@ -1,6 +1,8 @@
+using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
 using Kv.Store.Regions;
 using Kv.Store.Tests.Loops;
 
@@ -11,6 +13,9 @@ public sealed class RegionLoadTests
     private static readonly RegionDescriptor Region = new(
         new RegionId(2), [0x10], [0xF0], Epoch.First,
         [new PeerDescriptor(new PeerId(1), new StoreId(1), default)]);
+
+    private static readonly RegionDescriptor AllUserKeys =
+        new(Region.Id, KeySpace.ToInternal([0]), KeySpace.ToInternal([0xFF]), Epoch.First, Region.Peers);
 
     [Fact]
     public void SplitKey_OfAnEvenLoad_HalvesIt()
@@ -73,6 +78,53 @@ public sealed class RegionLoadTests
         Note(load, 10_000, () => (byte)((0x20 * random.Next(1, 5)) + (number++ / 512)));
 
         Assert.InRange(load.FindSplitKey(Region).Key![0], 0x40, 0x7F);
+    }
+
+    /// <summary>Each transaction scans its room and writes a seat, beside reads of the seats.</summary>
+    [Theory]
+    [InlineData(1, 0.4, false)]
+    [InlineData(1, 0.1, true)]
+    [InlineData(50, 0.4, true)]
+    public void SplitKey_CutsOnlyFewTransactions(int roomCount, double transactionShare, bool splits)
+    {
+        var load = new RegionLoad();
+        var random = new DeterministicRandom(7);
+        for (int i = 0; i < 10_000; i++)
+        {
+            byte room = (byte)(1 + random.Next(roomCount));
+            byte[] seat = [room, (byte)random.Next(200)];
+            if (!random.Chance(transactionShare))
+            {
+                load.NoteRead(KeySpace.ToInternal(seat));
+                continue;
+            }
+
+            var scan = new Mutation { Key = ByteString.CopyFrom(room), EndKey = ByteString.CopyFrom(room, 0xFF) };
+            load.NoteTransaction(KeySpace.ToInternal(seat), [new Mutation { Key = ByteString.CopyFrom(seat) }, scan]);
+        }
+
+        (byte[]? key, string whyNone) = load.FindSplitKey(AllUserKeys);
+        Assert.Equal(splits, key is not null);
+        Assert.Equal(!splits, whyNone.Contains("transactions", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(150, false)]
+    public void SplitKey_CutsOnlyFewScans(int rowCount, bool splits)
+    {
+        var load = new RegionLoad();
+        var random = new DeterministicRandom(8);
+        for (int i = 0; i < 10_000; i++)
+        {
+            int first = random.Next(1, 100);
+            KeyValue[] rows = [.. Enumerable.Range(first, rowCount).Select(Row)];
+            load.NoteScan(KeySpace.ToInternal(rows[rowCount / 2].Key.Span), rows);
+        }
+
+        Assert.Equal(splits, load.FindSplitKey(AllUserKeys).Key is not null);
+
+        static KeyValue Row(int key) => new() { Key = ByteString.CopyFrom((byte)key) };
     }
 
     [Theory]
