@@ -2,6 +2,8 @@
 // stores compact sorted rows less often.
 // Invariant: the rows of one key leave in the order in which they came.
 using System.Buffers.Binary;
+using Kv.Base;
+using Kv.Protocol;
 
 namespace Kv.Ctl.Transfer;
 
@@ -37,7 +39,9 @@ internal sealed class ImportRun
     {
         _budgetBytes = budgetBytes;
         _rows = rows;
-        rows.Clear(budgetBytes);
+
+        // The last row may exceed the budget.
+        rows.Clear(budgetBytes + Limits.KeyBytesCeiling + Limits.ValueBytesCeiling);
     }
 
     public int Count => _rows.Count;
@@ -49,6 +53,7 @@ internal sealed class ImportRun
 
     public void Add(ImportLine line)
     {
+        Invariant.Require(!IsFull);
         ReadOnlySpan<byte> key = line.Row.Key.Span;
         _sharedBytes = Count == 0 ? key.Length : key.CommonPrefixLength(KeyAt(0)[.._sharedBytes]);
         _isSorted = _isSorted && (Count == 0 || KeyAt(Count - 1).SequenceCompareTo(key) <= 0);

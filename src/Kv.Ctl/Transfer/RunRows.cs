@@ -18,13 +18,15 @@ internal sealed class RunRows
     {
         _entries.Clear();
         _usedBytes = 0;
-        Reserve(capacityBytes);
+        if (capacityBytes > _bytes.Length)
+        {
+            _bytes = GC.AllocateUninitializedArray<byte>(capacityBytes);
+        }
     }
 
     public void Add(ImportLine line)
     {
         KeyValueRow row = line.Row;
-        Reserve(_usedBytes + line.Bytes);
         row.Key.Span.CopyTo(_bytes.AsSpan(_usedBytes));
         row.Value.Span.CopyTo(_bytes.AsSpan(_usedBytes + row.Key.Length));
         _entries.Add(new Entry(
@@ -55,16 +57,6 @@ internal sealed class RunRows
             Expires = entry.ExpiresTicks == Entry.None ? null : new DateTimeOffset(entry.ExpiresTicks, TimeSpan.Zero),
             Sequence = entry.Sequence == Entry.None ? null : entry.Sequence,
         });
-    }
-
-    private void Reserve(int bytes)
-    {
-        if (bytes > _bytes.Length)
-        {
-            byte[] larger = GC.AllocateUninitializedArray<byte>(bytes);
-            _bytes.AsSpan(0, _usedBytes).CopyTo(larger);
-            _bytes = larger;
-        }
     }
 
     private readonly record struct Entry(
