@@ -2,8 +2,6 @@
 // stores compact sorted rows less often.
 // Invariant: the rows of one key leave in the order in which they came.
 using System.Buffers.Binary;
-using Kv.Base;
-using Kv.Protocol;
 
 namespace Kv.Ctl.Transfer;
 
@@ -39,9 +37,7 @@ internal sealed class ImportRun
     {
         _budgetBytes = budgetBytes;
         _rows = rows;
-
-        // The last row may exceed the budget.
-        rows.Clear(budgetBytes + Limits.KeyBytesCeiling + Limits.ValueBytesCeiling);
+        rows.Clear();
     }
 
     public int Count => _rows.Count;
@@ -53,7 +49,6 @@ internal sealed class ImportRun
 
     public void Add(ImportLine line)
     {
-        Invariant.Require(!IsFull);
         ReadOnlySpan<byte> key = line.Row.Key.Span;
         _sharedBytes = Count == 0 ? key.Length : key.CommonPrefixLength(KeyAt(0)[.._sharedBytes]);
         _isSorted = _isSorted && (Count == 0 || KeyAt(Count - 1).SequenceCompareTo(key) <= 0);
@@ -61,11 +56,11 @@ internal sealed class ImportRun
         _bytes += LineBytes + line.Bytes;
     }
 
-    /// <summary>The empty run that follows this one. It takes the memory of a run that has been written.</summary>
-    public ImportRun Next(int bytesMax, ImportRun written)
+    /// <summary>The empty run that follows this one.</summary>
+    public ImportRun Next(int bytesMax, RunRows rows)
     {
         int most = _isSorted && Count > 1 ? Math.Min(SortedBytesMax, bytesMax) : bytesMax;
-        return new ImportRun(IsFull ? Math.Min(Growth * _budgetBytes, most) : _budgetBytes, written._rows);
+        return new ImportRun(IsFull ? Math.Min(Growth * _budgetBytes, most) : _budgetBytes, rows);
     }
 
     /// <summary>The rows in batches, each in key order. They stay valid after the run.</summary>
@@ -137,26 +132,20 @@ internal sealed class ImportRun
 
     private ImportLine[] TakeBatch(ReadOnlySpan<int> lane, long bytesMax)
     {
-        ImportLine first = _rows.LineAt(lane[0]);
-        int countMax = first.FitsBatch ? Math.Min(lane.Length, BatchRowsMax) : 1;
-        int bytes = first.Bytes;
+        int countMax = _rows.FitsBatch(lane[0]) ? Math.Min(lane.Length, BatchRowsMax) : 1;
+        int bytes = _rows.BytesAt(lane[0]);
         int count = 1;
-        for (; count < countMax; count++)
+        while (count < countMax && _rows.FitsBatch(lane[count]) && bytes + _rows.BytesAt(lane[count]) <= bytesMax)
         {
-            ImportLine next = _rows.LineAt(lane[count]);
-            if (!next.FitsBatch || bytes + next.Bytes > bytesMax)
-            {
-                break;
-            }
-
-            bytes += next.Bytes;
+            bytes += _rows.BytesAt(lane[count]);
+            count++;
         }
 
         var batch = new ImportLine[count];
         Memory<byte> free = GC.AllocateUninitializedArray<byte>(bytes);
         for (int i = 0; i < count; i++)
         {
-            batch[i] = _rows.LineAt(lane[i]).CopyTo(free);
+            batch[i] = _rows.CopyLine(lane[i], free);
             free = free[batch[i].Bytes..];
         }
 

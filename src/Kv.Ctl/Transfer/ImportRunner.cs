@@ -18,8 +18,11 @@ internal sealed class ImportRunner : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly ImportPuts _puts;
     private readonly ImportWindow _window;
-    private ImportRun _run = new(ImportRun.FirstBytes, new RunRows());
-    private ImportRun _runBefore = new(ImportRun.FirstBytes, new RunRows());
+
+    /// <summary>The runs take turns with them: one is read while the other is written.</summary>
+    private readonly RunRows[] _rows = [new(), new()];
+    private ImportRun _run;
+    private long _runNumber;
 
     /// <summary>Writes the run before. Until it ends, nothing else uses the window or the checkpoint's file.</summary>
     private Task _writing = Task.CompletedTask;
@@ -39,6 +42,7 @@ internal sealed class ImportRunner : IDisposable
         _clock = clock;
         _puts = new ImportPuts(data, counters, _messages, clock, _stop);
         _window = new ImportWindow(_puts, options.Concurrency, clock);
+        _run = new ImportRun(ImportRun.FirstBytes, _rows[0]);
     }
 
     public async Task<ImportSummary> RunAsync(Stream input, CancellationToken cancellationToken)
@@ -76,7 +80,12 @@ internal sealed class ImportRunner : IDisposable
         return new ImportSummary(_counters.Rows, resumedLine, _messages.BadCount) { ExpiredCount = _expiredCount };
     }
 
-    public void Dispose() => _stop.Dispose();
+    public void Dispose()
+    {
+        Invariant.Require(_writing.IsCompleted);
+        _stop.Dispose();
+        Array.ForEach(_rows, static rows => rows.Dispose());
+    }
 
     // What is worth nothing unless it is whole is read to its end before a row is put, where it can be read twice.
     private async ValueTask<RowReader> OpenAsync(Stream input, CancellationToken cancellationToken)
@@ -220,8 +229,7 @@ internal sealed class ImportRunner : IDisposable
     {
         await _writing;
         ImportRun run = _run;
-        _run = run.Next(_options.RunBytesMax, _runBefore);
-        _runBefore = run;
+        _run = run.Next(_options.RunBytesMax, _rows[++_runNumber % _rows.Length]);
         _writing = Task.Run(() => WriteAsync(run, endOffset ?? _counters.Position, mark));
     }
 

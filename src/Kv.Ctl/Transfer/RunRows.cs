@@ -1,34 +1,40 @@
-// Owns the memory of an import's run. It holds no references, so the garbage collector has nothing to trace or move,
-// and the next run uses it again.
+// Owns the memory of an import's run, which the next run uses again. Keys and values lie outside the managed heap:
+// the garbage collector lets garbage grow with the live data, which would double the memory of an import.
 using System.Runtime.InteropServices;
 using Kv.Ctl.Data;
 
 namespace Kv.Ctl.Transfer;
 
-internal sealed class RunRows
+internal sealed unsafe class RunRows : IDisposable
 {
     private readonly List<Entry> _entries = [];
-    private byte[] _bytes = [];
+    private byte* _start;
+    private int _capacityBytes;
     private int _usedBytes;
 
     public int Count => _entries.Count;
 
-    /// <summary>Removes all rows, and makes room for keys and values of so many bytes.</summary>
-    public void Clear(int capacityBytes)
+    private Span<byte> Bytes => new(_start, _capacityBytes);
+
+    public void Clear()
     {
         _entries.Clear();
         _usedBytes = 0;
-        if (capacityBytes > _bytes.Length)
-        {
-            _bytes = GC.AllocateUninitializedArray<byte>(capacityBytes);
-        }
     }
 
     public void Add(ImportLine line)
     {
+        if (_usedBytes + line.Bytes > _capacityBytes)
+        {
+            // Pages take memory only once they are written.
+            int capacityBytes = 2 * (_usedBytes + line.Bytes);
+            _start = (byte*)NativeMemory.Realloc(_start, (nuint)capacityBytes);
+            _capacityBytes = capacityBytes;
+        }
+
         KeyValueRow row = line.Row;
-        row.Key.Span.CopyTo(_bytes.AsSpan(_usedBytes));
-        row.Value.Span.CopyTo(_bytes.AsSpan(_usedBytes + row.Key.Length));
+        row.Key.Span.CopyTo(Bytes[_usedBytes..]);
+        row.Value.Span.CopyTo(Bytes[(_usedBytes + row.Key.Length)..]);
         _entries.Add(new Entry(
             line.Line,
             ExpiresTicks: row.Expires?.UtcTicks ?? Entry.None,
@@ -39,25 +45,38 @@ internal sealed class RunRows
         _usedBytes += line.Bytes;
     }
 
-    public ReadOnlySpan<byte> KeyAt(int index)
-    {
-        ref Entry entry = ref CollectionsMarshal.AsSpan(_entries)[index];
-        return _bytes.AsSpan(entry.Start, entry.KeyBytes);
-    }
+    /// <summary>It is valid until the rows change.</summary>
+    public ReadOnlySpan<byte> KeyAt(int index) => Bytes.Slice(At(index).Start, At(index).KeyBytes);
 
-    /// <summary>Its key and value are valid until <see cref="Clear"/>.</summary>
-    public ImportLine LineAt(int index)
+    /// <summary>Of its key and value.</summary>
+    public int BytesAt(int index) => At(index).KeyBytes + Math.Max(0, At(index).ValueBytes);
+
+    /// <summary>A sequence takes calls of its own.</summary>
+    public bool FitsBatch(int index) => At(index) is { ValueBytes: not Entry.None, Sequence: Entry.None };
+
+    /// <summary>The line, with its key and value copied to the start of <paramref name="memory"/>.</summary>
+    public ImportLine CopyLine(int index, Memory<byte> memory)
     {
-        Entry entry = _entries[index];
-        ReadOnlyMemory<byte> key = _bytes.AsMemory(entry.Start, entry.KeyBytes);
-        ReadOnlyMemory<byte> value = _bytes.AsMemory(entry.Start + entry.KeyBytes, Math.Max(0, entry.ValueBytes));
-        return new ImportLine(entry.Line, new KeyValueRow(key, value)
+        Entry entry = At(index);
+        memory = memory[..BytesAt(index)];
+        Bytes.Slice(entry.Start, memory.Length).CopyTo(memory.Span);
+        return new ImportLine(entry.Line, new KeyValueRow(memory[..entry.KeyBytes], memory[entry.KeyBytes..])
         {
             IsAbsent = entry.ValueBytes == Entry.None,
             Expires = entry.ExpiresTicks == Entry.None ? null : new DateTimeOffset(entry.ExpiresTicks, TimeSpan.Zero),
             Sequence = entry.Sequence == Entry.None ? null : entry.Sequence,
         });
     }
+
+    public void Dispose()
+    {
+        Clear();
+        NativeMemory.Free(_start);
+        _start = null;
+        _capacityBytes = 0;
+    }
+
+    private ref Entry At(int index) => ref CollectionsMarshal.AsSpan(_entries)[index];
 
     private readonly record struct Entry(
         long Line, long ExpiresTicks, long Sequence, int Start, int KeyBytes, int ValueBytes)

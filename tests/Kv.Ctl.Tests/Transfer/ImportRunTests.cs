@@ -22,7 +22,8 @@ public sealed class ImportRunTests : IAsyncDisposable
     public void Batches_HaveEveryRowOnce_InKeyOrder_AndThoseOfAKeyInTheirOwn()
     {
         var random = new DeterministicRandom(TestVariables.Seed());
-        var run = new ImportRun(4 << 20, new RunRows());
+        using var rows = new RunRows();
+        var run = new ImportRun(int.MaxValue, rows);
         for (int line = 0; line < 20_000; line++)
         {
             byte[] key = [.. "row/"u8, (byte)random.Next(3), .. new byte[random.Next(12)]];
