@@ -3,7 +3,7 @@ using System.Text;
 namespace Kv.Base;
 
 /// <summary>What every stream that is only read forward has in common.</summary>
-internal abstract class ReadOnlyStream : Stream
+public abstract class ReadOnlyStream : Stream
 {
     public sealed override bool CanRead => true;
 

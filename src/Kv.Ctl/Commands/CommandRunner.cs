@@ -39,9 +39,11 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
     {
         try
         {
+            CtlEnvironment own = environment.Input.CanSeek
+                ? environment
+                : environment with { Input = new InterruptibleInput(environment.Input, cancellationToken) };
             return await action(
-                new CommandContext(environment, parsed, globals.Connection(parsed), globals.Format(parsed)),
-                cancellationToken);
+                new CommandContext(own, parsed, globals.Connection(parsed), globals.Format(parsed)), cancellationToken);
         }
         catch (Exception cause)
         {
