@@ -81,7 +81,7 @@ if [ "$tests" = Kv.Bench ]; then
     large) arguments=(--large "$KV_TEST_LARGE_KEYS") ;;
     queues) arguments=(--queues "$KV_TEST_JOBS") ;;
     endurance)
-      arguments=(--endurance loads --percent "$KV_TEST_PERCENT" --limit 600 --young 10)
+      arguments=(--endurance loads --percent "$KV_TEST_PERCENT" --limit 600 --young 30)
       [ -z "${KV_TEST_BASELINE:-}" ] || arguments+=(--baseline "$KV_TEST_BASELINE")
       ;;
     endurance-together) arguments=(--endurance together --minutes "$KV_TEST_MINUTES") ;;
