@@ -13,18 +13,20 @@ internal sealed class InterruptibleInput(Stream input, CancellationToken interru
 
     public override int Read(Span<byte> buffer)
     {
-        Task<int> reading = BeginRead(buffer.Length).WaitAsync(interrupt);
+        Task<int> reading = FillAsync(buffer.Length).WaitAsync(interrupt);
+#pragma warning disable VSTHRD002 // The caller has asked for a blocking read, and kvctl has no synchronization context.
         int count = reading.GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
         _buffer.AsSpan(0, count).CopyTo(buffer);
         return count;
     }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        int count = await BeginRead(buffer.Length).WaitAsync(interrupt).WaitAsync(cancellationToken);
+        int count = await FillAsync(buffer.Length).WaitAsync(interrupt).WaitAsync(cancellationToken);
         _buffer.AsMemory(0, count).CopyTo(buffer);
         return count;
     }
 
-    private Task<int> BeginRead(int count) => input.ReadAsync(_buffer, 0, Math.Min(count, _buffer.Length), interrupt);
+    private Task<int> FillAsync(int count) => input.ReadAsync(_buffer, 0, Math.Min(count, _buffer.Length), interrupt);
 }

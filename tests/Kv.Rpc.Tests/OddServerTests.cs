@@ -54,7 +54,8 @@ public sealed class OddServerTests
         {
             http.Response.ContentType = "application/grpc";
             await http.Response.BodyWriter.FlushAsync();
-            http.Features.GetRequiredFeature<Microsoft.AspNetCore.Connections.Features.IConnectionLifetimeFeature>().Abort();
+            http.Features.GetRequiredFeature<Microsoft.AspNetCore.Connections.Features.IConnectionLifetimeFeature>()
+                .Abort();
         });
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
         Assert.Matches("^127.0.0.1:[0-9]+: the connection failed: ", e.Detail);

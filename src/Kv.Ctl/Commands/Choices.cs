@@ -18,8 +18,8 @@ internal static class Choices
     public static Option<string[]> AnyOf(this Option<string[]> option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
-        option.CustomParser = result =>
-            CommandArguments.Parse<string[]>(result, _ => [.. result.Tokens.Select(word => Parse(word.Value, choices))]);
+        option.CustomParser = result => CommandArguments.Parse<string[]>(
+            result, _ => [.. result.Tokens.Select(word => Parse(word.Value, choices))]);
         return option;
     }
 

@@ -122,7 +122,8 @@ public sealed class ImportRunTests : IAsyncDisposable
     public async Task RowThatExpiresWhileItWaits_StillReplacesTheEarlierValue()
     {
         _data["a"] = [1];
-        using var input = new MemoryStream("""{"key":"a","value":"new","expires":"2030-01-01T00:30:00Z"}"""u8.ToArray());
+        using var input =
+            new MemoryStream("""{"key":"a","value":"new","expires":"2030-01-01T00:30:00Z"}"""u8.ToArray());
         var options = new ImportOptions { InputName = "rows", Concurrency = 1 };
         using var runner = new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, new HourlyClock());
 
