@@ -73,7 +73,10 @@ internal sealed class ValueInput
     {
         using var bytes = new MemoryStream();
         byte[] chunk = new byte[64 * 1024];
-        while (await input.ReadAsync(chunk, cancellationToken) is var count and > 0)
+
+        // A read of a named pipe cannot be canceled.
+        while (await input.ReadAsync(chunk, cancellationToken).AsTask().WaitAsync(cancellationToken)
+            is var count and > 0)
         {
             await bytes.WriteAsync(chunk.AsMemory(0, count), cancellationToken);
             if (bytes.Length > Limits.ValueBytesCeiling)

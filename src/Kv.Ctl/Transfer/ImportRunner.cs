@@ -10,6 +10,9 @@ namespace Kv.Ctl.Transfer;
 /// </summary>
 internal sealed class ImportRunner : IDisposable
 {
+    /// <summary>Ctrl-C also ends the program that writes a pipe, whose half line may come before the signal.</summary>
+    private static readonly TimeSpan SignalPatience = TimeSpan.FromMilliseconds(250);
+
     private readonly IKvData _data;
     private readonly ImportOptions _options;
     private readonly TransferCounters _counters;
@@ -140,6 +143,7 @@ internal sealed class ImportRunner : IDisposable
             {
                 // The text ends within it. What is known now holds up to the line before; this one may yet go on.
                 await EndRunAsync(reader);
+                await Task.Delay(isPipe ? SignalPatience : TimeSpan.Zero, _clock, _stop.Token);
                 Take(line);
                 return;
             }

@@ -148,6 +148,22 @@ public sealed class ImportRunTests : IAsyncDisposable
         Assert.Single(_data.Acknowledged);
     }
 
+    [Fact]
+    public async Task HalfLineOfAPipe_IsNotWritten_IfASignalFollowsItsEnd()
+    {
+        var pipe = new Pipe();
+        await pipe.Writer.WriteAsync("key,value\nk,ha"u8.ToArray(), Token);
+        await pipe.Writer.CompleteAsync();
+        using var interrupt = new CancellationTokenSource();
+        var clock = new HourlyClock { OnTimer = interrupt.Cancel };
+        var options = new ImportOptions { InputName = "rows", Concurrency = 1 };
+        using var runner = new ImportRunner(_data, options, new TransferCounters(), TextWriter.Null, clock);
+
+        await Assert.ThrowsAsync<CtlException>(() => runner.RunAsync(pipe.Reader.AsStream(), interrupt.Token));
+
+        Assert.Null(_data["k"]);
+    }
+
     private static MemoryStream Csv(IEnumerable<(string Key, string Value)> rows) =>
         new(Encoding.UTF8.GetBytes("key,value\n" + string.Concat(rows.Select(row => $"{row.Key},{row.Value}\n"))));
 
@@ -164,9 +180,14 @@ public sealed class ImportRunTests : IAsyncDisposable
     {
         private DateTimeOffset _now = new(2029, 12, 31, 23, 0, 0, TimeSpan.Zero);
 
+        public Action? OnTimer { get; init; }
+
         public override DateTimeOffset GetUtcNow() => _now += TimeSpan.FromHours(1);
 
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            OnTimer?.Invoke();
+            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
+        }
     }
 }
