@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Base;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Locking;
@@ -24,7 +25,7 @@ internal static class Program
         await using var error = new StreamWriter(ThisSystem.Processes.OpenError(), utf8) { AutoFlush = true };
         var environment = new CtlEnvironment
         {
-            Input = Console.OpenStandardInput(),
+            Input = OpenInput(),
             OutputBytes = outputBytes,
             Output = output,
             Error = error,
@@ -38,5 +39,23 @@ internal static class Program
             ChooseSite = static (settings, cancellationToken) => settings.AtOneSiteAsync(cancellationToken),
         };
         return await CtlCommandLine.RunAsync(args, environment);
+    }
+
+    /// <summary>A closed standard input fails only the commands that read it.</summary>
+    private static Stream OpenInput()
+    {
+        try
+        {
+            return Console.OpenStandardInput();
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return new ClosedInput();
+        }
+    }
+
+    private sealed class ClosedInput : ReadOnlyStream
+    {
+        public override int Read(Span<byte> buffer) => throw new IOException("standard input is closed");
     }
 }
