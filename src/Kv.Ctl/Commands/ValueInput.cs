@@ -60,7 +60,8 @@ internal sealed class ValueInput
 
         try
         {
-            await using FileStream file = File.OpenRead(path);
+            // With a buffer, closing the file would wait for an abandoned read.
+            await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0);
             return await ReadBoundedAsync(file, path, cancellationToken);
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)

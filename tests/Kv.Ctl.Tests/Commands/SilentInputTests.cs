@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
 
@@ -20,6 +21,25 @@ public sealed class SilentInputTests
         int exitCode = await CtlCommandLine.RunAsync(line.Split(' '), environment, interrupt.Token);
 
         Assert.Equal(ExitCode.Interrupted, exitCode);
+    }
+
+    [Fact]
+    [NeedsLinux("mkfifo")]
+    public async Task Put_IsInterrupted_WhileItsNamedPipeStaysOpen()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("kvctl-pipe-");
+        string path = Path.Combine(folder.FullName, "value");
+        await OwnProcess.RunAsync(new ProcessStartInfo("mkfifo", [path]));
+        using var interrupt = new CancellationTokenSource();
+        Task<int> put = Task.Run(() => CtlCommandLine.RunAsync(["put", "k", "-f", path], CtlRun.Bare, interrupt.Token));
+        await using var writer = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 0);
+
+        // It is more than the pipe holds, so the command has begun to read.
+        await writer.WriteAsync(new byte[1 << 20], TestContext.Current.CancellationToken);
+        await interrupt.CancelAsync();
+
+        Assert.Equal(ExitCode.Interrupted, await put);
+        folder.Delete(recursive: true);
     }
 
     /// <summary>The user presses Ctrl-C during a read, which ignores that as the console's does.</summary>
