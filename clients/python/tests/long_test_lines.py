@@ -103,6 +103,17 @@ class LineTests(unittest.TestCase):
         line.known.clear()
         self.assertEqual(kv.add("forgotten"), 2)
 
+    def test_silent_connection_of_the_watches_is_replaced_while_calls_are_served(self):
+        line = self.line(0)
+        self.enterContext(mock.patch("kvstore._seed._PINGS", []))
+        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
+        kv.put("silent/1", "1")
+        # Its store counts as heard, as if calls continued.
+        self.enterContext(mock.patch("kvstore._seed.Seed.reconnect_if_silent"))
+        next(kv.watch("silent/"))
+        line.known.clear()
+        self.assertEqual([change.key for change in next(kv.watch("silent/")).changes][-1:], [b"silent/1"])
+
     def test_hanging_name_lookup_fails_no_call(self):
         line = self.line(0)
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE))

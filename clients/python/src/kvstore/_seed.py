@@ -151,7 +151,11 @@ class Seed:
     async def round_trip(self, seconds: float) -> float:
         """Times a health check beside the watches, where no upload delays it; infinite = silent or not ready."""
         began = time.monotonic()
-        outcome = await _send(self._open_for_watches(), HEALTH_CHECK, b"", [], seconds)
+        channel = self._open_for_watches()
+        outcome = await _send(channel, HEALTH_CHECK, b"", [], seconds)
+        if isinstance(outcome, Failure) and channel is self._watch_channel:
+            # A load balancer may have given this connection to a frozen store, and that of the calls to another.
+            self._watch_channel = None
         return time.monotonic() - began if outcome == SERVING else math.inf
 
     async def ask_routes(self, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
