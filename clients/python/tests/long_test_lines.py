@@ -25,6 +25,7 @@ class Line:
         self.pause = pause
         self.carried = 0
         self.known = set()
+        self.silent_count = 0  # So many of the next connections carry nothing, as if their store were frozen.
         self._target = ("127.0.0.1", int(target.rpartition(":")[2]))
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.address = address_of(self._listener)
@@ -37,7 +38,9 @@ class Line:
         with suppress(OSError):
             while True:
                 ends = self._listener.accept()[0], socket.create_connection(self._target)
-                self.known.update(ends)
+                self.silent_count -= 1
+                if self.silent_count < 0:
+                    self.known.update(ends)
                 for pair in ends, ends[::-1]:
                     threading.Thread(target=self._carry, args=pair, daemon=True).start()
 
@@ -113,6 +116,21 @@ class LineTests(unittest.TestCase):
         next(kv.watch("silent/"))
         line.known.clear()
         self.assertEqual([change.key for change in next(kv.watch("silent/")).changes][-1:], [b"silent/1"])
+
+    def test_call_outlasts_new_connections_to_a_frozen_store(self):
+        line = self.line(0)
+        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
+        kv.add("redialed")
+        line.known.clear()
+        line.silent_count = 30
+        self.assertEqual(kv.add("redialed"), 2)
+
+    def test_watch_outlasts_new_connections_to_a_frozen_store(self):
+        line = self.line(0)
+        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
+        kv.put("rewatched/1", "1")
+        line.silent_count = 30
+        self.assertEqual([change.key for change in next(kv.watch("rewatched/")).changes][-1:], [b"rewatched/1"])
 
     def test_hanging_name_lookup_fails_no_call(self):
         line = self.line(0)

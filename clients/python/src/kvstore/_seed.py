@@ -10,24 +10,15 @@ from functools import lru_cache, partial
 
 import grpc
 
+from ._channel_slot import ChannelSlot
+from ._channels import Channels
 from ._credentials import Headers, PemFiles
 from ._exit import outlive_exit
 from ._failure import INTERRUPTED, LOST, NO_RESPONSE, Failure, to_failure
 from ._multiplex import Multiplexer, Response, may_multiplex
-from ._process import CONNECT_SECONDS_MAX, process, uses_gevent
+from ._process import process, uses_gevent
 from ._waiting import Signal, is_blocking, run_in_thread
 from ._watchdog import HEALTH_CHECK, SERVING, SILENCE_SECONDS_MIN, Attempt, Watchdog, count_message
-
-_OPTIONS = [
-    ("grpc.max_receive_message_length", 32 << 20),
-    ("grpc.enable_http_proxy", 0),
-    # A new channel must not inherit the connection or the backoff of an old one.
-    ("grpc.use_local_subchannel_pool", 1),
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 1000),
-    # Despite its name, this is the timeout for connecting.
-    ("grpc.min_reconnect_backoff_ms", CONNECT_SECONDS_MAX * 1000),
-]
 
 # Only watches have pings, on a channel of their own. Behind a large request, a ping would time out.
 _PINGS = [
@@ -69,13 +60,11 @@ class Seed:
         host, _, port = address.rpartition(":")
         self._peer = (machine or host.strip("[]"), int(port))
         self._lossy_until = 0.0
-        self._pem_files = pem_files
         self._watchdog: Watchdog | None = None
-        self._watch_channel: grpc.Channel | None = None
-        self._channels_in_use = weakref.WeakSet[grpc.Channel]()
-        self._opened = 0.0
+        self._channels = Channels(address, pem_files, machine)
+        self._calls = ChannelSlot(partial(self._channels.open, []))
+        self._watches = ChannelSlot(partial(self._channels.open, _PINGS))
         self._multiplexer = Multiplexer()
-        self._is_closed = False
 
     def __str__(self) -> str:
         return self.address if self.machine is None else f"{self.address} at {self.machine}"
@@ -89,16 +78,13 @@ class Seed:
         self._lossy_until = time.monotonic() + _LOSSY_SECONDS
 
     def close(self) -> None:
-        self._is_closed = True
-        self._watchdog = self._watch_channel = None
-        with process.calling_grpc():
-            while self._channels_in_use:
-                self._channels_in_use.pop().close()
+        self._drop_channels()
+        self._channels.close()
 
     def reconnect(self) -> None:
         """Replaces a channel that failed to connect: by itself, grpcio 1.51 can take half a minute to recover."""
-        if time.monotonic() - self._opened > _REOPEN_SECONDS_MIN:
-            self._watchdog = self._watch_channel = None
+        if time.monotonic() - self._channels.last_opened > _REOPEN_SECONDS_MIN:
+            self._drop_channels()
 
     def reconnect_if_silent(self) -> None:
         """A firewall that has forgotten one connection has often forgotten all."""
@@ -110,6 +96,12 @@ class Seed:
         self, method: str, body: bytes, identity: Headers, headers: Headers, silence: float, seconds: float
     ) -> Response | Failure:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
+        if self._calls.needs_race:
+            began = time.monotonic()
+            if failure := await self._calls.race(silence):
+                return failure
+            waited = time.monotonic() - began
+            silence, seconds = min(silence, seconds - waited), seconds - waited
         watchdog = self._open()
         path = _ROUTES if method == "Routes" else f"/kv.v1.Gateway/{method}"
         count_message(self._peer, len(body))
@@ -150,23 +142,31 @@ class Seed:
 
     async def round_trip(self, seconds: float) -> float:
         """Times a health check beside the watches, where no upload delays it; infinite = silent or not ready."""
+        deadline = time.monotonic() + seconds
+        if await self._watches.race(seconds):
+            return math.inf
         began = time.monotonic()
-        channel = self._open_for_watches()
-        outcome = await _send(channel, HEALTH_CHECK, b"", [], seconds)
-        if isinstance(outcome, Failure) and channel is self._watch_channel:
-            # A load balancer may have given this connection to a frozen store, and that of the calls to another.
-            self._watch_channel = None
+        channel = self._watches.get()
+        outcome = await _send(channel, HEALTH_CHECK, b"", [], deadline - began)
+        if isinstance(outcome, Failure) and outcome.kind == "in_doubt":
+            self._watches.on_silence(channel)
         return time.monotonic() - began if outcome == SERVING else math.inf
 
     async def ask_routes(self, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
         """Beside the watches, where no upload delays it."""
-        outcome = await _send(self._open_for_watches(), _ROUTES, body, headers, seconds)
+        deadline = time.monotonic() + seconds
+        if failure := await self._watches.race(seconds):
+            return failure
+        outcome = await _send(self._watches.get(), _ROUTES, body, headers, deadline - time.monotonic())
         if isinstance(outcome, Failure) and outcome.kind == "unreachable":
             self.reconnect()
         return outcome
 
-    def stream(self, method: str, body: bytes, headers: Headers) -> "Stream | Failure":
-        channel = self._open_for_watches()
+    async def stream(self, method: str, body: bytes, headers: Headers, seconds: float) -> "Stream | Failure":
+        """`seconds` limits the wait for a connection that replaces a silent one."""
+        if failure := await self._watches.race(seconds):
+            return failure
+        channel = self._watches.get()
         try:
             with process.calling_grpc():
                 call = channel.unary_stream(f"/kv.v1.Gateway/{method}")(body, metadata=headers)
@@ -175,36 +175,15 @@ class Seed:
             return _CLOSED
 
     def _open(self) -> Watchdog:
-        watchdog = self._watchdog
-        if watchdog is None or watchdog.has_closed or not process.is_open(watchdog.channel):
-            watchdog = self._watchdog = Watchdog(self._new_channel([]), self._peer)
+        channel, watchdog = self._calls.get(), self._watchdog
+        if watchdog is None or watchdog.channel is not channel:
+            watchdog = self._watchdog = Watchdog(channel, self._peer, self._calls.on_silence)
         return watchdog
 
-    def _open_for_watches(self) -> grpc.Channel:
-        channel = self._watch_channel
-        if channel is None or not process.is_open(channel):
-            channel = self._watch_channel = self._new_channel(_PINGS)
-        return channel
-
-    def _new_channel(self, more_options: list[tuple[str, int]]) -> grpc.Channel:
-        channel = outlive_exit(process.open(lambda: self._create_channel(more_options)))
-        self._channels_in_use.add(channel)
-        self._opened = time.monotonic()
-        if self._is_closed:
-            channel.close()
-        return channel
-
-    def _create_channel(self, more_options: list[tuple[str, int]]) -> grpc.Channel:
-        target = self.address
-        options: list[tuple[str, int | str]] = [*_OPTIONS, *more_options]
-        if self.machine is not None:
-            port = self.address.rpartition(":")[2]
-            target = f"ipv6:[{self.machine}]:{port}" if ":" in self.machine else f"ipv4:{self.machine}:{port}"
-            # The store's certificate is checked against the name.
-            options += [("grpc.default_authority", self.address), ("grpc.ssl_target_name_override", self.address)]
-        if self._pem_files is None:
-            return grpc.insecure_channel(target, options)
-        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._pem_files), options)
+    def _drop_channels(self) -> None:
+        self._watchdog = None
+        self._calls.drop()
+        self._watches.drop()
 
 
 @lru_cache

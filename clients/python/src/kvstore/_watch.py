@@ -89,13 +89,14 @@ class Watch:
         if self._stream is None:
             cluster = self._retries.cluster
             self._seed = cluster.current
-            opened = self._seed.stream("Watch", self._request.SerializeToString(), self._retries.headers)
+            body = self._request.SerializeToString()
+            opened = await self._seed.stream("Watch", body, self._retries.headers, self._read_seconds())
             if isinstance(opened, Failure):
                 return opened
             self._stream = opened
             # The connection closes these when it leaves the cluster.
             cluster.streams.add(opened)
-            if cluster is not self._connection.sites.cluster:
+            if self._is_closed or cluster is not self._connection.sites.cluster:
                 opened.close()
         stream = self._stream
         outcome = await stream.read(self._read_seconds())

@@ -50,12 +50,15 @@ class Attempt:
 class Watchdog:
     """Ends the silent attempts of one channel. Its thread runs only while there are attempts."""
 
-    def __init__(self, channel: grpc.Channel, address: tuple[str, int]) -> None:
+    def __init__(
+        self, channel: grpc.Channel, address: tuple[str, int], on_silence: Callable[[grpc.Channel], None]
+    ) -> None:
         self.channel = channel
         self.heard = 0.0
         self.has_closed = False
         self.linger = Linger()
         self._address = address
+        self._on_silence = on_silence
         self._attempts: dict[Attempt, None] = {}
         self._is_running = False
         self._checks = deque[grpc.Future]()
@@ -133,6 +136,7 @@ class Watchdog:
             attempt.cancel()
         elif attempt in self._attempts:
             self.has_closed = True
+            self._on_silence(self.channel)
             self.channel.close()
 
     def _check_health(self, now: float) -> None:
