@@ -132,6 +132,22 @@ class LineTests(unittest.TestCase):
         line.silent_count = 30
         self.assertEqual([change.key for change in next(kv.watch("rewatched/")).changes][-1:], [b"rewatched/1"])
 
+    def test_first_call_outlasts_new_connections_to_a_frozen_store(self):
+        line = self.line(0)
+        line.silent_count = 30
+        kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
+        self.assertIsNone(kv.get("absent"))
+
+    def test_running_watch_outlasts_new_connections_to_a_frozen_store(self):
+        line = self.line(0)
+        kv = self.enterContext(kvstore.Client(line.address))
+        batches = kv.watch("resumed/", duration=PATIENCE / 4)
+        next(batch for batch in batches if batch.is_current)
+        line.known.clear()
+        line.silent_count = 30
+        self.enterContext(kvstore.Client(self.store.client, timeout=PATIENCE)).put("resumed/1", "1")
+        self.assertEqual(next(change.key for batch in batches for change in batch.changes), b"resumed/1")
+
     def test_hanging_name_lookup_fails_no_call(self):
         line = self.line(0)
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE))

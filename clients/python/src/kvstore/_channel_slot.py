@@ -1,4 +1,4 @@
-"""The channel to one address, and its replacement after it has gone silent.
+"""The channel to one address, and its replacement after a failure.
 
 A TCP load balancer may give the next connection to the same frozen store, where its handshake hangs. On a distant link
 a handshake is slow too, so it cannot be cut short. Instead further connections start beside it, and the first that
@@ -6,30 +6,23 @@ responds wins.
 """
 
 import os
-import time
 from collections.abc import Callable
 from contextlib import suppress
 
 import grpc
 
 from ._exit import outlive_exit
-from ._failure import Failure, to_failure
 from ._process import CONNECT_SECONDS_MAX, process
 from ._waiting import Signal, run_in_thread
 from ._watchdog import HEALTH_CHECK
 
-# For so long after a silence, a new connection has to respond before it is used.
-_SUSPECT_SECONDS = 10
 _NEXT_CONNECTION_SECONDS = 0.4
-
-_NO_CONNECTION = Failure("unreachable", "no response in time")
 
 
 class _Race:
     def __init__(self) -> None:
         self.pid = os.getpid()
         self.ended = Signal()
-        self.failure: Failure | None = None
 
 
 class ChannelSlot:
@@ -38,12 +31,13 @@ class ChannelSlot:
     def __init__(self, open_channel: Callable[[], grpc.Channel]) -> None:
         self._open_channel = open_channel
         self._channel: grpc.Channel | None = None
-        self._suspect_until = 0.0
+        self._has_dropped = False
         self._race: _Race | None = None
 
     @property
     def needs_race(self) -> bool:
-        return self._channel is None and time.monotonic() < self._suspect_until
+        """The first channel is used at once, which saves a round trip."""
+        return self._channel is None and self._has_dropped
 
     def get(self) -> grpc.Channel:
         channel = self._channel
@@ -52,17 +46,19 @@ class ChannelSlot:
         return channel
 
     def drop(self) -> None:
-        self._channel = None
-
-    def on_silence(self, channel: grpc.Channel) -> None:
-        self._suspect_until = time.monotonic() + _SUSPECT_SECONDS
-        if channel is self._channel:
+        """Calls in progress continue on the channel."""
+        if self._channel is not None:
+            self._has_dropped = True
             self._channel = None
 
-    async def race(self, seconds: float) -> Failure | None:
-        """Waits until a new connection has responded, if one has to. Concurrent callers share the race."""
+    def on_failure(self, channel: grpc.Channel) -> None:
+        if channel is self._channel:
+            self.drop()
+
+    async def race(self, seconds: float) -> bool:
+        """Returns whether `get` has a channel to give. Concurrent callers share the race."""
         if not self.needs_race:
-            return None
+            return True
         race = self._race
         if race is None or race.ended.is_set or race.pid != os.getpid():
             race = self._race = _Race()
@@ -70,20 +66,16 @@ class ChannelSlot:
                 run_in_thread("kvstore-connect", self._run(race))
             except RuntimeError:  # No thread can be started, so the caller uses a connection that is not checked.
                 race.ended.set()
-        return race.failure if await race.ended.wait(seconds) else _NO_CONNECTION
+        return await race.ended.wait(seconds)
 
     async def _run(self, race: _Race) -> None:
+        """A channel that has failed to connect wins too, so that its calls report the reason."""
         checks: dict[grpc.Channel, grpc.Future] = {}
         try:
             with suppress(ValueError, RuntimeError):  # The client is closed, or no thread can be started.
                 winner = await self._first_to_end(checks)
-                if checks[winner].code() == grpc.StatusCode.DEADLINE_EXCEEDED:
-                    race.failure = _NO_CONNECTION
-                elif checks[winner].code() == grpc.StatusCode.UNAVAILABLE:
-                    race.failure = Failure("unreachable", to_failure(checks[winner]).reason)
-                elif checks[winner].code() != grpc.StatusCode.CANCELLED:
-                    del checks[winner]
-                    self._channel = winner
+                del checks[winner]
+                self._channel = winner
         finally:
             race.ended.set()
             with process.calling_grpc():

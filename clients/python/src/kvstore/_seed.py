@@ -6,6 +6,7 @@ import sys
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from functools import lru_cache, partial
 
 import grpc
@@ -40,6 +41,7 @@ _MULTIPLEXED_ATTEMPTS_MIN = 8
 _BLOCKING_BYTES_MAX = 64 << 10
 
 _CLOSED = Failure("unreachable", "the connection was closed")
+_NO_CONNECTION = Failure("unreachable", "no response in time")
 _UNSENT = Failure("unavailable", "the event loop was too busy to send the request in time")
 _TOO_SLOW = Failure("in_doubt", "the store responds, but the network is too slow for the requests in flight")
 
@@ -98,8 +100,8 @@ class Seed:
         """Ends after `silence` seconds without a sign of the store, and after `seconds` in any case."""
         if self._calls.needs_race:
             began = time.monotonic()
-            if failure := await self._calls.race(silence):
-                return failure
+            if not await self._calls.race(silence):
+                return _NO_CONNECTION
             waited = time.monotonic() - began
             silence, seconds = min(silence, seconds - waited), seconds - waited
         watchdog = self._open()
@@ -143,41 +145,41 @@ class Seed:
     async def round_trip(self, seconds: float) -> float:
         """Times a health check beside the watches, where no upload delays it; infinite = silent or not ready."""
         deadline = time.monotonic() + seconds
-        if await self._watches.race(seconds):
+        if not await self._watches.race(seconds):
             return math.inf
         began = time.monotonic()
         channel = self._watches.get()
         outcome = await _send(channel, HEALTH_CHECK, b"", [], deadline - began)
         if isinstance(outcome, Failure) and outcome.kind == "in_doubt":
-            self._watches.on_silence(channel)
+            self._watches.on_failure(channel)
         return time.monotonic() - began if outcome == SERVING else math.inf
 
     async def ask_routes(self, body: bytes, headers: Headers, seconds: float) -> bytes | Failure:
         """Beside the watches, where no upload delays it."""
         deadline = time.monotonic() + seconds
-        if failure := await self._watches.race(seconds):
-            return failure
+        if not await self._watches.race(seconds):
+            return _NO_CONNECTION
         outcome = await _send(self._watches.get(), _ROUTES, body, headers, deadline - time.monotonic())
         if isinstance(outcome, Failure) and outcome.kind == "unreachable":
             self.reconnect()
         return outcome
 
     async def stream(self, method: str, body: bytes, headers: Headers, seconds: float) -> "Stream | Failure":
-        """`seconds` limits the wait for a connection that replaces a silent one."""
-        if failure := await self._watches.race(seconds):
-            return failure
+        """`seconds` limits the wait for a connection that replaces a failed one."""
+        if not await self._watches.race(seconds):
+            return _NO_CONNECTION
         channel = self._watches.get()
         try:
             with process.calling_grpc():
                 call = channel.unary_stream(f"/kv.v1.Gateway/{method}")(body, metadata=headers)
-                return Stream(channel, call, self._peer)
+                return Stream(channel, call, self._peer, self._watches.on_failure)
         except ValueError:
             return _CLOSED
 
     def _open(self) -> Watchdog:
         channel, watchdog = self._calls.get(), self._watchdog
         if watchdog is None or watchdog.channel is not channel:
-            watchdog = self._watchdog = Watchdog(channel, self._peer, self._calls.on_silence)
+            watchdog = self._watchdog = Watchdog(channel, self._peer, self._calls.on_failure)
         return watchdog
 
     def _drop_channels(self) -> None:
@@ -259,8 +261,11 @@ def _wait_long(condition: "weakref.ref[threading.Condition]", timeout: float | N
 class Stream:
     """The responses of a call. A thread reads one ahead, because a read of gRPC blocks and takes no timeout."""
 
-    def __init__(self, channel: grpc.Channel, call: grpc.Call, peer: tuple[str, int]) -> None:
+    def __init__(
+        self, channel: grpc.Channel, call: grpc.Call, peer: tuple[str, int], on_broken: Callable[[grpc.Channel], None]
+    ) -> None:
         self._peer = peer
+        self._on_broken = on_broken
         self._channel = channel  # Only a referenced channel is closed with its client, or before a fork.
         self._call = outlive_exit(call)
         _stop_polling(call)
@@ -302,6 +307,9 @@ class Stream:
                 count_message(self._peer, len(response))
                 return response
             except grpc.RpcError as error:
-                return to_failure(error)
+                failure = to_failure(error)
+                if failure.kind == "in_doubt" and not failure.trailers and not self._is_closed:
+                    self._on_broken(self._channel)
+                return failure
             except (StopIteration, ValueError):
                 return _CLOSED
