@@ -137,6 +137,7 @@ class LineTests(unittest.TestCase):
         line.silent_count = 30
         kv = self.enterContext(kvstore.Client(line.address, timeout=PATIENCE / 4))
         self.assertIsNone(kv.get("absent"))
+        self.assertTrue(kv._connection.current._watches.needs_race)
 
     def test_running_watch_outlasts_new_connections_to_a_frozen_store(self):
         line = self.line(0)

@@ -36,7 +36,7 @@ class ChannelSlot:
 
     @property
     def needs_race(self) -> bool:
-        """The first channel is used at once, which saves a round trip."""
+        """Until something has failed, a new channel is used at once, which saves a round trip."""
         return self._channel is None and self._has_dropped
 
     def get(self) -> grpc.Channel:
@@ -47,9 +47,8 @@ class ChannelSlot:
 
     def drop(self) -> None:
         """Calls in progress continue on the channel."""
-        if self._channel is not None:
-            self._has_dropped = True
-            self._channel = None
+        self._has_dropped = True
+        self._channel = None
 
     def on_failure(self, channel: grpc.Channel) -> None:
         if channel is self._channel:
