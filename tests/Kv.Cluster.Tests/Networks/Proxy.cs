@@ -17,11 +17,14 @@ internal static class Proxy
         await File.WriteAllTextAsync(file, isNginx ? Nginx(speaksGrpc, routes, folder) : HaProxy(speaksGrpc, routes));
         string[] arguments = isNginx ? ["-e", folder["proxy.log"], "-c", file] : ["-q", "-db", "-f", file];
         Process proxy = TestScope.Start(new ProcessStartInfo(program, arguments));
+
+        // The stores may not run yet. nginx then avoids them for 10 s, except on a route with a single store.
+        string probed = routes.First(route => route.Value.Length == 1).Key;
         await Wait.UntilAsync(() =>
         {
             Assert.False(proxy.HasExited, $"{program} has rejected its configuration");
             using var client = new TcpClient();
-            return Record.Exception(() => client.Connect(IPEndPoint.Parse(routes.Keys.Last()))) is null;
+            return Record.Exception(() => client.Connect(IPEndPoint.Parse(probed))) is null;
         });
     }
 
