@@ -27,6 +27,8 @@ internal sealed record Load(string Call, string Shape, Func<Dataset, int, byte[]
 
     public bool IsMultiplex => Call == "kv.v1.Gateway/Multiplex";
 
+    public bool NeedsAdministrator => Command == Request.CommandOneofCase.WriteMode;
+
     public bool IsForPeers => Call.StartsWith("raft.", StringComparison.Ordinal)
         || Call.StartsWith("placement.", StringComparison.Ordinal);
 

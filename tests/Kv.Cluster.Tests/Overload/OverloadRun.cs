@@ -99,7 +99,7 @@ internal sealed class OverloadRun(TestCluster cluster, ITestOutputHelper output)
         byte[][] bodies =
             [.. Enumerable.Range(0, load.Variants).Select(variant => load.Body?.Invoke(data, variant) ?? [])];
         bodies = load.IsHttp ? bodies : Array.ConvertAll(bodies, Flood.Framed);
-        var flood = new Flood(load, reader, _flooder);
+        var flood = new Flood(load, reader, load.NeedsAdministrator ? _root : _flooder);
         var watch = Stopwatch.StartNew();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
         limit.CancelAfter(CaseTimeMax);
