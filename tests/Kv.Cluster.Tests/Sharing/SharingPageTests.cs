@@ -199,7 +199,7 @@ public sealed class SharingPageTests : IDisposable
     }
 
     private static string Example(string command) =>
-        Page.Single(line => line == $"    kvctl {command}")["    kvctl ".Length..];
+        Page.Select(line => line.TrimStart()).Single(line => line == $"kvctl {command}")["kvctl ".Length..];
 
     private static Task UntilAsync(
         Func<Task<bool>> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
