@@ -6,13 +6,14 @@ import contextlib
 import os
 import re
 import signal
+import subprocess
 import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from clusters import BenchError, Cluster, Shape, wait_until
-from turns import measure, report
+from turns import Tally, measure, ratio_of, report
 
 CALLERS_PER_STORE = 85
 PERIOD_US = 10_000
@@ -75,13 +76,32 @@ def grow(cluster: Cluster, layout: str) -> None:
     print(f"{layout}: regions by their stores: {dict(voter_sets(cluster).most_common())}", flush=True)
 
 
+def plot(layouts: list[str], results: dict[str, list[Tally]], path: Path) -> None:
+    """Draws each kind's rate, divided by that of the first layout. The controls are left out."""
+    first = int(layouts[0].rstrip("g"))
+    script = ["set terminal svg size 560,380 background 'white' noenhanced font 'sans,12'", "set grid"]
+    script += ["set xlabel 'stores'", f"set ylabel 'rate / rate of {first} stores'", "set key top left"]
+    script += ["set xrange [2:10]", "set xtics 3", "set yrange [0:*]"]
+    curves = [f"'-' with yerrorlines linewidth 2 title '{kind}'" for kind in results]
+    script.append(f"plot {', '.join(curves)}, x / {first}.0 dashtype 2 linecolor 'gray40' title 'proportional'")
+    for tallies in results.values():
+        for layout, tally in zip(layouts, tallies):
+            if not layout.endswith("g"):
+                ratio, error = ratio_of(tally, tallies[0])
+                script.append(f"{layout} {ratio} {error}")
+        script.append("e")
+    path.write_text(subprocess.check_output(["gnuplot"], input="\n".join(script) + "\n", text=True))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("side", help="a built checkout, and any variables: 'PATH NAME=VALUE'")
     parser.add_argument("--layouts", nargs="+", default=["3", "9", "9g"], choices=["3", "6", "6g", "9", "9g"])
     parser.add_argument("--kinds", nargs="+", default=["get", "put"], choices=["get", "put", "scan", "grow"])
     parser.add_argument("--seconds", type=float, default=30, help="per layout and kind")
+    parser.add_argument("--plot", type=Path, help="an SVG file for the results; needs gnuplot")
     options = parser.parse_args()
+    results: dict[str, list[Tally]] = {}
     with contextlib.ExitStack() as cgroups, contextlib.ExitStack() as running:
         clusters = []
         for layout in options.layouts:
@@ -96,7 +116,10 @@ def main() -> None:
                 limit_cpu(store.pid, cgroups)
         for kind in options.kinds:
             loads = {cluster: f"{kind} {CALLERS_PER_STORE * len(cluster.stores)}" for cluster in clusters}
-            report(kind, options.layouts, measure(loads, options.seconds, freezes=False), True, False)
+            results[kind] = measure(loads, options.seconds, freezes=False)
+            report(kind, options.layouts, results[kind], True, False)
+    if options.plot:
+        plot(options.layouts, results, options.plot)
 
 
 if __name__ == "__main__":

@@ -52,7 +52,7 @@ public sealed class LimitsPageTests
         string[][] rows =
         [
             .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "../../../../../docs/reference/limits.md"))
-                .Where(line => line.StartsWith('|')).Skip(2)
+                .SkipWhile(line => !line.StartsWith('|')).TakeWhile(line => line.StartsWith('|')).Skip(2)
                 .Select(line => line.Trim('|').Split('|', StringSplitOptions.TrimEntries)),
         ];
 
