@@ -93,6 +93,17 @@ public sealed class RepositoryTests
     public void DocsAndHelp_UseStandardTerms() => AssertNone(Tree.Files.SelectMany(TermRule.Check));
 
     [Fact]
+    public void HeadlineFigures_AreThoseOfThePerformancePage()
+    {
+        string[] measured = Find("docs/reference/performance.md").Lines;
+        MatchCollection headlines = Regex.Matches(Find("README.md").Text, @"(?m)\| [\d,]+ \| [\d.]+ (?=\|$)");
+
+        Assert.NotEmpty(headlines);
+        Assert.All(headlines, figures => Assert.Contains(
+            measured, line => line.Contains(figures.Value, StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void TroubleshootingPage_QuotesRealMessages()
     {
         string code = Regex.Replace(
