@@ -24,12 +24,12 @@ public sealed class ChangelogTests
     }
 
     [Fact]
-    public void EachRelease_IsSortedIntoTheFourSections()
+    public void EachRelease_HasItsSectionsInOrder()
     {
         string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
 
         Assert.All(text.Split("\n## ").Skip(1), release => Assert.Matches(
-            "^(Upgrade)?Added(Changed)?(Fixed)?$",
+            "^(Data safety)?(Upgrade)?Added(Changed)?(Fixed)?$",
             string.Concat(release.Split("\n### ").Skip(1).Select(section => section.Split('\n')[0]))));
     }
 }
