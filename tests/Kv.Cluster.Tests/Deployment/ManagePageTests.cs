@@ -24,6 +24,8 @@ public sealed class ManagePageTests
         async Task<KvRegionInfo[]> RegionsAsync() =>
             [.. (await client.RegionsAsync(cancellationToken: Token)).Where(region => region.Id != 1)];
 
+        // A region begins on all initial stores.
+        await UntilAsync(async () => await RegionsAsync() is [{ StoreIds.Count: 3 }]);
         await RunAsync(cluster, commands[0]);
         await UntilAsync(async () => (await RegionsAsync()).Length == 2);
         await RunAsync(cluster, "kvctl config set placement.peerMovesMax 0");
