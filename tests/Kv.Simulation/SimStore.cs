@@ -670,12 +670,18 @@ public sealed class SimStore
 
         StagedCount += request.Step is { Staged.Count: > 0 } ? 1 : 0;
         ProbeCount += request.Step is { Kind: StepKind.Probe } ? 1 : 0;
-        Action<Response>? checkRights = Access?.OnRequest(this, token, request);
-        Action<Response>? check = Access?.CheckSecrets(_store.Policy, token) + _reads!.OnRequest(request);
+        LocalPolicy policy = _store.Policy;
+        ulong? versionAfterSubmit = null;
+        Action<Response>? checkRights = Access?.OnRequest(this, token, request, () => versionAfterSubmit);
+        Action<Response>? check = Access?.CheckSecrets(policy, token) + _reads!.OnRequest(request);
         var memory = new RequestMemory(_store.Shares);
         _callers.TryAdd(token, new Caller(_guard!, "", token, []));
         var sink = new Sink(checkRights, _callers[token].Filter + check + answer, Preempter) { Memory = memory };
-        _process!.Run("request", () => _callers[token].Submit(_store.Door, request, sink));
+        _process!.Run("request", () =>
+        {
+            _callers[token].Submit(_store.Door, request, sink);
+            versionAfterSubmit = policy.Current.Version;
+        });
     }
 
     private void KeepMail(Action mail)

@@ -40,8 +40,12 @@ public sealed class AccessBook(ulong seed, Action<string> problem)
             });
     }
 
-    /// <summary>Returns the check of the response, as of the moment when the store hands it over.</summary>
-    public Action<Response> OnRequest(SimStore store, string token, Request request)
+    /// <summary>
+    /// Returns the check of the response, as of the moment when the store hands it over. The thread that submits the
+    /// request may pause, so any policy may decide it up to <paramref name="versionAfterSubmit"/>, which is null while
+    /// that thread is at work.
+    /// </summary>
+    public Action<Response> OnRequest(SimStore store, string token, Request request, Func<ulong?> versionAfterSubmit)
     {
         LocalPolicy local = store.Store!.Policy;
         ulong version = local.Current.Version;
@@ -53,10 +57,15 @@ public sealed class AccessBook(ulong seed, Action<string> problem)
                 && request is { Routes: not null } or { Step.Kind: StepKind.Settle or StepKind.Forget });
         return response =>
         {
-            bool mayNot = Denies(version) || (request.Changes is not null && Denies(local.Current.Version));
+            int count = (int)((versionAfterSubmit() ?? local.Current.Version) - version) + 1;
+            bool[] verdicts = [.. Enumerable.Range(0, count).Select(i => Denies(version + (ulong)i))];
+            bool isRevokedPoll = request.Changes is not null && Denies(local.Current.Version);
+            bool mustDeny = isRevokedPoll || !verdicts.Contains(false);
+            bool mayDeny = isRevokedPoll || verdicts.Contains(true);
             bool isDenied = response.Error is { InvalidRequest.Denied: not Denial.None };
             Denials += isDenied ? 1 : 0;
-            Require(mayNot ? response.Error is not null : !isDenied, mayNot ? "a revoked user was served" : "a denial");
+            Require(!mustDeny || response.Error is not null, "a revoked user was served");
+            Require(mayDeny || !isDenied, $"{token} was denied under version {version}");
         };
     }
 
