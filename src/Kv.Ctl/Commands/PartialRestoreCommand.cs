@@ -16,7 +16,7 @@ internal sealed class PartialRestoreCommand(
     public async Task<int> RunAsync(bool isDryRun, bool isConfirmed, CancellationToken cancellationToken)
     {
         BackupOutput output = BackupCommands.OutputOf(context);
-        var range = new RestoredRange(backup, options.Prefix, options.To) { IncludesLocks = options.IncludesLocks };
+        var range = new RestoredRange(backup, options);
 
         // A truncated file would read as "delete the rest".
         await new BackupVerifier(output).RequireWholeAsync(backup, range.Source, cancellationToken);
@@ -37,7 +37,7 @@ internal sealed class PartialRestoreCommand(
     {
         if (plan.SavedCount == 0)
         {
-            context.Warn("the backup holds no keys with this prefix");
+            context.Warn("the backup holds no keys with this prefix or in this range");
         }
 
         if (needsConfirmation)

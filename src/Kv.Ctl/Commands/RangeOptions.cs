@@ -6,27 +6,26 @@ using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
 
-/// <summary>The range of keys that scan, export and delete-range take: a prefix, or a start and an end.</summary>
+/// <summary>The range of keys that a command takes: a prefix, or a start and an end.</summary>
 internal sealed class RangeOptions
 {
-    private readonly Option<byte[]?> _prefix = CommandArguments.KeyOption("--prefix",
-        "Selects the keys with this prefix.");
+    public Option<byte[]?> Prefix { get; } =
+        CommandArguments.KeyOption("--prefix", "Selects the keys with this prefix.");
 
-    private readonly Option<byte[]?> _start = CommandArguments.KeyOption("--start", "The first key (inclusive).");
+    public Option<byte[]?> Start { get; } = CommandArguments.KeyOption("--start", "The first key (inclusive).");
 
-    private readonly Option<byte[]?> _end = CommandArguments.KeyOption(
-        "--end", "The end key (exclusive).");
+    public Option<byte[]?> End { get; } = CommandArguments.KeyOption("--end", "The end key (exclusive).");
 
     public void AddTo(Command command)
     {
-        command.Options.Add(_prefix);
-        command.Options.Add(_start);
-        command.Options.Add(_end);
+        command.Options.Add(Prefix);
+        command.Options.Add(Start);
+        command.Options.Add(End);
         command.Validators.Add(result =>
         {
-            byte[]? start = CommandArguments.KeyOrNull(result, _start);
-            byte[]? end = CommandArguments.KeyOrNull(result, _end);
-            if (CommandArguments.KeyOrNull(result, _prefix) is not null && (start is not null || end is not null))
+            byte[]? start = CommandArguments.KeyOrNull(result, Start);
+            byte[]? end = CommandArguments.KeyOrNull(result, End);
+            if (CommandArguments.KeyOrNull(result, Prefix) is not null && (start is not null || end is not null))
             {
                 result.AddError("--prefix is a range of its own; leave out --start and --end");
             }
@@ -41,23 +40,23 @@ internal sealed class RangeOptions
 
     /// <summary>Whether any of the options is given.</summary>
     public bool IsGiven(CommandResult result) =>
-        result.GetResult(_prefix) is { Implicit: false } || result.GetResult(_start) is { Implicit: false }
-            || result.GetResult(_end) is { Implicit: false };
+        result.GetResult(Prefix) is { Implicit: false } || result.GetResult(Start) is { Implicit: false }
+            || result.GetResult(End) is { Implicit: false };
 
     /// <summary>The name of a bound whose argument has no characters; null = there is none.</summary>
     public string? FindBlankBound(ParseResult parsed) =>
-        new[] { _start, _end }.FirstOrDefault(bound => parsed.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
+        new[] { Start, End }.FirstOrDefault(bound => parsed.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
 
     public ScanRange Range(ParseResult parsed)
     {
-        if (CommandArguments.KeyOrNull(parsed.CommandResult, _prefix) is { } prefix)
+        if (CommandArguments.KeyOrNull(parsed.CommandResult, Prefix) is { } prefix)
         {
             return ScanRange.OfPrefix(prefix);
         }
 
         // An empty end is what kvctl prints for a region without one: to the last key.
-        byte[]? end = CommandArguments.KeyOrNull(parsed.CommandResult, _end);
+        byte[]? end = CommandArguments.KeyOrNull(parsed.CommandResult, End);
         return new ScanRange(
-            CommandArguments.KeyOrNull(parsed.CommandResult, _start) ?? [], end is { Length: > 0 } ? end : null);
+            CommandArguments.KeyOrNull(parsed.CommandResult, Start) ?? [], end is { Length: > 0 } ? end : null);
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Kv.Client;
 using Kv.Ctl.Backup.Partial;
 
 namespace Kv.Ctl.Commands;
@@ -17,8 +18,12 @@ internal sealed class RestoreOptions
     public Option<ulong?> Cluster { get; } = PointOptions.Cluster(
         "--cluster", "With --at, chooses among the restore points of this cluster.");
 
-    public Option<byte[]?> Prefix { get; } = CommandArguments.KeyOption(
-        "--prefix", "Restores only the keys with this prefix, into a live cluster.");
+    public RangeOptions Keys { get; } = new()
+    {
+        Prefix = { Description = "Restores only the keys with this prefix, into a live cluster." },
+        Start = { Description = "Restores only the keys from this one (inclusive), into a live cluster." },
+        End = { Description = "Restores only the keys before this one, into a live cluster." },
+    };
 
     public Option<byte[]?> To { get; } = CommandArguments.KeyOption(
         "--to", "Replaces --prefix with this prefix in each restored key.");
@@ -62,11 +67,9 @@ internal sealed class RestoreOptions
     public void AddTo(Command command)
     {
         command.Add(Folder);
+        Keys.AddTo(command);
         Option[] options =
-        [
-            At, Cluster, Prefix, To, Missing, Replace, IncludeLocks, Yes, AdvanceSequences, Concurrency, AllowOpen,
-            DryRun,
-        ];
+            [To, At, Cluster, Missing, Replace, IncludeLocks, Yes, AdvanceSequences, Concurrency, AllowOpen, DryRun];
         Array.ForEach(options, command.Add);
         command.Validators.Add(result =>
         {
@@ -79,15 +82,18 @@ internal sealed class RestoreOptions
 
     /// <summary>Whether an option asks for a restore into a live cluster.</summary>
     public bool IsPartial(CommandResult result) =>
-        IsGiven(result, Prefix) || result.GetValue(Missing) || result.GetValue(Replace);
+        Keys.IsGiven(result) || result.GetValue(Missing) || result.GetValue(Replace);
 
     public PartialRestoreOptions Partial(ParseResult parsed)
     {
-        byte[] prefix = CommandArguments.KeyOrNull(parsed.CommandResult, Prefix) ?? [];
+        byte[] prefix = CommandArguments.KeyOrNull(parsed.CommandResult, Keys.Prefix) ?? [];
+        byte[] start = CommandArguments.KeyOrNull(parsed.CommandResult, Keys.Start) ?? [];
+        byte[] end = CommandArguments.KeyOrNull(parsed.CommandResult, Keys.End) ?? [];
         RestoreMode mode = parsed.GetValue(Missing) ? RestoreMode.Missing : RestoreMode.IntoEmpty;
         return new PartialRestoreOptions
         {
             Prefix = prefix,
+            Bounds = new KvRange(start, end),
             To = CommandArguments.KeyOrNull(parsed.CommandResult, To) ?? prefix,
             Mode = parsed.GetValue(Replace) ? RestoreMode.Replace : mode,
             IncludesLocks = parsed.GetValue(IncludeLocks),
@@ -107,12 +113,17 @@ internal sealed class RestoreOptions
         }
 
         // An unset variable of a script must not turn one tenant's restore into the whole cluster's.
-        if (CommandArguments.KeyOrNull(result, Prefix) is [] || CommandArguments.KeyOrNull(result, To) is [])
+        if (CommandArguments.KeyOrNull(result, Keys.Prefix) is [] || CommandArguments.KeyOrNull(result, To) is [])
         {
             return "an empty --prefix or --to is every key; to restore every key, leave both out";
         }
 
-        if (IsGiven(result, To) && !IsGiven(result, Prefix))
+        if (CommandArguments.KeyOrNull(result, Keys.Start) is [] || CommandArguments.KeyOrNull(result, Keys.End) is [])
+        {
+            return "--start or --end is empty; for a range that is open on one side, leave that option out";
+        }
+
+        if (IsGiven(result, To) && !IsGiven(result, Keys.Prefix))
         {
             return "--to replaces a prefix; give --prefix too";
         }

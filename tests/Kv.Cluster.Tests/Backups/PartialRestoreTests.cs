@@ -82,6 +82,29 @@ public sealed class PartialRestoreTests
 
     [Fact]
     [Long]
+    public async Task StartAndEnd_UndoARangeDelete_AndLeaveTheKeysAroundIt()
+    {
+        await using BackupLab lab = await BackupLab.StartAsync();
+        await lab.PutAsync("a/1=old", "a/2=old", "b/1=old", "b/2=old", "c=old");
+        await lab.JsonAsync("backup", lab["b"]);
+        await lab.Client.DeleteRangeAsync("a/1", "c", Token);
+        await lab.PutAsync("a/0=new", "a/3=new", "c=new");
+        string[] restore = ["restore", lab["b"], "--start", "a/2", "--end", "b/2"];
+
+        await lab.JsonAsync([.. restore, "--missing"]);
+        Assert.Equal("a/0=new a/2=old a/3=new b/1=old c=new", await lab.ScanAsync(""));
+        await lab.JsonAsync([.. restore, "--replace", "--yes"]);
+        Assert.Equal("a/0=new a/2=old b/1=old c=new", await lab.ScanAsync(""));
+        await lab.JsonAsync("restore", lab["b"], "--start", "b/2", "--replace", "--yes");
+        Assert.Equal("a/0=new a/2=old b/1=old b/2=old c=old", await lab.ScanAsync(""));
+
+        (await lab.RunAsync("restore", lab["b"], "--start", "", "--replace", "--yes")).FailedWith(2, "is empty");
+        (await lab.RunAsync([.. restore, "--prefix", "a/"])).FailedWith(2, "leave out --start");
+        (await lab.RunAsync([.. restore, "--to", "z/"])).FailedWith(2, "give --prefix");
+    }
+
+    [Fact]
+    [Long]
     public async Task Replace_FromTheWrongOrATruncatedBackup_DeletesNothing()
     {
         await using BackupLab lab = await BackupLab.StartAsync();
@@ -109,10 +132,6 @@ public sealed class PartialRestoreTests
         await lab.Client.DeleteRangeAsync("t/1", "t/3", Token);
         await lab.PutAsync("t/3=bad", "t/4=bad", "t/5=bad", "t/6=bad");
         byte[] prefix = "t/"u8.ToArray();
-        var range = new RestoredRange(BackupLab.Open(lab["b"]), prefix, prefix);
-        await using KvView view = await lab.Client.OpenViewAsync(range.Target, cancellationToken: Token);
-        await lab.PutAsync("t/1=theirs", "t/3=theirs", "t/5=theirs");
-        await lab.JsonAsync("region", "split", "--key", "t/4");
         var options = new PartialRestoreOptions
         {
             Prefix = prefix,
@@ -120,6 +139,10 @@ public sealed class PartialRestoreTests
             Mode = RestoreMode.Replace,
             Concurrency = 1,
         };
+        var range = new RestoredRange(BackupLab.Open(lab["b"]), options);
+        await using KvView view = await lab.Client.OpenViewAsync(range.Target, cancellationToken: Token);
+        await lab.PutAsync("t/1=theirs", "t/3=theirs", "t/5=theirs");
+        await lab.JsonAsync("region", "split", "--key", "t/4");
         var writer = new ConditionalWriter(lab.Client, TimeProvider.System);
 
         await new PartialRestore(range, view, options, Protocol.Limits.Default, new(), DateTimeOffset.UtcNow)

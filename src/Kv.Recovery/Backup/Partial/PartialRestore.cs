@@ -37,8 +37,8 @@ internal sealed class PartialRestore(
         if (options.Mode == RestoreMode.Replace && plan.SavedCount == 0)
         {
             throw RecoveryException.Failure(
-                "the backup holds no keys with this prefix, so --replace would only delete; check the backup and the "
-                    + "prefix, or use 'kvctl delete-range'");
+                "the backup holds no keys with this prefix or in this range, so --replace would only delete; check "
+                    + "the backup and the keys, or use 'kvctl delete-range'");
         }
 
         return plan;

@@ -1,3 +1,5 @@
+using Kv.Client;
+
 namespace Kv.Ctl.Backup.Partial;
 
 /// <summary>What a partial restore does with keys that the cluster has.</summary>
@@ -18,12 +20,15 @@ internal sealed record PartialRestoreOptions
     /// <summary>Selects the keys of the backup; empty = all.</summary>
     public required byte[] Prefix { get; init; }
 
+    /// <summary>Of the keys with the prefix, selects those in this range.</summary>
+    public KvRange Bounds { get; init; } = KvRange.All;
+
     /// <summary>Replaces the prefix in each key.</summary>
     public required byte[] To { get; init; }
 
     public required RestoreMode Mode { get; init; }
 
-    /// <inheritdoc cref="RestoredRange.IncludesLocks"/>
+    /// <summary>Whether the backup's locks count as ordinary keys with a TTL.</summary>
     public bool IncludesLocks { get; init; }
 
     /// <summary>Batches in flight.</summary>
