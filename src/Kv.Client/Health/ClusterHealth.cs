@@ -152,7 +152,8 @@ internal sealed class ClusterHealth
         if (byQuorum[false].ToArray() is { Length: > 0 } lost)
         {
             yield return new Finding(
-                Severity.Critical, "no-quorum", $"{Have(lost)} no quorum", "bring the stores or their links back");
+                Severity.Critical, "no-quorum", $"{Have(lost)} no quorum",
+                "bring the stores or their links back; if they are permanently lost, see 'kvctl unsafe recover'");
         }
 
         SurveyedRegion[] alive = [.. byQuorum[true].Where(static region => !region.IsAllCorrupt)];
@@ -198,6 +199,11 @@ internal sealed class ClusterHealth
         if (SiteFindings.OfWriteModes(_survey) is { } readOnly)
         {
             yield return readOnly;
+        }
+
+        if (SiteFindings.OfDetachedCopy(_survey) is { } copy)
+        {
+            yield return copy;
         }
 
         foreach (Finding risk in Risks(alive))

@@ -52,14 +52,23 @@ internal static class SiteFindings
             ? [new Finding(Severity.Warning, "standby-unhealthy", why, "kvctl standby status")]
             : [];
 
+    /// <summary>A drill's copy is no fault, but it has stopped following the primary.</summary>
+    public static Finding? OfDetachedCopy(ClusterSurvey survey)
+    {
+        if (!NewestReports(survey).Any(static region => WriteModes.IsDetached(region.WriteMode)))
+        {
+            return null;
+        }
+
+        return new Finding(
+            Severity.Info, "detached-copy", "the cluster is a detached copy, and does not follow its primary",
+            "after the drill, make it a standby again with 'kvctl standby init --replace --discard-newer'");
+    }
+
     /// <summary>Neither a standby nor maintenance is a fault, unless that has been forgotten.</summary>
     public static Finding? OfWriteModes(ClusterSurvey survey)
     {
-        UnsafePeer[] regions =
-        [
-            .. survey.Regions.Where(static region => !region.Descriptor.IsSystem && region.Reports.Count > 0)
-                .Select(static region => region.Reports.MaxBy(peer => (peer.WriteMode?.Epoch, peer.WriteModeMs))!),
-        ];
+        UnsafePeer[] regions = NewestReports(survey);
         int count = regions.Count(static region => WriteModes.WhyReadOnly(region.WriteMode) is not null);
         if (count == 0)
         {
@@ -86,4 +95,11 @@ internal static class SiteFindings
             _ => new Finding(Severity.Info, "read-only", reason, ""),
         };
     }
+
+    /// <summary>For each data region, the report of the replica with the newest write mode.</summary>
+    private static UnsafePeer[] NewestReports(ClusterSurvey survey) =>
+    [
+        .. survey.Regions.Where(static region => !region.Descriptor.IsSystem && region.Reports.Count > 0)
+            .Select(static region => region.Reports.MaxBy(peer => (peer.WriteMode?.Epoch, peer.WriteModeMs))!),
+    ];
 }

@@ -1,10 +1,8 @@
-using System.Buffers;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Standby;
 using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
@@ -18,9 +16,6 @@ namespace Kv.Ctl.Commands;
 internal sealed class LostWritesReview(
     CommandContext context, StandbyConnection former, IKvData primary, KvAdmin primaryAdmin)
 {
-    /// <summary>An import cannot delete, so the deleted keys have a file of their own.</summary>
-    private const string DeletedSuffix = ".deleted";
-
     public bool IsDryRun { get; init; }
 
     /// <summary>Returns their count; null = the primary has not taken this cluster's place, as far as is known.
@@ -41,76 +36,61 @@ internal sealed class LostWritesReview(
             return null;
         }
 
-        await using FileStream? rows = path is null ? null : Create(path);
+        if (path is not null)
+        {
+            LostWriteFiles.RequireNew(path);
+        }
+
+        using LostWriteFiles? files = path is null || IsDryRun ? null : new LostWriteFiles(path);
         if (promotion is { IsLossless: true } && await IsDemotedAsync(cancellationToken))
         {
             return 0;
         }
 
-        if (promotion is not null && rows is not null && !IsDryRun)
+        if (promotion is not null && files is not null)
         {
             await StopWritesAsync(plan.Primary, cancellationToken);
         }
 
         var lost = new LostWrites(former.Data.Client, primary.Client, promotion ?? new Pairing(), TimeProvider.System);
-        return await ReadAsync(lost, rows, cancellationToken);
+        return await ReadAsync(lost, files, cancellationToken);
     }
 
-    private static FileStream Create(string path) => Path.Exists(path)
-        ? throw CtlException.Failure($"{path} exists already; name a new file for the lost writes")
-        : ExportFile.Create(path, overwrite: false);
-
-    private static async Task WriteAsync(FileStream file, KvViewRow row, CancellationToken cancellationToken)
-    {
-        var line = new ArrayBufferWriter<byte>();
-        var saved = new KeyValueRow(row.Key, row.Value ?? default) { Expires = row.Expires };
-        RowJson.Write(line, saved with { IsAbsent = row.Value is null });
-        await file.WriteAsync(line.WrittenMemory, cancellationToken);
-    }
-
-    private async Task<long> ReadAsync(LostWrites lost, FileStream? rows, CancellationToken cancellationToken)
+    private async Task<long> ReadAsync(LostWrites lost, LostWriteFiles? files, CancellationToken cancellationToken)
     {
         (long count, long deleted, long overwritten) = (0, 0, 0);
-        FileStream? deletes = null;
-        try
+        await foreach (LostWrite write in lost.FindAsync(cancellationToken))
         {
-            await foreach (LostWrite write in lost.FindAsync(cancellationToken))
-            {
-                count++;
-                overwritten += write.IsOverwritten ? 1 : 0;
-                deleted += write.Row.Value is null ? 1 : 0;
-                if (rows is not null)
-                {
-                    FileStream file = write.Row.Value is null ? deletes ??= Create(rows.Name + DeletedSuffix) : rows;
-                    await WriteAsync(file, write.Row, cancellationToken);
-                }
-            }
-
-            // The cluster's copy is about to go.
-            rows?.Flush(flushToDisk: true);
-            deletes?.Flush(flushToDisk: true);
-        }
-        finally
-        {
-            await (deletes?.DisposeAsync() ?? ValueTask.CompletedTask);
+            count++;
+            overwritten += write.IsOverwritten ? 1 : 0;
+            deleted += write.Row.Value is null ? 1 : 0;
+            files?.Add(write);
         }
 
+        // The cluster's copy is about to go.
+        files?.Sync();
         if (count > 0)
         {
             string keys = (lost.IsExact ? "" : "up to ") + QuantityText.Of(count, "key", "keys");
             context.Warn(
-                $"the promotion has lost the last writes of {keys}, of which {deleted} were deleted here, and the "
-                    + $"primary has written {overwritten} since. {Advise(rows, deletes)}");
+                $"the promotion has lost the last writes of {keys}; this cluster had deleted {deleted} of them, and "
+                    + $"the primary has written {overwritten} since. {Advise(files)}");
         }
 
         return count;
     }
 
-    private string Advise(FileStream? rows, FileStream? deletes) => rows is not null
-        ? $"'kvctl import {rows.Name}' writes their values to the primary"
-            + (deletes is null ? "" : $", and {deletes.Name} lists the deleted keys")
-        : IsDryRun ? "--save-lost saves them"
-        : "They are gone once 'kvctl standby apply' runs; to save them, first repeat this command with --save-lost";
+    private string Advise(LostWriteFiles? files)
+    {
+        if (files is not null)
+        {
+            return files.Describe();
+        }
+
+        return IsDryRun
+            ? "Without --dry-run, --save-lost saves them"
+            : "They are gone once 'kvctl standby apply' runs; to save them, first repeat this command with --save-lost";
+    }
 
     /// <summary>The primary's record of having taken this cluster's place; null = it has none.</summary>
     private async Task<Pairing?> FindPromotionAsync(CancellationToken cancellationToken)

@@ -150,17 +150,22 @@ public sealed class FollowingTests
         await KvctlProcess.WaitAsync(sites.StartSend());
         await Assert.ThrowsAsync<KvReadOnlyException>(() => sites.Writer.PutAsync("stray", "").AsTask());
 
-        string[] back = ["standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "-o", "json"];
+        string[] back =
+        [
+            "standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "--save-lost", folder["lost"],
+            "-o", "json",
+        ];
         KvctlResult dryRun = (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--dry-run"])).Succeeded();
-        Assert.Matches("3 keys, of which 1 were deleted here, and the primary has written 1 since", dryRun.Error);
+        Assert.Matches("3 keys; this cluster had deleted 1 of them, and the primary has written 1 since", dryRun.Error);
         Assert.Null(await sites.Writer.GetAsync(Ctl.Standby.StandbyKeys.Role));
-        KvctlResult init =
-            await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--yes", "--save-lost", folder["lost"]]);
+        Assert.Empty(Directory.GetFiles(folder.Path));
+        KvctlResult init = await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--yes"]);
         Assert.Contains("\"lost_writes\": 3", init.Succeeded().Output);
         Assert.Equal("{\"key\":\"deleted\"}", File.ReadAllText(folder["lost.deleted"]).Trim());
+        Assert.Equal("{\"key\":\"both\",\"value\":\"2\"}", File.ReadAllText(folder["lost.conflicts"]).Trim());
         (await Kvctl.RunAsync(sites.Standby.Seeds, "import", folder["lost"])).Succeeded();
         Assert.Equal(
-            ["both=2", "deleted=1", "kept=1", "lost=2", "mark=", "new=3"], await Sites.RowsAsync(kv.ScanAsync()));
+            ["both=3", "deleted=1", "kept=1", "lost=2", "mark=", "new=3"], await Sites.RowsAsync(kv.ScanAsync()));
     }
 
     [Long]
@@ -199,6 +204,9 @@ public sealed class FollowingTests
         (await sites.RunAsync("promote", "--detach", "--yes")).Succeeded();
         await sites.Reader.PutAsync("site", "copy");
         Assert.Equal([HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable], await ProbeAsync(sites));
+        string[] check = ["cluster", "check", "-o", "json"];
+        Assert.Contains("detached-copy", (await Kvctl.RunAsync(sites.Standby.Seeds, check)).Output);
+        Assert.DoesNotContain("detached-copy", (await Kvctl.RunAsync(sites.Primary.Seeds, check)).Output);
         Assert.Contains("detached", (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Error);
 
         await sites.Primary.KillAsync(0);

@@ -13,6 +13,8 @@ public sealed class StandbyPageTests
     [InlineData("A", "after", "We are moving to another site", "The way back")]
     [InlineData("A", "after", "An interrupted switchover")]
     [InlineData("B", "before", "Go back to 14:07:31")]
+    [InlineData("A", "after", "A drill")]
+    [InlineData("B", "after", "A drill", "We are moving to another site")]
     public async Task Accident_EndsWithTheExpectedValue(string writable, string expected, params string[] titles)
     {
         using var folder = new TemporaryFolder();
