@@ -50,6 +50,14 @@ public sealed class SharingPageTests : IDisposable
         KvDiskFullException error = (await TryPutAsync(client, "logs/9/c"))!;
         Assert.Equal(("logs/", false), (Encoding.UTF8.GetString(error.QuotaPrefix.Span), error.MaybeApplied));
         Assert.Contains("storage quota is 900000 bytes", error.Message);
+        string python = $"""
+            import kvstore
+            try:
+                kvstore.Client("{cluster.Seeds[0]}").put("logs/9/c", "b")
+            except kvstore.KvError as error:
+                print(error.kind, type(error).__name__)
+            """;
+        Assert.Equal("disk_full KvError", (await Foreign.Examples.RunAsync("python", python, cluster.Stores)).Trim());
         await Assert.ThrowsAsync<KvDiskFullException>(async () => await client.TransactAsync(
             both =>
             {

@@ -4,6 +4,9 @@
 class KvError(Exception):
     """The base of all errors. Only after InDoubtError may a write have taken effect."""
 
+    kind: str | None = None
+    """The kind of error with which a store has finally rejected the request, such as "disk_full" or "corrupt"."""
+
 
 class InvalidRequestError(KvError):
     """The input is wrong or over a limit, or the cluster needs an upgrade for it."""

@@ -35,7 +35,9 @@ class Failure:
         return _FINAL.get(self.kind) is AccessDeniedError
 
     def to_error(self) -> KvError:
-        return _FINAL[self.kind](self.reason)
+        error = _FINAL[self.kind](self.reason)
+        error.kind = self.kind
+        return error
 
 
 NO_RESPONSE = Failure("in_doubt", "no response in time")
