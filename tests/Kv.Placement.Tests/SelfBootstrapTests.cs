@@ -42,7 +42,10 @@ public sealed class SelfBootstrapTests
         world.Run(2_000);
 
         Assert.Equal([0, 0, cluster], world.Stores.Select(store => store.Cluster));
-        Assert.Equal("waiting for founder store3:7401: no response", world.Stores[0].WhyWaiting);
+        Assert.Equal(
+            "waiting for founder store3:7401: no response; if the cluster exists already, set cluster.join on this "
+                + "store",
+            world.Stores[0].WhyWaiting);
     }
 
     [Theory]

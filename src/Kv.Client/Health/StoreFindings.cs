@@ -82,7 +82,8 @@ internal sealed class StoreFindings(ClusterSurvey survey)
     {
         ulong seconds = survey.Answers.Max(answer => answer.SilentMs.GetValueOrDefault(store.Id)) / 1_000;
         string text = $"store {store.Id} is unreachable{(seconds > 0 ? $" for {seconds} s" : "")}";
-        string next = $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}";
+        string next = $"start it at {store.PeerAddress}, or with --join if it has moved; {CheckNetwork}; if its disk "
+            + "is lost, replace the store";
         if (survey.Answers.FirstOrDefault(answer => answer.Store.HasAddressOf(store)) is { } successor)
         {
             text = $"store {store.Id} was replaced by store {successor.Store.Id}";

@@ -194,7 +194,8 @@ internal static partial class AdminReports
                 new("region", "id", IsNumber: true), new("start", "start_key"), new("end", "end_key"),
                 new("from store", "store_id", IsNumber: true), new("lost voters", "lost_voters"),
                 new("voters", "voters", IsDetail: true, IsPlain: false),
-                new("lost behind", "last_index", IsNumber: true), new("was stopped", "stopped_copy", IsPlain: false),
+                new("last log index", "last_index", IsNumber: true),
+                new("was stopped", "stopped_copy", IsPlain: false),
             ]);
         foreach (UnsafeRecoveryStep step in steps)
         {

@@ -100,7 +100,8 @@ internal sealed class SelfBootstrap(
             {
                 // The failure of a call begins with its address.
                 string text = why.StartsWith(address, StringComparison.Ordinal) ? why : $"{address}: {why}";
-                listener.OnWaiting($"waiting for founder {text}");
+                listener.OnWaiting(
+                    $"waiting for founder {text}; if the cluster exists already, set cluster.join on this store");
                 return;
             }
         }
