@@ -170,7 +170,7 @@ public sealed class WriteBatch
 
     /// <summary>
     /// Adds the condition that a lock still has this holder, which rejects the late writes of a former holder. The
-    /// batch's keys must be in the lock's region, so give them a common prefix.
+    /// batch's keys must be in the lock's region. A common prefix makes that likely, but a split can separate them.
     /// </summary>
     /// <param name="held">The held lock.</param>
     /// <returns>This batch, for chaining.</returns>

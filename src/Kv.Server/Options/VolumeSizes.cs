@@ -7,7 +7,7 @@ using Kv.Store;
 
 namespace Kv.Server.Options;
 
-/// <summary>Sizes that follow the volume of the data folder. From 16 GiB on they are what the settings say.</summary>
+/// <summary>Sizes that follow the volume of the data folder. From 32 GiB on they are what the settings say.</summary>
 internal static class VolumeSizes
 {
     private const long Mebi = 1L << 20;
