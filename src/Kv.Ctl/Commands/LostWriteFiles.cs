@@ -1,7 +1,6 @@
 using System.Buffers;
 using Kv.Ctl.Data;
 using Kv.Ctl.Standby;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 
 namespace Kv.Ctl.Commands;
