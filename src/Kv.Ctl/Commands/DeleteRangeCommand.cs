@@ -84,7 +84,7 @@ internal static class DeleteRangeCommand
             throw CtlException.Usage("this range is every key; give --all instead if that is what you want");
         }
 
-        if (range.FindBlankBound(context.Parsed) is { } bound)
+        if (range.FindBlankBound(context.Parsed.CommandResult) is { } bound)
         {
             context.Warn(
                 $"{bound} is empty, so the range is open on that side; to avoid this warning, leave it out or write "

@@ -37,7 +37,9 @@ internal sealed class PartialRestoreCommand(
     {
         if (plan.SavedCount == 0)
         {
-            context.Warn("the backup holds no keys with this prefix or in this range");
+            context.Warn(
+                "the backup holds no keys with this prefix or in this range; if they were deleted before it was "
+                    + "taken, choose an earlier one");
         }
 
         if (needsConfirmation)

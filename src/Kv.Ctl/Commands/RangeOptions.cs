@@ -31,9 +31,10 @@ internal sealed class RangeOptions
             }
             else if (start is not null && end is { Length: > 0 } && KeyOrder.Instance.Compare(start, end) > 0)
             {
+                bool canReverse = command.Options.Any(static option => option.Name == "--reverse");
                 result.AddError(
-                    $"the start {ByteText.Format(start)} is after the end {ByteText.Format(end)}; swap them (--reverse "
-                        + "reverses the order)");
+                    $"the start {ByteText.Format(start)} is after the end {ByteText.Format(end)}; swap them"
+                        + (canReverse ? " (--reverse reverses the order)" : ""));
             }
         });
     }
@@ -44,8 +45,8 @@ internal sealed class RangeOptions
             || result.GetResult(End) is { Implicit: false };
 
     /// <summary>The name of a bound whose argument has no characters; null = there is none.</summary>
-    public string? FindBlankBound(ParseResult parsed) =>
-        new[] { Start, End }.FirstOrDefault(bound => parsed.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
+    public string? FindBlankBound(CommandResult result) =>
+        new[] { Start, End }.FirstOrDefault(bound => result.GetResult(bound)?.Tokens is [{ Value: "" }])?.Name;
 
     public ScanRange Range(ParseResult parsed)
     {

@@ -118,9 +118,15 @@ internal sealed class RestoreOptions
             return "an empty --prefix or --to is every key; to restore every key, leave both out";
         }
 
-        if (CommandArguments.KeyOrNull(result, Keys.Start) is [] || CommandArguments.KeyOrNull(result, Keys.End) is [])
+        if (Keys.FindBlankBound(result) is { } bound)
         {
-            return "--start or --end is empty; for a range that is open on one side, leave that option out";
+            return $"{bound} is empty; for a range that is open on that side, leave it out";
+        }
+
+        if (CommandArguments.KeyOrNull(result, Keys.End) is [_, ..] end
+            && end.AsSpan().SequenceEqual(CommandArguments.KeyOrNull(result, Keys.Start)))
+        {
+            return "--start equals --end, so the range has no keys: the end is exclusive";
         }
 
         if (IsGiven(result, To) && !IsGiven(result, Keys.Prefix))

@@ -26,6 +26,21 @@ public readonly record struct Need(AccessRight Right, ByteString? Key = null, By
         : Utf8.IsValid(key.Span) && !key.Span.StartsWith("0x"u8) ? key.ToStringUtf8()
         : "0x" + Convert.ToHexStringLower(key.Span);
 
+    /// <summary>A form that kvctl reads as this key, if a shell gets it in single quotes. A long key is cut.</summary>
+    public static string ArgumentOf(ByteString key)
+    {
+        if (key.Length > ShownBytesMax)
+        {
+            return ArgumentOf(ByteString.CopyFrom(key.Span[..ShownBytesMax])) + "...";
+        }
+
+        string text = TextOf(key);
+        bool hasOtherMeaning = text.StartsWith("b64:", StringComparison.Ordinal)
+            || text.StartsWith("text:", StringComparison.Ordinal) || text.StartsWith('-');
+        bool isLiteral = !hasOtherMeaning && !text.Any(static one => char.IsControl(one) || one == '\'');
+        return isLiteral ? text : "0x" + Convert.ToHexStringLower(key.Span);
+    }
+
     /// <summary>Keeps no more of the keys than their text shows.</summary>
     public Need Shortened() => new(Right, Shortened(Key), Shortened(End));
 

@@ -120,7 +120,7 @@ public sealed class Caller(AccessGuard guard, string address, string? token, IRe
 
         if (first is not null)
         {
-            string range = $"['{Need.TextOf(first.Key)}', '{Need.TextOf(first.EndKey)}')";
+            string range = $"['{Need.ArgumentOf(first.Key)}', '{Need.ArgumentOf(first.EndKey)}')";
             StoreLog.RangeDelete(guard.Log, Describe(), count == 1 ? range : $"{range} and {count - 1} more");
         }
     }

@@ -95,10 +95,12 @@ public sealed class PartialRestoreTests
         Assert.Equal("a/0=new a/2=old a/3=new b/1=old c=new", await lab.ScanAsync(""));
         await lab.JsonAsync([.. restore, "--replace", "--yes"]);
         Assert.Equal("a/0=new a/2=old b/1=old c=new", await lab.ScanAsync(""));
-        await lab.JsonAsync("restore", lab["b"], "--start", "b/2", "--replace", "--yes");
+        await lab.JsonAsync("restore", lab["b"], "--start", "b/2", "--end", "text:", "--replace", "--yes");
         Assert.Equal("a/0=new a/2=old b/1=old b/2=old c=old", await lab.ScanAsync(""));
 
         (await lab.RunAsync("restore", lab["b"], "--start", "", "--replace", "--yes")).FailedWith(2, "is empty");
+        (await lab.RunAsync("restore", lab["b"], "--start", "a", "--end", "a")).FailedWith(2, "exclusive");
+        Assert.DoesNotContain("--reverse", (await lab.RunAsync("restore", lab["b"], "--start=b", "--end=a")).Error);
         (await lab.RunAsync([.. restore, "--prefix", "a/"])).FailedWith(2, "leave out --start");
         (await lab.RunAsync([.. restore, "--to", "z/"])).FailedWith(2, "give --prefix");
     }

@@ -55,6 +55,18 @@ public sealed class ServiceTests : IAsyncLifetime
         Assert.Contains("access.auditFile has no effect: the cluster has no users", events);
     }
 
+    [Theory]
+    [InlineData("0x00", "0x01")]
+    [InlineData("0x612709", "0x6227")]
+    [InlineData("0x6236343a", "0x746578743a")]
+    public async Task RangeDelete_IsLoggedWithBoundsThatKvctlReads(string start, string end)
+    {
+        (await RunAsync($"delete-range --start {start} --end {end} --yes")).Succeeded();
+
+        await Wait.UntilAsync(() => Log.Contains("asks to delete"));
+        Assert.Contains($"asks to delete the range ['{start}', '{end}')", Log);
+    }
+
     [Fact]
     public async Task OptionsWithoutEffect_AndOpenRanges_GetWarnings()
     {
