@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
 
@@ -12,6 +13,9 @@ internal static class UnsafeCommands
 
     private const string StandbyAdvice = "a standby of this cluster may have writes that a recovery loses: see 'kvctl "
         + "standby status' there, and consider promoting it. After a recovery it halts, and keeps its data";
+
+    private const string HoleAdvice = "the ranges without a replica stay unavailable: restore a backup into a new "
+        + "cluster, and copy the other ranges there with 'kvctl export' and 'kvctl import'";
 
     private static readonly TimeSpan RoundPause = TimeSpan.FromSeconds(1);
 
@@ -67,18 +71,20 @@ internal static class UnsafeCommands
         IReadOnlyList<string> seeds = context.Connection.Seeds;
         UnsafeRecoveryPlan plan = await recovery.PlanAsync(seeds, lost, surelyOff, cancellationToken);
         var done = new List<UnsafeRecoveryStep>(plan.Steps);
+        var failures = new Dictionary<ulong, string>();
         if (isDone)
         {
             done.Clear();
-            for (int round = 0; plan.Steps.Count > 0 && round < RoundsMax; round++)
+            int rounds = 0;
+            while (plan.Steps.Any(HasNotFailed) && rounds < RoundsMax)
             {
-                foreach (UnsafeRecoveryStep step in plan.Steps)
+                UnsafeRecoveryStep[] steps = [.. plan.Steps.Where(HasNotFailed)];
+                if (await TryStepsAsync(recovery, steps, lost, done, failures, cancellationToken))
                 {
-                    await recovery.RunAsync(step, lost, cancellationToken);
-                    done.Add(step);
+                    rounds++;
+                    await Task.Delay(RoundPause, cancellationToken);
                 }
 
-                await Task.Delay(RoundPause, cancellationToken);
                 plan = await recovery.PlanAsync(seeds, lost, surelyOff, cancellationToken);
             }
         }
@@ -92,11 +98,18 @@ internal static class UnsafeCommands
                     + "their ranges from a backup");
         }
 
+        if (plan.Holes.Count > 0)
+        {
+            context.Warn(HoleAdvice);
+        }
+
         if (isDone && plan.Steps.Count > 0)
         {
+            ulong region = plan.Steps[0].RegionId;
+            string reason = failures.TryGetValue(region, out string? message) ? $": {message}" : "";
             throw CtlException.Failure(
-                $"regions that are not recovered yet: {plan.Steps.Count}, such as region {plan.Steps[0].RegionId}; run "
-                    + "the command again");
+                $"regions that are not recovered yet: {plan.Steps.Count}, such as region {region}{reason}; run the "
+                    + "command again");
         }
 
         if (done.Count == 0)
@@ -111,5 +124,32 @@ internal static class UnsafeCommands
         }
 
         return ExitCode.Success;
+
+        bool HasNotFailed(UnsafeRecoveryStep step) => !failures.ContainsKey(step.RegionId);
+    }
+
+    /// <summary>
+    /// False = a step has failed. That must not keep the other regions down, but they wait for a new plan, which checks
+    /// again that no lost store is running.
+    /// </summary>
+    private static async Task<bool> TryStepsAsync(
+        UnsafeRecovery recovery, UnsafeRecoveryStep[] steps, HashSet<ulong> lost, List<UnsafeRecoveryStep> done,
+        Dictionary<ulong, string> failures, CancellationToken cancellationToken)
+    {
+        foreach (UnsafeRecoveryStep step in steps)
+        {
+            try
+            {
+                await recovery.RunAsync(step, lost, cancellationToken);
+                done.Add(step);
+            }
+            catch (KvException cause)
+            {
+                failures[step.RegionId] = cause.Message;
+                return false;
+            }
+        }
+
+        return true;
     }
 }

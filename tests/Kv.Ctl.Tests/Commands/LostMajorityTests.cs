@@ -73,6 +73,50 @@ public sealed class LostMajorityTests
         Assert.Empty(LostMajority.Judge([Survey(1), second, third])!.UnheardStores);
     }
 
+    [Fact]
+    public async Task Recovery_ThatFailsForOneRegion_StillRecoversTheOthers()
+    {
+        HashSet<ulong> recovered = [];
+        _ctl.Administration.Answer(AdminMethods.UnsafeSurvey, _ =>
+        {
+            UnsafeSurveyResponse survey = Survey(1, 2, 3);
+            foreach (byte id in (byte[])[7, 8])
+            {
+                UnsafePeer peer = survey.Peers[0].Clone();
+                peer.Region.Id = id;
+                peer.Region.StartKey = Google.Protobuf.ByteString.CopyFrom(2, id);
+                peer.Region.EndKey = Google.Protobuf.ByteString.CopyFrom(2, (byte)(id + 1));
+                survey.Peers.Add(peer);
+            }
+
+            foreach (UnsafePeer peer in survey.Peers.Where(peer => recovered.Contains(peer.Region.Id)))
+            {
+                peer.Region.Peers.RemoveAt(2);
+                peer.Region.Peers.RemoveAt(1);
+            }
+
+            survey.GoneStores.AddRange([2, 3]);
+            return survey;
+        });
+        _ctl.Administration.Answer(AdminMethods.UnsafeRecover, request =>
+        {
+            if (request.RegionId == 7)
+            {
+                throw new KvException("the peer was removed");
+            }
+
+            recovered.Add(request.RegionId);
+            return new UnsafeRecoverResponse();
+        });
+
+        CtlResult result = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--surely-off", "--yes");
+
+        Assert.Contains("such as region 7: the peer was removed", result.Error);
+        Assert.Equal([1UL, 8UL], recovered.Order());
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("the ranges without a replica stay unavailable", result.Error);
+    }
+
     /// <summary>What a store of three with a voter of the system region each says.</summary>
     private static UnsafeSurveyResponse Survey(ulong store, params ulong[] silent)
     {
