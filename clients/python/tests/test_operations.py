@@ -30,6 +30,7 @@ class Operations(unittest.TestCase):
         with self.assertRaises(kvstore.BatchError) as failed:
             self.kv.batch(batch.put("", "no key"))
         self.assertEqual((2000, 1000), (failed.exception.applied, len(list(self.kv.scan(self.high)))))
+        self.assertEqual("invalid", failed.exception.kind)
         self.assertRaisesRegex(kvstore.InvalidRequestError, "atomic", self.kv.batch, batch.require("a", None))
 
     def test_pages_stay_in_their_range(self):

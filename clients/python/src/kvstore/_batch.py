@@ -54,6 +54,7 @@ async def send_batch(connection: Connection, batch: WriteBatch) -> bool:
                 raise
             error = BatchError(f"the batch failed after its first {applied} mutations: {cause}")
             error.applied = applied
+            error.kind = cause.kind
             raise error from cause
         if response.outcome != pb.WRITE_OUTCOME_APPLIED:
             return False
