@@ -88,8 +88,9 @@ internal static class SiteFindings
         {
             WriteModeKind.Demoted => new Finding(
                 Severity.Warning, "former-primary", reason,
-                "if that cluster was promoted, make this one its standby with 'kvctl standby init --replace'; "
-                    + "otherwise 'kvctl standby status' there says how to finish or undo the switchover"),
+                "if that cluster was promoted, make this one its standby with 'kvctl standby init --replace "
+                    + "--save-lost FILE'; otherwise 'kvctl standby status' there says how to finish or undo the "
+                    + "switchover"),
             WriteModeKind.Maintenance when isForgotten => new Finding(
                 Severity.Warning, "read-only", reason, "that has lasted for over an hour: kvctl cluster read-only off"),
             _ => new Finding(Severity.Info, "read-only", reason, ""),
