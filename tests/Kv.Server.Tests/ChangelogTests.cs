@@ -12,7 +12,8 @@ public sealed class ChangelogTests
         string[] lines = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
         string[][] rows =
         [
-            .. lines.Where(static line => line.StartsWith('|')).Skip(2)
+            .. lines.TakeWhile(static line => !line.StartsWith("## ", StringComparison.Ordinal))
+                .Where(static line => line.StartsWith('|')).Skip(2)
                 .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)[1..]),
         ];
 

@@ -98,11 +98,6 @@ internal static class UnsafeCommands
                     + "their ranges from a backup");
         }
 
-        if (plan.Holes.Count > 0)
-        {
-            context.Warn(HoleAdvice);
-        }
-
         if (isDone && plan.Steps.Count > 0)
         {
             ulong region = plan.Steps[0].RegionId;
@@ -110,6 +105,11 @@ internal static class UnsafeCommands
             throw CtlException.Failure(
                 $"regions that are not recovered yet: {plan.Steps.Count}, such as region {region}{reason}; run the "
                     + "command again");
+        }
+
+        if (plan.Holes.Count > 0)
+        {
+            context.Warn(HoleAdvice);
         }
 
         if (done.Count == 0)

@@ -30,7 +30,7 @@ public sealed class DocCommandTests
         string[] lines =
         [
             .. Directory.GetFiles(Docs, "*.md", SearchOption.AllDirectories)
-                .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>\\]*)"))
+                .SelectMany(page => Regex.Matches(File.ReadAllText(page), @"(?m)(?:`|^ *)kvctl ([a-z][^`\n>&\\]*)"))
                 .Where(match => match.Value[0] is '`' or ' ').Select(match => match.Groups[1].Value)
                 // The standby page has shell functions that print the options of a site.
                 .Select(line => Regex.Replace(line, @"\$\(site [^)]*\)", "--seeds site:7400"))

@@ -114,7 +114,8 @@ public sealed class LostMajorityTests
         Assert.Contains("such as region 7: the peer was removed", result.Error);
         Assert.Equal([1UL, 8UL], recovered.Order());
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains("the ranges without a replica stay unavailable", result.Error);
+        CtlResult plan = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--dry-run");
+        Assert.Contains("the ranges without a replica stay unavailable", plan.Error);
     }
 
     /// <summary>What a store of three with a voter of the system region each says.</summary>
