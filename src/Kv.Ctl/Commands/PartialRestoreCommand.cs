@@ -16,7 +16,10 @@ internal sealed class PartialRestoreCommand(
     public async Task<int> RunAsync(bool isDryRun, bool isConfirmed, CancellationToken cancellationToken)
     {
         BackupOutput output = BackupCommands.OutputOf(context);
-        var range = new RestoredRange(backup, options);
+        var range = new RestoredRange(backup, options.Prefix, options.To, options.Bounds)
+        {
+            IncludesLocks = options.IncludesLocks,
+        };
 
         // A truncated file would read as "delete the rest".
         await new BackupVerifier(output).RequireWholeAsync(backup, range.Source, cancellationToken);

@@ -141,7 +141,7 @@ public sealed class PartialRestoreTests
             Mode = RestoreMode.Replace,
             Concurrency = 1,
         };
-        var range = new RestoredRange(BackupLab.Open(lab["b"]), options);
+        var range = new RestoredRange(BackupLab.Open(lab["b"]), prefix, prefix);
         await using KvView view = await lab.Client.OpenViewAsync(range.Target, cancellationToken: Token);
         await lab.PutAsync("t/1=theirs", "t/3=theirs", "t/5=theirs");
         await lab.JsonAsync("region", "split", "--key", "t/4");

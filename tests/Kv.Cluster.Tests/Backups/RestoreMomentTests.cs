@@ -61,7 +61,7 @@ public sealed class RestoreMomentTests
         var writer = new ConditionalWriter(data.Client, TimeProvider.System);
 
         await new PartialRestoreRunner(data, writer, options, output, TimeProvider.System) { Announcement = "moment" }
-            .RunAsync(backup, new RestoredRange(backup, options), writes: true, token);
+            .RunAsync(backup, new RestoredRange(backup, options.Prefix, options.To), writes: true, token);
 
         Assert.Equal("comparing 2; checking 2; moment; restoring 2; ", said.ToString());
     }

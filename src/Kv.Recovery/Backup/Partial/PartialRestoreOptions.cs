@@ -28,7 +28,7 @@ internal sealed record PartialRestoreOptions
 
     public required RestoreMode Mode { get; init; }
 
-    /// <summary>Whether the backup's locks count as ordinary keys with a TTL.</summary>
+    /// <inheritdoc cref="RestoredRange.IncludesLocks"/>
     public bool IncludesLocks { get; init; }
 
     /// <summary>Batches in flight.</summary>

@@ -10,24 +10,24 @@ internal sealed class RestoredRange
     private readonly FinishedBackup _backup;
     private readonly byte[] _prefix;
     private readonly byte[] _to;
-    private readonly bool _includesLocks;
 
-    /// <exception cref="RecoveryException">The backup covers none of the selected keys.</exception>
-    public RestoredRange(FinishedBackup backup, PartialRestoreOptions options)
+    /// <exception cref="RecoveryException">The backup covers no key with the prefix within the bounds.</exception>
+    public RestoredRange(FinishedBackup backup, byte[] prefix, byte[] to, KvRange? bounds = null)
     {
         _backup = backup;
-        _prefix = options.Prefix;
-        _to = options.To;
-        _includesLocks = options.IncludesLocks;
+        _prefix = prefix;
+        _to = to;
 
         // Outside of a saved range the backup knows nothing, so no key there may count as deleted.
-        KvRange prefixed = KvRange.Prefix(_prefix);
-        Source = prefixed.And(options.Bounds)?.And(backup.Manifest.Range ?? KvRange.All)
+        KvRange prefixed = KvRange.Prefix(prefix);
+        Source = prefixed.And(bounds ?? KvRange.All)?.And(backup.Manifest.Range ?? KvRange.All)
             ?? throw RecoveryException.Failure($"{backup.Folder} holds a range without any of the selected keys");
         bool endsWithPrefix = Source.End.Span.SequenceEqual(prefixed.End.Span);
-        KvBytes end = endsWithPrefix ? KvRange.Prefix(_to).End : Move(Source.End.Span);
-        Target = new KvRange(Move(Source.Start.Span), end);
+        Target = new KvRange(Move(Source.Start.Span), endsWithPrefix ? KvRange.Prefix(to).End : Move(Source.End.Span));
     }
+
+    /// <summary>Whether the backup's locks count as ordinary keys with a TTL.</summary>
+    public bool IncludesLocks { get; init; }
 
     /// <summary>In the backup.</summary>
     public KvRange Source { get; }
@@ -50,7 +50,7 @@ internal sealed class RestoredRange
             }
 
             KvViewRow moved = row with { Key = key };
-            yield return _includesLocks ? LeasedRows.AsData(moved, readAt) : LeasedRows.AsDataUnlessLock(moved, readAt);
+            yield return IncludesLocks ? LeasedRows.AsData(moved, readAt) : LeasedRows.AsDataUnlessLock(moved, readAt);
         }
     }
 
