@@ -1,3 +1,4 @@
+using Kv.Base;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -19,7 +20,7 @@ internal sealed class ClusterHealth
         _survey = survey;
         var stores = new StoreFindings(survey);
         _usable = [.. stores.Running.Where(id => !stores.IsIsolated(id))];
-        IEnumerable<Finding> all = [.. stores.All(), .. OfCorruption(), .. OfRegions(), .. others];
+        IEnumerable<Finding> all = [.. stores.All(), .. OfCorruption(), .. OfKeySpace(), .. OfRegions(), .. others];
         Findings = [.. all.OrderBy(static finding => finding.Severity)];
     }
 
@@ -143,6 +144,40 @@ internal sealed class ClusterHealth
         end = end is [_, .., 0] ? end[..^1] : end;
         return $"between {(start.IsEmpty ? "its start" : KeyText.Of(start))} "
             + $"and {(end.IsEmpty ? "its end" : KeyText.Of(end))}";
+    }
+
+    /// <summary>Whether some keys are in no region. A running store that was not asked may hold them.</summary>
+    private bool HasKeysWithoutRegion()
+    {
+        bool isComplete = _survey.Stores.All(
+            store => _survey.AnswerOf(store.Id) is not null || !_survey.Runs(store.Id));
+        if (!isComplete || _survey.Regions.Count == 0)
+        {
+            return false;
+        }
+
+        byte[] next = KeySpace.UserStart;
+        foreach (SurveyedRegion region in _survey.Regions.Where(static region => !region.Descriptor.IsSystem))
+        {
+            if (KeyOrder.Instance.Compare(region.Descriptor.Start, next) > 0)
+            {
+                return true;
+            }
+
+            next = region.Descriptor.End;
+        }
+
+        return KeyOrder.Instance.Compare(next, KeySpace.UserEnd) < 0;
+    }
+
+    private IEnumerable<Finding> OfKeySpace()
+    {
+        if (HasKeysWithoutRegion())
+        {
+            yield return new Finding(
+                Severity.Critical, "no-replica", "some keys have no replica on a running store",
+                "bring the stores back; if they are permanently lost, 'kvctl unsafe recover --dry-run' lists the keys");
+        }
     }
 
     private IEnumerable<Finding> OfRegions()

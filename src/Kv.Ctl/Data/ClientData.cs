@@ -184,9 +184,15 @@ internal sealed class ClientData : IKvData
         return _hasViews.Value;
     }
 
-    public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken) =>
-        (await _client.RegionsAsync(cancellationToken: cancellationToken)).Select(region =>
-            region.StartKey.ToArray()).ToArray();
+    public ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken) =>
+        RegionStartsAsync(ScanRange.All, cancellationToken);
+
+    public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(
+        ScanRange range, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<KvRegionInfo> regions = await _client.RegionsAsync(range.Start, range.End, cancellationToken);
+        return [.. regions.Select(static region => region.StartKey.ToArray())];
+    }
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 

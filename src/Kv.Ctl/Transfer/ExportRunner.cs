@@ -44,7 +44,7 @@ internal sealed class ExportRunner
     public async Task<long> RunAsync(ScanRange range, Stream output, CancellationToken cancellationToken)
     {
         Invariant.Require(!range.Reverse);
-        List<ScanRange> parts = Cut(range, await _data.RegionStartsAsync(cancellationToken));
+        List<ScanRange> parts = Cut(range, await _data.RegionStartsAsync(range, cancellationToken));
         _counters.SetEnd(parts.Count);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var running = new Queue<(ChannelReader<List<KeyValueRow>> Pages, Task Scan)>();

@@ -83,4 +83,8 @@ internal interface IKvData : IAsyncDisposable
     /// The first keys of the regions, in order; the first of them is empty. A hint for cutting work into parts.
     /// </summary>
     ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken);
+
+    /// <summary>The same for one range. The regions outside of it may be left out, and may be unavailable.</summary>
+    ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(ScanRange range, CancellationToken cancellationToken) =>
+        RegionStartsAsync(cancellationToken);
 }

@@ -83,6 +83,59 @@ public sealed class UnsafeRecoveryTests
         Assert.Contains("declared lost", cluster.Stores[1].LastLogLine(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task RegionWithoutAnyPeer_IsReported_AndTheOtherRangesCanBeExported()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(5, 1);
+        ulong[] ids = await IdsAsync(cluster);
+        string[] left = [cluster.Seeds[0], cluster.Seeds[1]];
+        await RunAsync("config set placement.peerMovesMax 0");
+        await RunAsync("config set placement.regionBytesMin 0");
+        await RunAsync("put a/1 kept");
+        await RunAsync("region split --key m");
+        await RunAsync("region split --key n");
+        await using (var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10)))
+        {
+            Region middle = (await admin.RegionsAsync(Token))[^2].Region;
+            foreach (ulong id in ids[2..].Where(id => middle.Peers.All(peer => peer.StoreId != id)))
+            {
+                await RunAsync($"region add-peer --region {middle.Id} --store {id}");
+            }
+
+            foreach (Peer peer in middle.Peers.Where(peer => ids.Take(2).Contains(peer.StoreId)))
+            {
+                await RunAsync($"region remove-peer --region {middle.Id} --store {peer.StoreId}");
+            }
+
+            foreach (string seed in left)
+            {
+                await using var one = new KvAdmin([seed], TimeSpan.FromSeconds(10));
+                await Wait.UntilAsync(async () =>
+                    (await one.UnsafeSurveyAsync(Token)).Peers.Any(peer => peer.Region.Id == middle.Id) ? seed : null);
+            }
+        }
+
+        await Task.WhenAll(Enumerable.Range(2, 3).Select(store => cluster.KillAsync(store)));
+        await RunAsync($"unsafe recover --failed-stores {string.Join(',', ids[2..])} --yes");
+
+        Assert.Contains("no-replica", (await Kvctl.RunAsync(left, "cluster", "check")).Output);
+        Assert.Contains("\"kept\"", await RunAsync("export - --end m --sequences"));
+        Assert.Equal("", await RunAsync("export - --start n"));
+
+        // Elections, and the time until a leader sees that it has no quorum, make a command fail for a while.
+        async Task<string> RunAsync(string command)
+        {
+            string output = "";
+            await Wait.UntilAsync(async () =>
+            {
+                KvctlResult result = await Kvctl.RunAsync(left, command.Split(' '));
+                output = result.Output;
+                return result.ExitCode == 0 ? null : $"{command}: {result.Error}";
+            });
+            return output;
+        }
+    }
+
     /// <summary>Waits until every store has all that was written.</summary>
     private static async Task WaitReachedAllAsync(TestCluster cluster)
     {
