@@ -89,7 +89,7 @@ internal static class UnsafeCommands
             }
         }
 
-        context.Print(AdminReports.Recovered(done, plan.Holes, isDone));
+        context.Print(AdminReports.Recovered(done, plan.Holes, isDone && plan.Steps.Count == 0));
         if (done.Where(static step => step.IsStoppedCopy).ToArray() is { Length: > 0 } doubtful)
         {
             context.Warn(

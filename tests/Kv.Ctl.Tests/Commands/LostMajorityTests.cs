@@ -114,6 +114,7 @@ public sealed class LostMajorityTests
         Assert.Contains("such as region 7: the peer was removed", result.Error);
         Assert.Equal([1UL, 8UL], recovered.Order());
         Assert.Equal(1, result.ExitCode);
+        Assert.Contains("done\tfalse", result.Output);
         CtlResult plan = await _ctl.RunAsync("unsafe", "recover", "--failed-stores", "2,3", "--dry-run");
         Assert.Contains("the ranges without a replica stay unavailable", plan.Error);
     }
