@@ -88,7 +88,7 @@ public sealed record UnsafeRecoveryPlan(
         Protocol.Quorum.IsMet(region, peer => !isLost(peer));
 
     /// <summary>What of a range nobody has taken, by rising start.</summary>
-    private static IEnumerable<(byte[] Start, byte[] End)> Free(
+    internal static IEnumerable<(byte[] Start, byte[] End)> Free(
         byte[] start, byte[] end, IEnumerable<(byte[] Start, byte[] End)> taken)
     {
         byte[] at = start;

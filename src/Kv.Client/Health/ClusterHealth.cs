@@ -1,4 +1,4 @@
-using Kv.Base;
+using Kv.Client.Admin;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -156,18 +156,9 @@ internal sealed class ClusterHealth
             return false;
         }
 
-        byte[] next = KeySpace.UserStart;
-        foreach (SurveyedRegion region in _survey.Regions.Where(static region => !region.Descriptor.IsSystem))
-        {
-            if (KeyOrder.Instance.Compare(region.Descriptor.Start, next) > 0)
-            {
-                return true;
-            }
-
-            next = region.Descriptor.End;
-        }
-
-        return KeyOrder.Instance.Compare(next, KeySpace.UserEnd) < 0;
+        IEnumerable<(byte[] Start, byte[] End)> ranges =
+            _survey.Regions.Select(static region => (region.Descriptor.Start, region.Descriptor.End));
+        return UnsafeRecoveryPlan.Free(KeySpace.UserStart, KeySpace.UserEnd, ranges).Any();
     }
 
     private IEnumerable<Finding> OfKeySpace()
