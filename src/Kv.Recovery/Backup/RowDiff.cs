@@ -19,6 +19,11 @@ internal static class RowDiff
         ? other.Value is { } otherValue && value.Span.SequenceEqual(otherValue.Span)
         : other.Value is null;
 
+    /// <summary>A copy of a key gets the rest of its TTL, so it never expires exactly with the original.</summary>
+    public static bool ExpireTogether(KvViewRow one, KvViewRow other) => one.Expires is { } end
+        ? other.Expires is { } otherEnd && (end - otherEnd).Duration() <= RestoreComparison.ClockRoom
+        : other.Expires is null;
+
     /// <summary>Revisions do not count: a renewed TTL and a sequence change a row without a new revision.</summary>
     public static bool AreEqual(KvViewRow one, KvViewRow other) =>
         HaveSameValue(one, other) && one.Expires == other.Expires && one.Lease == other.Lease

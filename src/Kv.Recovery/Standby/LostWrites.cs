@@ -35,14 +35,28 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
             RowDiff.PairAsync(ReadValuesAsync(old, cancellationToken), ReadValuesAsync(now, cancellationToken)))
         {
             bool isOverwritten = promotion.PromotedRevision > 0 && pair.New.Revision > promotion.PromotedRevision;
-            bool isLost = pair.Old.Value is not null
-                ? !RowDiff.HaveSameValue(pair.Old, pair.New) && pair.Old.Revision > KeptRevisionOf(pair.Key.Span)
-                : pair.New.Expires is null && pair.New.Revision < promotion.PromotedRevision;
-            if (isLost)
+            if (IsLost(pair, isOverwritten))
             {
                 yield return new LostWrite(pair.Old, isOverwritten);
             }
         }
+    }
+
+    private bool IsLost(RowPair pair, bool isOverwritten)
+    {
+        if (pair.Old.Value is null)
+        {
+            return pair.New.Expires is null && pair.New.Revision < promotion.PromotedRevision;
+        }
+
+        if (RowDiff.HaveSameValue(pair.Old, pair.New) && RowDiff.ExpireTogether(pair.Old, pair.New))
+        {
+            return false;
+        }
+
+        // A touch keeps the revision, so only the later expiry shows at which site the last one was.
+        bool wasTouched = !isOverwritten && pair.Old.Expires > pair.New.Expires;
+        return wasTouched || pair.Old.Revision > KeptRevisionOf(pair.Key.Span);
     }
 
     private IAsyncEnumerable<KvViewRow> ReadValuesAsync(KvView view, CancellationToken cancellationToken) => view

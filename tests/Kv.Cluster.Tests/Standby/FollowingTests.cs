@@ -169,6 +169,43 @@ public sealed class FollowingTests
     }
 
     [Long]
+    [Fact]
+    public async Task LostWrites_ThatChangedOnlyTheTtl_AreSaved()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        var hour = new PutOptions { TimeToLive = TimeSpan.FromHours(1) };
+        var day = TimeSpan.FromDays(1);
+        await sites.Writer.PutAsync("added", "v");
+        foreach (string key in new[] { "kept", "longer", "removed", "touched", "touched later" })
+        {
+            await sites.Writer.PutAsync(key, "v", hour);
+        }
+
+        Process send = await sites.FollowAsync();
+        send.Kill();
+        await send.WaitForExitAsync();
+        await sites.Writer.PutAsync("added", "v", hour);
+        await sites.Writer.PutAsync("longer", "v", new PutOptions { TimeToLive = day });
+        await sites.Writer.PutAsync("removed", "v");
+        await sites.Writer.TouchAsync("touched", KvExpectation.Value("v"), day);
+        await sites.Primary.KillAsync(0);
+        (await sites.RunAsync("promote", "--yes")).Succeeded();
+        await sites.Reader.TouchAsync("touched later", KvExpectation.Value("v"), day);
+        sites.Primary.Start(0);
+        await sites.Primary.WaitReadyAsync();
+
+        KvctlResult init = await KvctlProcess.RunAsync(
+            sites.Primary.Seeds, "standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "--yes",
+            "--save-lost", folder["lost"]);
+
+        init.Succeeded();
+        Assert.Equal(
+            ["added", "longer", "removed", "touched"],
+            File.ReadLines(folder["lost"]).Select(line => line.Split('"')[3]));
+    }
+
+    [Long]
     [Theory]
     [InlineData("--yes", true, true)]
     [InlineData("--detach", true, false)]

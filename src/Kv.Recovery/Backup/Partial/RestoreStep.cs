@@ -47,7 +47,7 @@ internal sealed record RestoreStep(KvViewRow Live, KvViewRow Wanted, ValueStep V
             return ValueStep.SkipLeased;
         }
 
-        if (RowDiff.HaveSameValue(live, wanted) && ExpireTogether(live, wanted))
+        if (RowDiff.HaveSameValue(live, wanted) && RowDiff.ExpireTogether(live, wanted))
         {
             return ValueStep.None;
         }
@@ -64,9 +64,4 @@ internal sealed record RestoreStep(KvViewRow Live, KvViewRow Wanted, ValueStep V
 
         return wanted.Value is null ? ValueStep.Delete : ValueStep.Change;
     }
-
-    /// <summary>A restored key gets the rest of its TTL, so its expiry is never exactly the backup's.</summary>
-    private static bool ExpireTogether(KvViewRow live, KvViewRow wanted) => live.Expires is { } liveEnd
-        ? wanted.Expires is { } wantedEnd && (liveEnd - wantedEnd).Duration() <= RestoreComparison.ClockRoom
-        : wanted.Expires is null;
 }
