@@ -22,19 +22,21 @@ public readonly record struct Need(AccessRight Right, ByteString? Key = null, By
 
     /// <summary>The start of a key, as text or in hexadecimal.</summary>
     public static string TextOf(ByteString key) =>
-        key.Length > ShownBytesMax ? TextOf(ByteString.CopyFrom(key.Span[..ShownBytesMax])) + "..."
-        : Utf8.IsValid(key.Span) && !key.Span.StartsWith("0x"u8) ? key.ToStringUtf8()
-        : "0x" + Convert.ToHexStringLower(key.Span);
+        key.Length > ShownBytesMax
+            ? WholeTextOf(ByteString.CopyFrom(key.Span[..ShownBytesMax])) + "..."
+            : WholeTextOf(key);
 
-    /// <summary>A form that kvctl reads as this key, if a shell gets it in single quotes. A long key is cut.</summary>
+    /// <summary>
+    /// A form that kvctl reads as this bound, if a shell gets it in single quotes. Only an invalid bound is cut.
+    /// </summary>
     public static string ArgumentOf(ByteString key)
     {
-        if (key.Length > ShownBytesMax)
+        if (key.Length > Limits.KeyBytesCeiling + 1)
         {
             return ArgumentOf(ByteString.CopyFrom(key.Span[..ShownBytesMax])) + "...";
         }
 
-        string text = TextOf(key);
+        string text = WholeTextOf(key);
         bool hasOtherMeaning = text.StartsWith("b64:", StringComparison.Ordinal)
             || text.StartsWith("text:", StringComparison.Ordinal) || text.StartsWith('-');
         bool isLiteral = !hasOtherMeaning && !text.Any(static one => char.IsControl(one) || one == '\'');
@@ -48,6 +50,10 @@ public readonly record struct Need(AccessRight Right, ByteString? Key = null, By
         Key is null ? ""
         : End is null ? $" on the key {Quoted(Key)}"
         : $" on all keys{(Key.IsEmpty ? "" : " from " + Quoted(Key))}{(End.IsEmpty ? "" : " below " + Quoted(End))}");
+
+    private static string WholeTextOf(ByteString key) => Utf8.IsValid(key.Span) && !key.Span.StartsWith("0x"u8)
+        ? key.ToStringUtf8()
+        : "0x" + Convert.ToHexStringLower(key.Span);
 
     private static ByteString? Shortened(ByteString? key) =>
         key?.Length > ShownBytesMax ? ByteString.CopyFrom(key.Span[..(ShownBytesMax + 1)]) : key;

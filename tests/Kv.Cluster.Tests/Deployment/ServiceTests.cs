@@ -68,6 +68,10 @@ public sealed class ServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public Task RangeDelete_IsLoggedWithTheLongestBoundsWhole() =>
+        RangeDelete_IsLoggedWithBoundsThatKvctlReads(new string('a', 8192), "0x" + new string('f', 2 * 8193));
+
+    [Fact]
     public async Task OptionsWithoutEffect_AndOpenRanges_GetWarnings()
     {
         foreach ((string command, string warning) in ((string, string)[])
