@@ -42,8 +42,9 @@ internal sealed class CommandRunner(CtlEnvironment environment, GlobalOptions gl
             CtlEnvironment own = environment.Input.CanSeek
                 ? environment
                 : environment with { Input = new InterruptibleInput(environment.Input, cancellationToken) };
-            return await action(
-                new CommandContext(own, parsed, globals.Connection(parsed), globals.Format(parsed)), cancellationToken);
+            var context = new CommandContext(own, parsed, globals.Connection(parsed), globals.Format(parsed));
+            RangeOptions.WarnOfPastedOpenBound(context);
+            return await action(context, cancellationToken);
         }
         catch (Exception cause)
         {

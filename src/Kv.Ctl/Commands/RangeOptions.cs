@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Base;
 using Kv.Ctl.Data;
+using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 
 namespace Kv.Ctl.Commands;
@@ -15,6 +16,20 @@ internal sealed class RangeOptions
     public Option<byte[]?> Start { get; } = CommandArguments.KeyOption("--start", "The first key (inclusive).");
 
     public Option<byte[]?> End { get; } = CommandArguments.KeyOption("--end", "The end key (exclusive).");
+
+    /// <summary>Tables show an open bound as a word, which is a valid key too.</summary>
+    public static void WarnOfPastedOpenBound(CommandContext context)
+    {
+        foreach (OptionResult bound in context.Parsed.CommandResult.Children.OfType<OptionResult>())
+        {
+            if (bound is { Option.Name: "--start" or "--end", Tokens: [{ Value: AdminReports.OpenBound }] })
+            {
+                context.Warn(
+                    $"{bound.Option.Name} {AdminReports.OpenBound} is the key with that text, so the range may lack "
+                        + "keys that you meant; for an open bound, leave out the option");
+            }
+        }
+    }
 
     public void AddTo(Command command)
     {

@@ -10,6 +10,9 @@ namespace Kv.Ctl.Output;
 /// <summary>Turns the answers of kv.v1.Admin into reports; names in JSON are the protocol's.</summary>
 internal static partial class AdminReports
 {
+    /// <summary>How a table shows the missing bound of the first or last region.</summary>
+    public const string OpenBound = "(open)";
+
     /// <summary>The cluster, or with <paramref name="isDone"/> false what it would be.</summary>
     public static Report Founded(InitResponse answer, bool isDone)
     {
@@ -233,7 +236,7 @@ internal static partial class AdminReports
 
     // The system region's range is not made of the caller's keys.
     private static Cell Bound(RegionStatus status, ReadOnlyMemory<byte> key) =>
-        status.System ? Cell.None : key.IsEmpty ? Cell.Key(key) with { Table = "(open)" } : Cell.Key(key);
+        status.System ? Cell.None : key.IsEmpty ? Cell.Key(key) with { Table = OpenBound } : Cell.Key(key);
 
     // Keys are counted only where a region is shown: none in a region with data means that nobody has estimated them.
     private static Cell KeyEstimate(RegionStatus status) =>
