@@ -70,12 +70,13 @@ public sealed class UnsafeRecovery
         ulong[] silent =
         [
             .. surveys.SelectMany(static survey => survey.KnownStores).Select(static store => store.Id).Order()
-                .Where(id => !gone.Contains(id) && surveys.All(survey => survey.Store.Id != id)),
+                .Distinct().Where(id => !gone.Contains(id) && surveys.All(survey => survey.Store.Id != id)),
         ];
         if (silent.Length > 0)
         {
-            throw new KvException(string.Join(
-                "; ", [$"store {silent[0]} is unreachable: restart it, or name it as lost too", .. failures]));
+            IEnumerable<string> advice =
+                silent.Select(static id => $"store {id} is unreachable: restart it, or name it as lost too");
+            throw new KvException(string.Join("; ", advice.Concat(failures)));
         }
 
         Func<Peer, bool> isLost = UnsafeRecoveryPlan.FindLost(surveys, gone);

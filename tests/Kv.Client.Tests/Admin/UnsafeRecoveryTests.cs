@@ -68,6 +68,15 @@ public sealed class UnsafeRecoveryTests
     }
 
     [Fact]
+    public async Task Plan_SeveralUnreachableStores_AreAllNamed()
+    {
+        await using AdminStore seed = await AnsweringAsync(
+            Survey(1, silent: [2, 3], Store(2, Nobody), Store(3, Nobody)));
+
+        Assert.Matches("^store 2 is unreachable[^;]*; store 3 is unreachable", await RefusedAsync(seed, []));
+    }
+
+    [Fact]
     public async Task Plan_StoresThatNobodyKnows_AreRefusedByName()
     {
         await using AdminStore seed = await AnsweringAsync(Survey(1, silent: []));
