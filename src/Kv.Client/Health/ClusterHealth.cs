@@ -146,8 +146,8 @@ internal sealed class ClusterHealth
             + $"and {(end.IsEmpty ? "its end" : KeyText.Of(end))}";
     }
 
-    /// <summary>Whether some keys are in no region. A running store that was not asked may hold them.</summary>
-    private bool HasKeysWithoutRegion()
+    /// <summary>Whether keys of a range are in no region. A running store that was not asked may hold them.</summary>
+    private bool HasKeysWithoutRegion(byte[] start, byte[] end)
     {
         bool isComplete = _survey.Stores.All(
             store => _survey.AnswerOf(store.Id) is not null || !_survey.Runs(store.Id));
@@ -158,16 +158,24 @@ internal sealed class ClusterHealth
 
         IEnumerable<(byte[] Start, byte[] End)> ranges =
             _survey.Regions.Select(static region => (region.Descriptor.Start, region.Descriptor.End));
-        return UnsafeRecoveryPlan.Free(KeySpace.UserStart, KeySpace.UserEnd, ranges).Any();
+        return UnsafeRecoveryPlan.Free(start, end, ranges).Any();
     }
 
     private IEnumerable<Finding> OfKeySpace()
     {
-        if (HasKeysWithoutRegion())
+        const string Advice = "bring the stores back; if they are permanently lost, "
+            + "'kvctl unsafe recover --failed-stores IDS --dry-run' shows what is left";
+        if (HasKeysWithoutRegion(KeySpace.UserStart, KeySpace.UserEnd))
         {
             yield return new Finding(
-                Severity.Critical, "no-replica", "some keys have no replica on a running store",
-                "bring the stores back; if they are permanently lost, 'kvctl unsafe recover --dry-run' lists the keys");
+                Severity.Critical, "no-replica", "some keys have no replica on a running store", Advice);
+        }
+
+        if (HasKeysWithoutRegion(KeySpace.SystemStart, KeySpace.SystemEnd))
+        {
+            yield return new Finding(
+                Severity.Critical, "no-replica", "region 1 has no replica on a running store, so placement is down",
+                Advice);
         }
     }
 

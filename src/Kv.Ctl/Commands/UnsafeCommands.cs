@@ -2,6 +2,7 @@ using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
+using Kv.Protocol;
 
 namespace Kv.Ctl.Commands;
 
@@ -16,6 +17,9 @@ internal static class UnsafeCommands
 
     private const string HoleAdvice = "the ranges without a replica stay unavailable: restore a backup into a new "
         + "cluster, and copy the other ranges there with 'kvctl export' and 'kvctl import'";
+
+    private const string SystemHoleAdvice = "region 1 has no replica left, so placement stays down, and the cluster "
+        + "cannot repair itself: copy the keys to a new cluster with 'kvctl export' and 'kvctl import'";
 
     private static readonly TimeSpan RoundPause = TimeSpan.FromSeconds(1);
 
@@ -107,10 +111,7 @@ internal static class UnsafeCommands
                     + "command again");
         }
 
-        if (plan.Holes.Count > 0)
-        {
-            context.Warn(HoleAdvice);
-        }
+        WarnOfHoles(context, plan);
 
         if (done.Count == 0)
         {
@@ -126,6 +127,19 @@ internal static class UnsafeCommands
         return ExitCode.Success;
 
         bool HasNotFailed(UnsafeRecoveryStep step) => !failures.ContainsKey(step.RegionId);
+    }
+
+    private static void WarnOfHoles(CommandContext context, UnsafeRecoveryPlan plan)
+    {
+        if (plan.Holes.Any(static hole => hole.Start.Span.SequenceEqual(KeySpace.SystemStart)))
+        {
+            context.Warn(SystemHoleAdvice);
+        }
+
+        if (plan.Holes.Any(static hole => !hole.End.Span.SequenceEqual(KeySpace.SystemEnd)))
+        {
+            context.Warn(HoleAdvice);
+        }
     }
 
     /// <summary>

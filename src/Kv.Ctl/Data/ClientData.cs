@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
+using Kv.Client.Core;
 
 namespace Kv.Ctl.Data;
 
@@ -10,8 +11,8 @@ internal sealed class ClientData : IKvData
 
     private readonly KvClient _client;
 
-    // Found out by the first who asks; others at the same time find the same.
-    private bool? _hasViews;
+    // Set by any reader whose view the stores reject.
+    private volatile bool _lacksViews;
 
     private ClientData(KvClient client) => _client = client;
 
@@ -139,7 +140,8 @@ internal sealed class ClientData : IKvData
     public async IAsyncEnumerable<KeyValueRow> ReadAllAsync(
         ScanRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (!await HasViewsAsync(cancellationToken))
+        await using KvView? view = await TryOpenViewAsync(range, cancellationToken);
+        if (view is null)
         {
             await foreach (KeyValueRow row in ScanAsync(range, cancellationToken))
             {
@@ -149,8 +151,6 @@ internal sealed class ClientData : IKvData
             yield break;
         }
 
-        await using KvView view = await _client.OpenViewAsync(
-            new KvRange(range.Start, range.End), PerRegion, cancellationToken);
         await foreach (KvViewRow row in view.ReadRowsAsync(cancellationToken: cancellationToken))
         {
             yield return new KeyValueRow(row.Key, row.Value ?? default)
@@ -162,39 +162,32 @@ internal sealed class ClientData : IKvData
         }
     }
 
-    public async ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken)
+    public ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken) => ValueTask.FromResult(!_lacksViews);
+
+    public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken)
     {
-        if (_hasViews is { } known)
-        {
-            return known;
-        }
-
-        try
-        {
-            // Of one key, the first there can be.
-            await using KvView view = await _client.OpenViewAsync(
-                new KvRange(new byte[1], new byte[2]), PerRegion, cancellationToken);
-            _hasViews = true;
-        }
-        catch (KvInvalidRequestException)
-        {
-            _hasViews = false;
-        }
-
-        return _hasViews.Value;
-    }
-
-    public ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken) =>
-        RegionStartsAsync(ScanRange.All, cancellationToken);
-
-    public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(
-        ScanRange range, CancellationToken cancellationToken)
-    {
-        IReadOnlyList<KvRegionInfo> regions = await _client.RegionsAsync(range.Start, range.End, cancellationToken);
+        IReadOnlyList<KvRegionInfo> regions = await _client.RegionsAsync(cancellationToken);
         return [.. regions.Select(static region => region.StartKey.ToArray())];
     }
 
+    public ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(ScanRange range, CancellationToken cancellationToken) =>
+        RegionBounds.FindAsync(_client, new KvRange(range.Start, range.End), cancellationToken);
+
     public ValueTask DisposeAsync() => _client.DisposeAsync();
+
+    /// <summary>Null = some stores run a release without views.</summary>
+    private async Task<KvView?> TryOpenViewAsync(ScanRange range, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _client.OpenViewAsync(new KvRange(range.Start, range.End), PerRegion, cancellationToken);
+        }
+        catch (KvInvalidRequestException)
+        {
+            _lacksViews = true;
+            return null;
+        }
+    }
 
     private KeyValueRow ToRow(KeyValueEntry entry) =>
         new(entry.Key, entry.Value) { Expires = entry.TimeToLive is { } left ? Now + left : null };

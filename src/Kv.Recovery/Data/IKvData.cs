@@ -76,7 +76,7 @@ internal interface IKvData : IAsyncDisposable
     /// </summary>
     IAsyncEnumerable<KeyValueRow> ReadAllAsync(ScanRange range, CancellationToken cancellationToken);
 
-    /// <summary>Whether every store knows views.</summary>
+    /// <summary>False = <see cref="ReadAllAsync"/> has had to scan a range without its sequences.</summary>
     ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken);
 
     /// <summary>
@@ -84,7 +84,7 @@ internal interface IKvData : IAsyncDisposable
     /// </summary>
     ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken);
 
-    /// <summary>The same for one range. The regions outside of it may be left out, and may be unavailable.</summary>
+    /// <summary>At least those that lie inside a range. Placement and the other regions may be unavailable.</summary>
     ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(ScanRange range, CancellationToken cancellationToken) =>
         RegionStartsAsync(cancellationToken);
 }

@@ -83,44 +83,46 @@ public sealed class UnsafeRecoveryTests
         Assert.Contains("declared lost", cluster.Stores[1].LastLogLine(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task RegionWithoutAnyPeer_IsReported_AndTheOtherRangesCanBeExported()
+    [Theory]
+    [InlineData(0, "--end z")]
+    [InlineData(1, "--start m")]
+    [InlineData(2, "--end m")]
+    [InlineData(2, "--start n")]
+    public async Task RegionWithoutAnyPeer_IsReported_AndTheOtherRangesCanBeExported(int position, string range)
     {
+        bool isSystem = position == 0;
         await using TestCluster cluster = await TestCluster.StartAsync(5, 1);
         ulong[] ids = await IdsAsync(cluster);
         string[] left = [cluster.Seeds[0], cluster.Seeds[1]];
         await RunAsync("config set placement.peerMovesMax 0");
         await RunAsync("config set placement.regionBytesMin 0");
         await RunAsync("put a/1 kept");
+        await RunAsync("put z/1 kept");
         await RunAsync("region split --key m");
         await RunAsync("region split --key n");
         await using (var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(10)))
         {
-            Region middle = (await admin.RegionsAsync(Token))[^2].Region;
-            foreach (ulong id in ids[2..].Where(id => middle.Peers.All(peer => peer.StoreId != id)))
-            {
-                await RunAsync($"region add-peer --region {middle.Id} --store {id}");
-            }
-
-            foreach (Peer peer in middle.Peers.Where(peer => ids.Take(2).Contains(peer.StoreId)))
-            {
-                await RunAsync($"region remove-peer --region {middle.Id} --store {peer.StoreId}");
-            }
-
+            Region lost = (await admin.RegionsAsync(Token))[position].Region;
+            await MoveAsync(admin, left, lost.Id, ids[2..]);
             foreach (string seed in left)
             {
                 await using var one = new KvAdmin([seed], TimeSpan.FromSeconds(10));
                 await Wait.UntilAsync(async () =>
-                    (await one.UnsafeSurveyAsync(Token)).Peers.Any(peer => peer.Region.Id == middle.Id) ? seed : null);
+                    (await one.UnsafeSurveyAsync(Token)).Peers.Any(peer => peer.Region.Id == lost.Id) ? seed : null);
             }
         }
 
         await Task.WhenAll(Enumerable.Range(2, 3).Select(store => cluster.KillAsync(store)));
-        await RunAsync($"unsafe recover --failed-stores {string.Join(',', ids[2..])} --yes");
+        string[] recover = ["unsafe", "recover", "--failed-stores", string.Join(',', ids[2..]), "--yes"];
+        await RunAsync(string.Join(' ', recover));
 
-        Assert.Contains("no-replica", (await Kvctl.RunAsync(left, "cluster", "check")).Output);
-        Assert.Contains("\"kept\"", await RunAsync("export - --end m --sequences"));
-        Assert.Equal("", await RunAsync("export - --start n"));
+        Assert.Contains("\"kept\"", await RunAsync($"export - {range}"));
+        KvctlResult export = await Kvctl.RunAsync(left, $"export - {range} --sequences --timeout 60s".Split(' '));
+        Assert.Contains("\"kept\"", export.Succeeded().Output);
+        string check = (await Kvctl.RunAsync(left, "cluster", "check")).Output;
+        Assert.Contains("no-replica", check);
+        Assert.Equal(isSystem, check.Contains("region 1 has no replica"));
+        Assert.Equal(isSystem, (await Kvctl.RunAsync(left, recover)).Error.Contains("region 1 has no replica"));
 
         // Elections, and the time until a leader sees that it has no quorum, make a command fail for a while.
         async Task<string> RunAsync(string command)
@@ -135,6 +137,19 @@ public sealed class UnsafeRecoveryTests
             return output;
         }
     }
+
+    /// <summary>Goes by the region's state, since a change may take effect although its command fails.</summary>
+    private static Task MoveAsync(KvAdmin admin, string[] seeds, ulong regionId, ulong[] wanted) =>
+        Wait.UntilAsync(async () =>
+        {
+            Region region = (await admin.RegionsAsync(Token)).Single(one => one.Region.Id == regionId).Region;
+            ulong[] stores = [.. region.Peers.Select(peer => peer.StoreId)];
+            string? change = wanted.Except(stores).Select(id => $"add-peer --store {id}")
+                .Concat(stores.Except(wanted).Select(id => $"remove-peer --store {id}")).FirstOrDefault();
+            return change is null
+                ? null
+                : change + (await Kvctl.RunAsync(seeds, $"region {change} --region {regionId}".Split(' '))).Error;
+        });
 
     /// <summary>Waits until every store has all that was written.</summary>
     private static async Task WaitReachedAllAsync(TestCluster cluster)

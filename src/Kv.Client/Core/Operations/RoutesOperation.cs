@@ -31,6 +31,9 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
     /// <inheritdoc cref="IRoutesAsker.AcceptsStoreRoutes"/>
     internal bool AcceptsStoreRoutes { get; init; }
 
+    /// <summary>If a store has no replica of the start key, and so no route, another one is asked.</summary>
+    internal bool NeedsRoute { get; init; }
+
     /// <summary>It asks for the write mode, which only a store with replicas knows.</summary>
     internal bool AsksForSite { get; init; }
 
@@ -60,11 +63,19 @@ public sealed class RoutesOperation : ClientOperation, IRoutesAsker
 
     void IRoutesAsker.OnRoutes(ClientPump pump, RoutesResponse routes)
     {
-        if (pump.Site.Use != SiteUse.Left && !pump.Site.TryHold(_call!))
+        if (pump.Site.Use == SiteUse.Left || pump.Site.TryHold(_call!))
         {
-            Routes = routes;
-            pump.Finish(this, error: null);
+            return;
         }
+
+        if (NeedsRoute && routes is { FromStore: true, Routes.Count: 0 })
+        {
+            pump.Delay(_call!, BackoffKind.RegionMiss);
+            return;
+        }
+
+        Routes = routes;
+        pump.Finish(this, error: null);
     }
 
     void IRoutesAsker.OnAbandoned()

@@ -65,21 +65,15 @@ internal static class ViewOpener
         : throw new ArgumentOutOfRangeException(name, value, $"{name} must be from 1 to {most}");
 
     /// <summary>
-    /// Each region by itself, some side by side. Placement's map says where they begin; whatever has changed since,
-    /// each key is in one part.
+    /// Each region by itself, some side by side. Even if their bounds have changed since the lookup, each key is in
+    /// one part.
     /// </summary>
     private static async Task<IReadOnlyList<ViewPart>> OpenEachAsync(
         KvClient client, KvRange range, int pauseMs, int ageSeconds, CancellationToken cancellationToken)
     {
-        IReadOnlyList<KvRegionInfo> regions =
-            await client.RegionsAsync(range.Start.Memory, range.End.Memory, cancellationToken).ConfigureAwait(false);
-        KvBytes[] cuts =
-        [
-            range.Start,
-            .. regions.Select(static region => (KvBytes)region.StartKey).Where(
-                key => key.Span.SequenceCompareTo(range.Start.Span) > 0 && range.Contains(key)),
-            range.End,
-        ];
+        IReadOnlyList<byte[]> bounds =
+            await RegionBounds.FindAsync(client, range, cancellationToken).ConfigureAwait(false);
+        KvBytes[] cuts = [range.Start, .. bounds.Select(static bound => (KvBytes)bound), range.End];
         KvRange[] ranges = [.. cuts.Zip(cuts.Skip(1), static (start, end) => new KvRange(start, end))];
         ulong viewId = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         var parts = new List<ViewPart>[ranges.Length];
