@@ -49,7 +49,7 @@ internal sealed class LostWriteFiles(string path) : IDisposable
         string text = $"'kvctl import {_rows.Name}' writes the lost values to the primary";
         if (_conflicts is not null)
         {
-            text += $"; {_conflicts.Name} has those that would replace a newer value";
+            text += $"; {_conflicts.Name} has those that may replace a newer value or TTL";
         }
 
         return _deleted is null ? text : $"{text}; {_deleted.Name} lists the deleted keys";
@@ -64,14 +64,14 @@ internal sealed class LostWriteFiles(string path) : IDisposable
 
     private FileStream FileOf(LostWrite write)
     {
+        if (write.IsOverwritten || write.IsDoubtful)
+        {
+            return _conflicts ??= ExportFile.Create(path + ConflictsSuffix, overwrite: false);
+        }
+
         if (write.Row.Value is null)
         {
             return _deleted ??= ExportFile.Create(path + DeletedSuffix, overwrite: false);
-        }
-
-        if (write.IsOverwritten)
-        {
-            return _conflicts ??= ExportFile.Create(path + ConflictsSuffix, overwrite: false);
         }
 
         return _rows;

@@ -59,9 +59,11 @@ internal sealed class LostWritesReview(
     private async Task<long> ReadAsync(LostWrites lost, LostWriteFiles? files, CancellationToken cancellationToken)
     {
         (long count, long deleted, long overwritten) = (0, 0, 0);
+        bool isExact = lost.IsExact;
         await foreach (LostWrite write in lost.FindAsync(cancellationToken))
         {
             count++;
+            isExact &= !write.IsDoubtful;
             overwritten += write.IsOverwritten ? 1 : 0;
             deleted += write.Row.Value is null ? 1 : 0;
             files?.Add(write);
@@ -71,7 +73,7 @@ internal sealed class LostWritesReview(
         files?.Sync();
         if (count > 0)
         {
-            string keys = (lost.IsExact ? "" : "up to ") + QuantityText.Of(count, "key", "keys");
+            string keys = (isExact ? "" : "up to ") + QuantityText.Of(count, "key", "keys");
             context.Warn(
                 $"the promotion has lost the last writes of {keys}; this cluster had deleted {deleted} of them, and "
                     + $"the primary has written {overwritten} since. {Advise(files)}");

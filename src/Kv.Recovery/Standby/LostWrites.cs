@@ -10,7 +10,11 @@ namespace Kv.Ctl.Standby;
 /// <summary>A key that a promotion has left in an older state.</summary>
 /// <param name="Row">Its state at the former primary; without a value, it was deleted there.</param>
 /// <param name="IsOverwritten">The new primary has written the key since.</param>
-internal readonly record struct LostWrite(KvViewRow Row, bool IsOverwritten);
+internal readonly record struct LostWrite(KvViewRow Row, bool IsOverwritten)
+{
+    /// <summary>A touch at the new primary would explain the difference too. It leaves no new revision.</summary>
+    public bool IsDoubtful { get; init; }
+}
 
 /// <param name="former">The former primary.</param>
 /// <param name="current">The cluster that has taken its place.</param>
@@ -37,7 +41,11 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
             bool isOverwritten = promotion.PromotedRevision > 0 && pair.New.Revision > promotion.PromotedRevision;
             if (IsLost(pair, isOverwritten))
             {
-                yield return new LostWrite(pair.Old, isOverwritten);
+                bool differsInExpiry = pair.Old.Value is null || RowDiff.HaveSameValue(pair.Old, pair.New);
+                yield return new LostWrite(pair.Old, isOverwritten)
+                {
+                    IsDoubtful = differsInExpiry && pair.New.Expires is not null,
+                };
             }
         }
     }
@@ -46,7 +54,8 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
     {
         if (pair.Old.Value is null)
         {
-            return pair.New.Expires is null && pair.New.Revision < promotion.PromotedRevision;
+            bool expiresAnyway = pair.New.Expires <= clock.GetUtcNow() + RestoreComparison.ClockRoom;
+            return !expiresAnyway && pair.New.Revision < promotion.PromotedRevision;
         }
 
         if (RowDiff.HaveSameValue(pair.Old, pair.New) && RowDiff.ExpireTogether(pair.Old, pair.New))

@@ -170,14 +170,14 @@ public sealed class FollowingTests
 
     [Long]
     [Fact]
-    public async Task LostWrites_ThatChangedOnlyTheTtl_AreSaved()
+    public async Task LostWrites_OfKeysWithATtl_AreSaved_AndOnlyCertainOnesForAnImport()
     {
         await using Sites sites = await Sites.StartAsync();
         using var folder = new TemporaryFolder();
         var hour = new PutOptions { TimeToLive = TimeSpan.FromHours(1) };
         var day = TimeSpan.FromDays(1);
         await sites.Writer.PutAsync("added", "v");
-        foreach (string key in new[] { "kept", "longer", "removed", "touched", "touched later" })
+        foreach (string key in new[] { "changed", "deleted", "kept", "longer", "removed", "touched", "touched later" })
         {
             await sites.Writer.PutAsync(key, "v", hour);
         }
@@ -187,7 +187,7 @@ public sealed class FollowingTests
         await send.WaitForExitAsync();
         await sites.Writer.PutAsync("added", "v", hour);
         await sites.Writer.PutAsync("longer", "v", new PutOptions { TimeToLive = day });
-        await sites.Writer.PutAsync("removed", "v");
+        await sites.Writer.BatchAsync(new WriteBatch().Put("removed", "v").Put("changed", "w").Delete("deleted"));
         await sites.Writer.TouchAsync("touched", KvExpectation.Value("v"), day);
         await sites.Primary.KillAsync(0);
         (await sites.RunAsync("promote", "--yes")).Succeeded();
@@ -199,10 +199,11 @@ public sealed class FollowingTests
             sites.Primary.Seeds, "standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "--yes",
             "--save-lost", folder["lost"]);
 
-        init.Succeeded();
-        Assert.Equal(
-            ["added", "longer", "removed", "touched"],
-            File.ReadLines(folder["lost"]).Select(line => line.Split('"')[3]));
+        Assert.Contains("up to 6 keys", init.Succeeded().Error);
+        Assert.Equal(["added", "changed"], KeysIn("lost"));
+        Assert.Equal(["deleted", "longer", "removed", "touched"], KeysIn("lost.conflicts"));
+
+        IEnumerable<string> KeysIn(string file) => File.ReadLines(folder[file]).Select(line => line.Split('"')[3]);
     }
 
     [Long]
