@@ -59,6 +59,11 @@ internal static class CtlFailures
             return CtlException.Failure(With(cause.Message, advice), cause);
         }
 
+        if (new ClusterHealth(survey).Findings.FirstOrDefault(static one => one.Kind == "no-replica") is { } missing)
+        {
+            return CtlException.Failure(With(cause.Message, $"{missing.Text}: see 'kvctl cluster check'"), cause);
+        }
+
         return Explain(cause);
     }
 

@@ -115,9 +115,10 @@ internal static class UnsafeCommands
 
         if (done.Count == 0)
         {
+            string repair = plan.Holes.Count == 0 ? "; placement re-creates the peers of dead stores" : "";
             await context.Environment.Error.WriteLineAsync(
-                "every remaining region has a quorum: there is nothing to recover, and no store is declared lost; "
-                    + "placement re-creates the peers of dead stores");
+                "every remaining region has a quorum: there is nothing to recover, and no store is declared lost"
+                    + repair);
         }
         else
         {

@@ -122,7 +122,13 @@ public sealed class UnsafeRecoveryTests
         string check = (await Kvctl.RunAsync(left, "cluster", "check")).Output;
         Assert.Contains("no-replica", check);
         Assert.Equal(isSystem, check.Contains("region 1 has no replica"));
-        Assert.Equal(isSystem, (await Kvctl.RunAsync(left, recover)).Error.Contains("region 1 has no replica"));
+        string warnings = (await Kvctl.RunAsync(left, recover)).Error;
+        Assert.Equal(isSystem, warnings.Contains("region 1 has no replica"));
+        Assert.DoesNotContain("placement re-creates", warnings);
+        if (!isSystem)
+        {
+            (await Kvctl.RunAsync(left, "scan", "--timeout", "2s")).FailedWith(1, "some keys have no replica");
+        }
 
         // Elections, and the time until a leader sees that it has no quorum, make a command fail for a while.
         async Task<string> RunAsync(string command)
