@@ -59,12 +59,12 @@ internal static class CtlFailures
             return CtlException.Failure(With(cause.Message, advice), cause);
         }
 
-        if (new ClusterHealth(survey).Findings.FirstOrDefault(static one => one.Kind == "no-replica") is { } missing)
-        {
-            return CtlException.Failure(With(cause.Message, $"{missing.Text}: see 'kvctl cluster check'"), cause);
-        }
-
-        return Explain(cause);
+        // The call may have been for other keys, so the usual advice stays.
+        CtlException usual = Explain(cause);
+        Finding? missing = new ClusterHealth(survey).Findings.FirstOrDefault(static one => one.Kind == "no-replica");
+        return missing is null
+            ? usual
+            : CtlException.Failure($"{usual.Message}. Also, {missing.Text}: see 'kvctl cluster check'", cause);
     }
 
     /// <summary>The same when stores say that the system region has lost its majority: no waiting helps.</summary>
