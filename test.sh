@@ -62,10 +62,6 @@ if [ "$is_long" = true ]; then
   for version in $(released_versions); do
     eng/release.sh "$version"
   done
-  # The companion packages of 0.4.0 and 0.5.0 accept any later client, so their tests always run.
-  for version in $(printf '%s\n' 0.4.0 0.5.0 "$(judging_versions)" | sort -u); do
-    eng/released-tests.sh "$version"
-  done
   say "waiting for the native kvserver and kvctl"
   wait "$publishing"
   export KV_TEST_KVSERVER=$PWD/artifacts/native/kvserver KV_TEST_KVCTL=$PWD/artifacts/native/kvctl

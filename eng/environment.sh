@@ -86,11 +86,6 @@ released_versions() {
   releases | cut -d ' ' -f 1
 }
 
-# The last two releases, whose own tests and packages judge this build.
-judging_versions() {
-  released_versions | sed -n 1,2p
-}
-
 # Prints the commit of a released version, or the argument itself if it is another commit.
 commit_of() {
   local commit

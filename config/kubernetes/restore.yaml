@@ -14,7 +14,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: kvctl
-      image: kvstore-backup:0.7.0
+      image: kvstore-backup:0.8.0
       command: [sleep, infinity]
       workingDir: /var/lib/kvstore
       envFrom:

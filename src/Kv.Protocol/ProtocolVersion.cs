@@ -66,8 +66,12 @@ public static class ProtocolVersion
     /// <summary>Regions have a write mode, and remember the views of standbys (Read-only law).</summary>
     public const uint WriteModes = 10;
 
+    /// <summary>Stores tell a returning store that a recovery has declared it lost, and sites serve only as primaries.
+    /// </summary>
+    public const uint OneCluster = 11;
+
     /// <summary>The newest version that this program knows.</summary>
-    public const uint Newest = SkippedRows;
+    public const uint Newest = OneCluster;
 
     /// <summary>
     /// While any store has a label of this name, the active version does not rise. A label, because the hold has to be

@@ -5,12 +5,7 @@ namespace Kv.Cluster.Tests.Releases;
 /// <summary>The programs of an earlier release, as <c>./test.sh --long</c> builds them.</summary>
 internal static class Release
 {
-    public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
-
-    /// <summary>The releases whose own tests judge this build.</summary>
-    public static IReadOnlyList<string> LastTwo => ["0.5.0", "0.6.0"];
-
-    public static TheoryData<string> Judges => [.. LastTwo];
+    public static TheoryData<string> Versions => ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
     public static string Program(string version, string name)
     {

@@ -30,6 +30,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.4.0", 500)]
     [InlineData("0.5.0", 500)]
     [InlineData("0.6.0", 500)]
+    [InlineData("0.7.0", 500)]
     [Soak]
     public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
         Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
@@ -43,6 +44,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
     [InlineData("0.6.0")]
+    [InlineData("0.7.0")]
     [Long]
     public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch(string version) =>
         RunAsync(version, (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
