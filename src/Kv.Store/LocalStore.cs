@@ -175,7 +175,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// name (Truth law).
     /// </summary>
     /// <exception cref="MalformedDataException">Meta holds something that this version cannot read.</exception>
-    /// <exception cref="StoreLostException">The folder was found to be an older copy of itself.</exception>
+    /// <exception cref="StoreLostException">The directory is an older copy, or its store was declared lost.</exception>
     public static LocalStore Open(StoreContext context)
     {
         var refusal = Refusal.Read(context.Engine);

@@ -102,7 +102,7 @@ internal static class SettingTable
         One("memory.hugePages", "move memory that is in use onto huge pages, where the kernel offers them",
             (o, v) => o with { UsesHugePages = SettingText.Flag(v) }),
         One("recovery.acceptOldCopy",
-            "start a data directory that was rejected as an older copy; its replicas do not vote",
+            "start a data directory that was rejected as an older copy or as lost; its replicas do not vote",
             (o, v) => o with { Store = o.Store with { AcceptsOldCopy = SettingText.Flag(v) } }),
         One("watch.keepMs", "time for which a region remembers deletes for a watcher that is away", (o, v) =>
             o with { Store = o.Store with { WatchKeepMs = SettingText.Ms(v, 10_000, 7 * 86_400_000) } }),

@@ -1,5 +1,5 @@
-// Owns the durable word that a folder must not serve again because it is an older copy of itself (Life law), and the
-// way on for an administrator who has no better one.
+// Owns the durable word that a folder must not serve again because it is an older copy of itself (Life law) or was
+// declared lost (Lost law), and the way on for an administrator who has no better one.
 using System.Buffers.Binary;
 using System.Text;
 using Kv.Base;

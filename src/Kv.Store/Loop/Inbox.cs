@@ -30,6 +30,7 @@ internal sealed class Inbox(LoopParts loop)
     public void Take(ReceivedEnvelope received)
     {
         (StoreId from, Incarnation incarnation, StoreEnvelope envelope, int bytes) = received;
+        loop.Lost.CheckSelf(from, envelope.Heartbeat);
         if (!loop.Stores.IsCurrent(from, incarnation) && !loop.Greetings.IsTheOneWeKnow(from, envelope))
         {
             _lostThatSpoke.Add(from);

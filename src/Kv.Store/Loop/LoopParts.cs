@@ -36,6 +36,7 @@ internal sealed class LoopParts
         Progress = new ProgressWatch(this);
         Campaigns = new Campaigns(this);
         Greetings = new Greetings(this);
+        Lost = new LostStores(Context.Engine, Stores, Context.Self);
         Room = new StoreRoom(this);
         Life = new PeerLifecycle(this);
         Writes = new WriteProposals(this);
@@ -146,6 +147,8 @@ internal sealed class LoopParts
     public Campaigns Campaigns { get; }
 
     public Greetings Greetings { get; }
+
+    public LostStores Lost { get; }
 
     public StoreRoom Room { get; }
 

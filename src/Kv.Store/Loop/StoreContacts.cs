@@ -79,14 +79,6 @@ internal sealed class StoreContacts(LoopParts loop)
             loop.Stores.Learn(known);
         }
 
-        if (loop.Stores.IsSelfLost)
-        {
-            throw new StoreLostException(
-                $"store {from} says that store {loop.Context.Id} was removed from the cluster, or declared lost and "
-                    + "its regions recovered without it: its data is obsolete; join the cluster again with an empty "
-                    + "directory");
-        }
-
         CompareClock(from, heartbeat.WallTime);
         loop.Stores.LearnSystemLeader(new StoreId(heartbeat.SystemLeaderStore), heartbeat.SystemTerm);
         _policy.OnNews(from, heartbeat.Access, runsPlacement: from == loop.Stores.SystemLeader.Store, loop.Now);

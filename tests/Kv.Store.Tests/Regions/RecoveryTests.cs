@@ -193,6 +193,76 @@ public sealed class RecoveryTests
         Assert.IsType<StoreLostException>(group[3].Failure);
     }
 
+    /// <summary>They remember an earlier start of the survivor, which does not listen to what they remember.</summary>
+    [Fact]
+    public void LostStores_ReturnAfterTheSurvivorHasRestarted_EndAndDoNotStartAgain()
+    {
+        using StoreGroup group = RecoveredOnStoreOne();
+        group.Restart(1);
+
+        group[2].Start();
+        group[3].Start();
+        group.Pass(1_000);
+
+        Assert.All([2UL, 3UL], store => Assert.IsType<StoreLostException>(group[store].Failure));
+        group[1].Kill();
+        group[2].Crash(new DeterministicRandom(2));
+        Assert.Contains("declared lost", Assert.Throws<StoreLostException>(group[2].Start).Message);
+    }
+
+    [Fact]
+    public void Survivor_LosesPowerRightAfterTheRecovery_StillKnowsTheLostStores()
+    {
+        using StoreGroup group = RegionOrders.TwoRegions();
+        group[2].Kill();
+        group[3].Kill();
+        group.Pass(5_000);
+        string? refusal = "not answered";
+        group[1].Store!.Recover(RequestOf(1, Left), answer => refusal = answer);
+        group.Settle();
+        Assert.Null(refusal);
+
+        group[1].Crash(new DeterministicRandom(1));
+        group[1].Start();
+
+        Assert.Equal([2UL, 3UL], Survey(group, 1).GoneStores);
+    }
+
+    [Fact]
+    public void LostStore_IsTheLastCopy_CanBeStartedAndRecovered()
+    {
+        using StoreGroup group = RecoveredOnStoreOne();
+        group[2].Start();
+        group.Pass(1_000);
+        Assert.IsType<StoreLostException>(group[2].Failure);
+        group[1].Kill();
+        group[2].Kill();
+
+        group.Options = group.Options with { AcceptsOldCopy = true };
+        group[2].Start();
+        group.Pass(3_000);
+
+        Assert.Empty(group[2].Store!.Regions());
+        Assert.Null(Recover(group, 2, Right));
+        group.Pass(1_000);
+        StoreGroup.Answer read = group.Get(2, "z");
+        group.Pass(100);
+        Assert.Equal("of z", read.Value);
+    }
+
+    private static StoreGroup RecoveredOnStoreOne()
+    {
+        StoreGroup group = RegionOrders.TwoRegions();
+        group.Pass(2_000);
+        group[2].Kill();
+        group[3].Kill();
+        group.Pass(5_000);
+        Assert.Null(Recover(group, 1, Left));
+        Assert.Null(Recover(group, 1, Right));
+        group.Pass(2_000);
+        return group;
+    }
+
     private static UnsafeSurveyResponse Survey(StoreGroup group, ulong store)
     {
         UnsafeSurveyResponse? survey = null;
@@ -201,20 +271,20 @@ public sealed class RecoveryTests
         return survey!;
     }
 
-    /// <summary>Without <paramref name="lost"/>, all other stores are named.</summary>
     private static string? Recover(StoreGroup group, ulong store, ulong region, params ulong[] lost)
     {
         string? refusal = "not answered";
-        group[store].Store!.Recover(
-            new UnsafeRecoverRequest
-            {
-                RegionId = region,
-                StartKey = ByteString.CopyFrom(KeySpace.SystemStart),
-                EndKey = ByteString.CopyFrom(KeySpace.UserEnd),
-                LostStores = { lost.Length > 0 ? lost : All.Where(other => other != store) },
-            },
-            answer => refusal = answer);
+        group[store].Store!.Recover(RequestOf(store, region, lost), answer => refusal = answer);
         group.Pass(500);
         return refusal;
     }
+
+    /// <summary>Without <paramref name="lost"/>, all other stores are named.</summary>
+    private static UnsafeRecoverRequest RequestOf(ulong store, ulong region, params ulong[] lost) => new()
+    {
+        RegionId = region,
+        StartKey = ByteString.CopyFrom(KeySpace.SystemStart),
+        EndKey = ByteString.CopyFrom(KeySpace.UserEnd),
+        LostStores = { lost.Length > 0 ? lost : All.Where(other => other != store) },
+    };
 }

@@ -96,17 +96,6 @@ internal sealed class Recoveries(LoopParts loop)
         return survey;
     }
 
-    /// <summary>Stores that never come back: nothing that they say is heard any more, on any store.</summary>
-    private void DeclareLost(IEnumerable<ulong> stores)
-    {
-        foreach (ulong id in stores)
-        {
-            StoreInfo lost = loop.Stores.Find(new StoreId(id))!.Clone();
-            lost.Incarnation = KnownStores.LostIncarnation;
-            loop.Stores.Learn(lost);
-        }
-    }
-
     /// <summary>
     /// Makes this store's peer the region's only voter. <paramref name="done"/> gets null, or why not; it is called
     /// once, from any loop.
@@ -129,7 +118,7 @@ internal sealed class Recoveries(LoopParts loop)
         }
 
         // Not before it is certain that something is recovered: a store that hears this ends.
-        DeclareLost(request.LostStores);
+        loop.Lost.Declare(request.LostStores);
         if (peer is not null)
         {
             loop.Life.Bury(peer, Errors.NotReady($"region {region} is being recovered"));
