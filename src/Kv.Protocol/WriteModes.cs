@@ -12,6 +12,9 @@ public static class WriteModes
     /// </summary>
     public const ulong UpgradeEpoch = 1;
 
+    private const string AskForAnySite =
+        "ask for any site (kvctl --any-site, AnySite in .NET, any_site in Python, or the header Kv-Any-Site: true)";
+
     private const int TermShift = 32;
 
     /// <summary>As part of the epoch, it outlasts any release's changes of the mode within the term.</summary>
@@ -55,7 +58,7 @@ public static class WriteModes
 
     /// <summary>The same for a mode that is read-only, or not a primary's.</summary>
     public static RegionError Rejection(WriteMode mode) =>
-        Rejection((WhyReadOnly(mode) ?? WhyNotPrimary(mode))!, IsPrimary(mode));
+        Rejection((WhyNotPrimary(mode) ?? WhyReadOnly(mode))!, IsPrimary(mode));
 
     /// <summary>Null = the cluster is the primary.</summary>
     public static string? WhyNotPrimary(WriteMode? mode)
@@ -63,10 +66,10 @@ public static class WriteModes
         if (IsDetached(mode))
         {
             return "the cluster is a detached copy of its primary; 'kvctl standby promote --primary-lost' puts it in "
-                + "charge";
+                + $"charge. To use the copy, {AskForAnySite}";
         }
 
-        return HasOwnWrites(mode) ? null : WhyReadOnly(mode);
+        return HasOwnWrites(mode) ? null : $"{WhyReadOnly(mode)}. To read its older data, {AskForAnySite}";
     }
 
     /// <summary>Why the cluster rejects writes; null = it accepts them.</summary>

@@ -50,7 +50,7 @@ internal static class OptionChecks
 
     private static KvClientOptions OfSite(KvClientOptions own, KvSiteOptions site)
     {
-        KvClientOptions options = own with { Seeds = site.Seeds, Tls = site.Tls ?? own.Tls, IsListedSite = true };
+        KvClientOptions options = own with { Seeds = site.Seeds, Tls = site.Tls ?? own.Tls };
         return (site.Token ?? site.TokenFile) is null
             ? options
             : options with { Token = site.Token, TokenFile = site.TokenFile };

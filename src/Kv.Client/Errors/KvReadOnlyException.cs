@@ -1,8 +1,9 @@
 namespace Kv.Client;
 
 /// <summary>
-/// Thrown when the cluster is read-only: it is a standby, a switchover has moved its writes to another cluster, or an
-/// administrator maintains it. The message says which. Nothing was written, and reads still work.
+/// Thrown when the cluster is read-only for maintenance, or is not the primary: a standby, a former primary or a
+/// detached copy. The message says which. Nothing was written. Reads work during maintenance, and at the other sites
+/// with <see cref="KvClientOptions.AnySite"/>.
 /// </summary>
 /// <param name="message">The error message, in one line.</param>
 public sealed class KvReadOnlyException(string message) : KvException(message)

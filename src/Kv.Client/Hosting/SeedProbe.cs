@@ -18,7 +18,6 @@ internal sealed class SeedProbe(KvClientOptions site) : ISeedProbe
         new(KvReflection.Descriptor.Services[0], "Routes");
 
     private readonly ConcurrentDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<ulong, Task<string[]>> _aliasesByCluster = [];
     private readonly SeedMachines _machines = new([.. site.Seeds], site.Clock);
     private readonly ClientCredentials _credentials = ClientCredentials.Open(site);
     private volatile bool _isClosed;
@@ -36,13 +35,7 @@ internal sealed class SeedProbe(KvClientOptions site) : ISeedProbe
             var options = new CallOptions { Timeout = Patience, Token = _credentials.Token?.Invoke() };
             RoutesResponse routes =
                 await ChannelTo(machine).CallUnaryAsync(Routes, request, options).ConfigureAwait(false);
-            if (routes is not { RegionError: null, ClusterId: not 0 })
-            {
-                return null;
-            }
-
-            await AddAliasesAsync(routes).ConfigureAwait(false);
-            return routes;
+            return routes is { RegionError: null, ClusterId: not 0 } ? routes : null;
         }
         catch (Exception cause) when (cause is RpcException or KvException)
         {
@@ -57,15 +50,6 @@ internal sealed class SeedProbe(KvClientOptions site) : ISeedProbe
         {
             channel.Dispose();
         }
-    }
-
-    /// <summary>They matter only for the first choice of a site, so the names are resolved once.</summary>
-    private async Task AddAliasesAsync(RoutesResponse routes)
-    {
-        string[] advertised = [.. routes.Stores.Select(static store => store.ClientAddress)];
-        string[] aliases = await _aliasesByCluster
-            .GetOrAdd(routes.ClusterId, _ => SeedAliases.FindAsync(site.Seeds, advertised)).ConfigureAwait(false);
-        routes.Stores.Add(aliases.Select(static alias => new StoreInfo { ClientAddress = alias }));
     }
 
     private GrpcChannel ChannelTo(string machine)

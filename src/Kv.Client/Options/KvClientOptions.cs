@@ -46,6 +46,13 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// </summary>
     public IList<KvSiteOptions> Sites => SitesHeld ??= [];
 
+    /// <summary>
+    /// Gets or sets whether the client uses the cluster of its seeds even if that is a standby, a former primary or a
+    /// detached copy, whose data may be out of date. All seeds then have to lead to one cluster, and the client follows
+    /// no promotion. The default is false: only a primary serves the client's keys.
+    /// </summary>
+    public bool AnySite { get; set; }
+
     /// <summary>The <see cref="OperationTimeout"/> that the application has set; null = it has set none.</summary>
     internal TimeSpan? ConfiguredTimeout => OperationTimeoutHeld;
 
@@ -58,11 +65,8 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>Null while nobody has asked for <see cref="Sites"/>, so that options without any are equal.</summary>
     internal List<KvSiteOptions>? SitesHeld { get; set; }
 
-    /// <summary>It uses the first cluster that responds, whatever that cluster's part in a pair of sites.</summary>
+    /// <summary>It uses the first cluster that responds, because its caller has chosen the site.</summary>
     internal bool IgnoresSites { get; init; }
-
-    /// <summary>These are the options of one of <see cref="Sites"/>.</summary>
-    internal bool IsListedSite { get; init; }
 
     /// <summary>The only cluster that the client uses; 0 = the first that responds.</summary>
     internal ulong ClusterId { get; init; }

@@ -14,6 +14,7 @@ internal static class ClientConfiguration
             ["OperationTimeout"] = Time(static (options, value) => options.OperationTimeout = value),
             ["AttemptTimeout"] = Time(static (options, value) => options.AttemptTimeout = value),
             ["ConnectLazily"] = Flag(static (options, value) => options.ConnectLazily = value),
+            ["AnySite"] = Flag(static (options, value) => options.AnySite = value),
             ["TraceKeys"] = Flag(static (options, value) => options.TraceKeys = value),
             ["GrpcOnly"] = Flag(static (options, value) => options.GrpcOnly = value),
             ["CancelsAsCanceled"] = Flag(static (options, value) => options.CancelsAsCanceled = value),

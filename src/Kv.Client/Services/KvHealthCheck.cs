@@ -32,15 +32,15 @@ internal sealed class KvHealthCheck(IKvClient client) : IHealthCheck
         {
             string success = await ProbeAsync(patience.Token).ConfigureAwait(false);
             WriteMode? mode = await FindWriteModeAsync(patience.Token).ConfigureAwait(false);
-            return mode?.Kind switch
+            bool acceptsSite = KvClient.Inside(client)?.Options.AnySite == true && mode?.Kind != WriteModeKind.Demoted;
+            if (!acceptsSite && WriteModes.WhyNotPrimary(mode) is { } why)
             {
-                null or WriteModeKind.Writable => OfBackgroundWork(success),
+                return Failed(why, error: null);
+            }
 
-                // An application may be meant to read a standby.
-                WriteModeKind.Standby when !KvClient.Inside(client)!.Pump.Site.WasPrimary => OfBackgroundWork(success),
-                WriteModeKind.Standby or WriteModeKind.Demoted => Failed(WriteModes.WhyReadOnly(mode)!, error: null),
-                _ => HealthCheckResult.Degraded(WriteModes.WhyReadOnly(mode)),
-            };
+            return mode?.Kind == WriteModeKind.Maintenance
+                ? HealthCheckResult.Degraded(WriteModes.WhyReadOnly(mode))
+                : OfBackgroundWork(success);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -33,14 +33,14 @@ internal sealed record CommandContext(
 
     /// <summary>For calls that one store serves itself.</summary>
     public KvAdmin OpenStore(string address) =>
-        Environment.OpenAdministration(WithPatience(StorePatience) with { Seeds = [address] });
+        Environment.OpenAdministration(WithPatience(StorePatience) with { Seeds = [address], IgnoresSites = true });
 
     /// <summary>For a command whose connections must all reach the same site, and stay there.</summary>
     public async Task<CommandContext> AtOneSiteAsync(CancellationToken cancellationToken) =>
         this with { Connection = await Environment.ChooseSite(Connection, cancellationToken) };
 
     /// <summary>For a command of a standby, which means the cluster of the seeds in any role.</summary>
-    public CommandContext IgnoringSites() => this with { Connection = Connection with { IgnoresSites = true } };
+    public CommandContext AtAnySite() => this with { Connection = Connection with { AnySite = true } };
 
     public async Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken)
     {

@@ -23,6 +23,7 @@ internal sealed class GlobalOptions
     private readonly Option<string?> _certificate;
     private readonly Option<string?> _key;
     private readonly Option<string?> _tokenFile;
+    private readonly Option<bool> _anySite;
     private readonly Option<OutputFormat> _output;
     private readonly Option<TimeSpan> _timeout;
 
@@ -47,6 +48,12 @@ internal sealed class GlobalOptions
             environment, "--cert", "KVCTL_CERT", "TLS: the client certificate, for stores that require one");
         _key = File(environment, "--key", "KVCTL_KEY", "TLS: the client's key, if it is not in the certificate file");
         _tokenFile = File(environment, "--token-file", "KVCTL_TOKEN_FILE", "The file with the user's access token");
+        _anySite = new Option<bool>("--any-site")
+        {
+            Description = "Use the cluster of the seeds even if it is a standby, a former primary or a detached copy.",
+            Arity = ArgumentArity.Zero,
+            Recursive = true,
+        };
         _output = new Option<OutputFormat>("--output", "-o")
         {
             Description = "The output format: table, json or plain (default: table on a terminal, else plain).",
@@ -73,6 +80,7 @@ internal sealed class GlobalOptions
         root.Options.Add(_certificate);
         root.Options.Add(_key);
         root.Options.Add(_tokenFile);
+        root.Options.Add(_anySite);
         root.Options.Add(_output);
         root.Options.Add(_timeout);
     }
@@ -94,6 +102,7 @@ internal sealed class GlobalOptions
             IsTimeoutGiven: parsed.GetResult(_timeout) is { Implicit: false },
             isTls ? tls : null)
         {
+            AnySite = parsed.GetValue(_anySite),
             GivenOptions =
             [
                 .. from option in (Option[])[_seeds, _ca, _certificate, _key, _tokenFile]
@@ -101,6 +110,7 @@ internal sealed class GlobalOptions
                    where given is { Implicit: false, Tokens.Count: > 0 }
                    from word in (string[])[option.Name, given.Tokens[^1].Value]
                    select word,
+                .. parsed.GetValue(_anySite) ? [_anySite.Name] : Array.Empty<string>(),
             ],
             Token = parsed.GetValue(_tokenFile) is not { } path ? null
                 : () => (_token ??= ClientToken.Open(new KvClientOptions { TokenFile = path })!)(),

@@ -74,7 +74,7 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
         return new ConnectionSettings(seeds, context.Connection.Timeout, Tls: isTls ? tls : null)
         {
             Token = _token,
-            IgnoresSites = true,
+            AnySite = true,
         };
     }
 

@@ -22,7 +22,7 @@ internal sealed class StandbyConnection(IKvData data, KvAdmin admin) : IAsyncDis
     public static async Task<StandbyConnection> OpenAsync(
         CommandContext context, TimeSpan patience, CancellationToken cancellationToken)
     {
-        context = context.IgnoringSites();
+        context = context.AtAnySite();
         context = context with { Connection = context.Connection with { IsStandbyService = true } };
         IKvData data = await context.OpenDataAsync(patience, cancellationToken);
         return new StandbyConnection(data, context.OpenAdministration(patience));

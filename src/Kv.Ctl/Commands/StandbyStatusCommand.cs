@@ -26,7 +26,7 @@ internal static class StandbyStatusCommand
         var command = new Command("status", "Shows how far the standby is behind its primary.") { lagMax };
         runner.Attach(command, async (context, cancellationToken) =>
         {
-            context = context.IgnoringSites();
+            context = context.AtAnySite();
             await using StandbyConnection cluster =
                 await StandbyConnection.OpenAsync(context, context.Connection.Timeout, cancellationToken);
             StandbyState state = await StandbyState.ReadAsync(cluster.Standby, cancellationToken);

@@ -23,7 +23,10 @@ internal sealed record ConnectionSettings(
     /// <summary>Its writes pass a read-only cluster.</summary>
     public bool IsStandbyService { get; init; }
 
-    /// <summary>It uses the cluster of the seeds, whatever that cluster's part in a pair of sites.</summary>
+    /// <inheritdoc cref="KvClientOptions.AnySite"/>
+    public bool AnySite { get; init; }
+
+    /// <summary>The site is chosen, so the seeds are not asked for it again.</summary>
     public bool IgnoresSites { get; init; }
 
     /// <summary>The settings with only the seeds of the primary, if those of several sites were given.</summary>
@@ -47,6 +50,7 @@ internal sealed record ConnectionSettings(
             Tls = Tls,
             TokenSource = Token,
             IsStandbyService = IsStandbyService,
+            AnySite = AnySite,
             IgnoresSites = IgnoresSites,
         };
     }

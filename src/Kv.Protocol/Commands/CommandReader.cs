@@ -9,6 +9,9 @@ public ref struct CommandReader
     /// <summary>Added to the command's kind.</summary>
     internal const byte StandbyServiceBit = 0x80;
 
+    /// <summary>Added to the version of the command's kind.</summary>
+    internal const byte PrimaryOnlyBit = 0x80;
+
     private SpanReader _reader;
     private int _left;
 
@@ -19,7 +22,9 @@ public ref struct CommandReader
         Options = (OutcomeOptions)kind & OutcomeOptions.All;
         IsFromStandbyService = (kind & StandbyServiceBit) != 0;
         kind = (byte)(kind & ~StandbyServiceBit & ~(byte)Options);
-        Version = _reader.ReadByte();
+        byte version = _reader.ReadByte();
+        IsPrimaryOnly = (version & PrimaryOnlyBit) != 0;
+        Version = (byte)(version & ~PrimaryOnlyBit);
         IsStep = kind == (byte)CommandKind.Step && EntryCodec.BodyVersionOf(Version) != 0;
         if (!IsStep && (kind != (byte)CommandKind.Write || Version is 0 or > EntryCodec.KeepingVersion))
         {
@@ -54,6 +59,9 @@ public ref struct CommandReader
 
     /// <summary>Whether a read-only region executes it.</summary>
     public bool IsFromStandbyService { get; }
+
+    /// <summary>Whether only a primary executes it, even if it only reads.</summary>
+    public bool IsPrimaryOnly { get; }
 
     /// <summary>
     /// Whether it holds nothing but puts and deletes, so that it reads nothing and has nothing to tell.

@@ -189,6 +189,9 @@ public static partial class EntryCodec
     /// <summary>Lets an encoded command pass a read-only region (<see cref="ProtocolVersion.WriteModes"/>).</summary>
     public static void MarkFromStandbyService(Span<byte> command) => command[0] |= CommandReader.StandbyServiceBit;
 
+    /// <summary>Lets only a primary execute an encoded command (<see cref="ProtocolVersion.OneCluster"/>).</summary>
+    public static void MarkPrimaryOnly(Span<byte> command) => command[1] |= CommandReader.PrimaryOnlyBit;
+
     /// <summary>Changes an encoded command.</summary>
     public static void AddOptions(Span<byte> command, OutcomeOptions options) => command[0] |= (byte)options;
 

@@ -166,6 +166,7 @@ internal sealed class KvService(
         request.RegionId = region?.RegionId ?? 0;
         request.Version = region?.Version ?? 0;
         request.ClusterId = region?.ClusterId ?? 0;
+        request.AnySite = SiteCalls.AsksForAnySite(context.GetHttpContext());
         if (context.Deadline != DateTime.MaxValue)
         {
             TimeSpan remaining = context.Deadline - DateTime.UtcNow;
@@ -179,6 +180,11 @@ internal sealed class KvService(
         new RequestCaller(observer, wait, context.Peer, port.User).Submit(door, request, port.HasReservedRequest);
         port.SetRequest(0);
         Response response = await wait.Response.WaitAsync(context.CancellationToken);
+        if (response.Error?.InvalidRequest?.NotPrimary == true)
+        {
+            SiteCalls.ReleaseConnection(context.GetHttpContext());
+        }
+
         if (response.ResultCase == Response.ResultOneofCase.Error)
         {
             CheckInput(response.Error);

@@ -32,6 +32,9 @@ internal sealed class StoreClient(ServerOptions options, ILoggerFactory loggers,
         Seeds = [options.ClientAddress],
         TokenSource = token,
 
+        // Each routed call says for itself whether it needs a primary.
+        AnySite = true,
+
         // A copy, since the default object would stand for the limits of the other stores.
         Limits = options.Store.Limits with { },
         Tls = options.Tls is null ? null : new KvTlsOptions

@@ -35,8 +35,8 @@ internal enum Failure
 internal sealed class GatewayException(Failure kind, string message) : Exception(message)
 {
     public const string ReadOnlyHeader = "kv-read-only";
+    public const string NotPrimaryHeader = "kv-not-primary";
 
-    private const string NotPrimaryTrailer = "kv-not-primary";
     private const uint DiskFullRetryMs = 1_000;
 
     public Failure Kind => kind;
@@ -46,6 +46,10 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
 
     /// <summary>A read-only cluster is a denial, since earlier clients would retry an unknown kind.</summary>
     public bool IsReadOnly => Error?.InvalidRequest?.ReadOnly == true;
+
+    /// <summary>The cluster is a standby, a former primary or a detached copy, so another site may serve the call.
+    /// </summary>
+    public bool IsNotPrimary => Error?.InvalidRequest?.NotPrimary == true;
 
     /// <summary>What it was classified from, if that was a store's error.</summary>
     private RegionError? Error { get; init; }
@@ -135,9 +139,9 @@ internal sealed class GatewayException(Failure kind, string message) : Exception
             trailers.Add(ReadOnlyHeader, "true");
         }
 
-        if (Error?.InvalidRequest?.NotPrimary == true)
+        if (IsNotPrimary)
         {
-            trailers.Add(NotPrimaryTrailer, "true");
+            trailers.Add(NotPrimaryHeader, "true");
         }
 
         if (OwnCluster != 0)

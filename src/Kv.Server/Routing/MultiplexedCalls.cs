@@ -83,7 +83,7 @@ internal sealed class MultiplexedCalls(
         }
         catch (Exception cause) when (GatewayException.From(cause) is { } failure)
         {
-            call.OnFailure(failure.Kind);
+            call.OnFailure(failure);
             result = new MultiplexedResult { Failure = new CallFailure { Message = StatusText.Cut(failure.Message) } };
             foreach (Metadata.Entry trailer in failure.ToRpc().Trailers)
             {

@@ -51,8 +51,8 @@ internal sealed class RoutedCall(
 
     public Caller User => Port.User;
 
-    /// <summary>A standby or a former primary must not serve it.</summary>
-    public bool IsPrimaryOnly => http.Request.Headers.ContainsKey(PrimaryHeader);
+    /// <summary>A standby, a former primary or a detached copy must not serve it.</summary>
+    public bool IsPrimaryOnly => !SiteCalls.AsksForAnySite(http);
 
     public int TimeoutMs { get; set; } = TimeoutMsDefault;
 
@@ -180,8 +180,14 @@ internal sealed class RoutedCall(
             : null;
     }
 
-    public void OnFailure(Failure kind)
+    public void OnFailure(GatewayException failure)
     {
+        if (failure.IsNotPrimary)
+        {
+            SiteCalls.ReleaseConnection(http);
+        }
+
+        Failure kind = failure.Kind;
         _error = RequestNames.Of(kind);
         router.Metrics.OnFailure(protocol, kind);
         if (!_isCounted)
@@ -209,7 +215,7 @@ internal sealed class RoutedCall(
     /// <summary>Another site lacks the outcomes of idempotency keys, and would apply a retry again.</summary>
     private void RequireCluster()
     {
-        string? text = http.Request.Headers[IsPrimaryOnly ? PrimaryHeader : ClusterHeader];
+        string? text = (string?)http.Request.Headers[PrimaryHeader] ?? http.Request.Headers[ClusterHeader];
         if (text is null)
         {
             return;

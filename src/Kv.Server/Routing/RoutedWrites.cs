@@ -121,8 +121,8 @@ internal static class RoutedWrites
     /// <summary>Sends a request that was admitted.</summary>
     public static async ValueTask<Response> RelayAsync(this RoutedCall call, Request request, TransactionId? once)
     {
-        const string Why = "the region remembers no write from the time in Kv-First-Sent: the retry is too late, or "
-            + "the caller's clock is wrong";
+        const string Why = "the region remembers no write from the time in Kv-First-Sent: the retry is too late, "
+            + "this site was promoted since then, or the caller's clock is wrong";
         RelayOperation relay = await call.RunAsync(new RelayOperation(request, once) { TimeoutMs = call.LeftMs });
         return relay.Response!.Error?.StampTooOld is { } late
             ? throw new GatewayException(Failure.FirstSent, Why) { UnixMs = (late.RegionTime / 1_000) + 1 }

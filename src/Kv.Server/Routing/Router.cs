@@ -37,7 +37,7 @@ internal sealed record Router(
             rejection = failure;
         }
 
-        call.OnFailure(rejection.Kind);
+        call.OnFailure(rejection);
         throw rejection;
     }
 

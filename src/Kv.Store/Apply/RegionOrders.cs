@@ -43,7 +43,8 @@ internal static class RegionOrders
             Revision = Math.Max(state.Revision, least) + 1,
             Site = command switch
             {
-                { SetWriteMode: { } mode } => SiteStates.WithMode(state.Site, mode),
+                { SetWriteMode: { } mode } =>
+                    SiteStates.WithMode(state.Site, mode, command.RecordsPromotion ? time : 0),
                 { OpenView.Standby: { } view } => SiteStates.WithView(state.Site, view),
                 _ => state.Site,
             },

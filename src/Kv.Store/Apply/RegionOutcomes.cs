@@ -49,6 +49,12 @@ internal readonly ref struct RegionOutcomes(ref AppliedState state, OnceTable ta
             return keyed;
         }
 
+        if (identity.Session == IdempotencyKeys.SessionId && identity.Stamp < _state.Site?.PromotedAt)
+        {
+            // The former primary may have executed it, and its outcomes are not copied (Site law).
+            return new CommandResult(CommandStatus.BelowFloor, 0, _state.Site.PromotedAt, _state.StampTime);
+        }
+
         switch (table.Check(identity, firstKey, _state.Floor, out ulong revision, out byte[]? remembered))
         {
             case OnceVerdict.Duplicate:

@@ -12,12 +12,33 @@ internal static class SiteStates
     /// <summary>A further standby replaces the one that has not opened a view for the longest time.</summary>
     public const int StandbysMax = 8;
 
-    /// <summary>Whether the region is read-only, and the command would change something.</summary>
-    public static bool Rejects(SiteState? site, in CommandReader command) =>
-        site?.Mode is { Kind: not WriteModeKind.Writable } && !command.IsFromStandbyService && Writes(command);
+    /// <summary>
+    /// Whether the command needs a primary and the region is none, or it would change a read-only region.
+    /// </summary>
+    public static bool Rejects(SiteState? site, in CommandReader command)
+    {
+        if (site?.Mode is not { } mode)
+        {
+            return false;
+        }
 
-    public static SiteState? WithMode(SiteState? site, WriteMode mode) =>
-        Of(WriteModes.Newer(site?.Mode, mode), site?.Standbys ?? []);
+        if (command.IsPrimaryOnly && !WriteModes.IsPrimary(mode))
+        {
+            return true;
+        }
+
+        return mode.Kind != WriteModeKind.Writable && !command.IsFromStandbyService && Writes(command);
+    }
+
+    /// <param name="site">Before the change.</param>
+    /// <param name="mode">Counts only if it is newer than the region's.</param>
+    /// <param name="promotedAt">The region time to record if the mode is a promotion's; 0 = none is recorded.</param>
+    public static SiteState? WithMode(SiteState? site, WriteMode mode, ulong promotedAt)
+    {
+        WriteMode? newer = WriteModes.Newer(site?.Mode, mode);
+        bool isPromotion = !WriteModes.HaveSameStanding(site?.Mode ?? new WriteMode(), newer ?? new WriteMode());
+        return Of(newer, site?.Standbys ?? [], Math.Max(site?.PromotedAt ?? 0, isPromotion ? promotedAt : 0));
+    }
 
     /// <summary>A region that has lost the previous view keeps its stamp, so that every later view shows the loss.
     /// </summary>
@@ -31,7 +52,7 @@ internal static class SiteStates
 
         var newest = new StandbyView { StandbyId = view.StandbyId, Stamp = Math.Max(known, view.Stamp) };
         IEnumerable<StandbyView> others = site?.Standbys.Where(one => one.StandbyId != view.StandbyId) ?? [];
-        return Of(site?.Mode, [newest, .. others.Take(StandbysMax - 1)]);
+        return Of(site?.Mode, [newest, .. others.Take(StandbysMax - 1)], site?.PromotedAt ?? 0);
     }
 
     /// <summary>A merged region has the newer mode, and only those views that both sides had.</summary>
@@ -39,14 +60,17 @@ internal static class SiteStates
     {
         IEnumerable<StandbyView> common = (target?.Standbys ?? [])
             .Select(one => new StandbyView(one) { Stamp = Math.Min(one.Stamp, StampOf(source, one.StandbyId)) });
-        return Of(WriteModes.Newer(target?.Mode, source?.Mode), [.. common]);
+        ulong promotedAt = Math.Max(target?.PromotedAt ?? 0, source?.PromotedAt ?? 0);
+        return Of(WriteModes.Newer(target?.Mode, source?.Mode), [.. common], promotedAt);
     }
 
     public static ulong StampOf(SiteState? site, ulong standbyId) =>
         site?.Standbys.FirstOrDefault(one => one.StandbyId == standbyId)?.Stamp ?? 0;
 
-    private static SiteState? Of(WriteMode? mode, IReadOnlyList<StandbyView> standbys) =>
-        mode is null && standbys.Count == 0 ? null : new SiteState { Mode = mode, Standbys = { standbys } };
+    private static SiteState? Of(WriteMode? mode, IReadOnlyList<StandbyView> standbys, ulong promotedAt) =>
+        mode is null && standbys.Count == 0
+            ? null
+            : new SiteState { Mode = mode, Standbys = { standbys }, PromotedAt = promotedAt };
 
     private static bool Writes(CommandReader command)
     {

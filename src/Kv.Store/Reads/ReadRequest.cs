@@ -29,7 +29,7 @@ internal sealed class ReadRequest
     /// <summary>A get, or multi-get, that leaves values out.</summary>
     public bool ExistsOnly { get; init; }
 
-    /// <summary>A standby or a former primary must not serve it.</summary>
+    /// <summary>A standby, a former primary or a detached copy must not serve it.</summary>
     public bool IsPrimaryOnly { get; init; }
 
     public ScanRequest? Scan { get; init; }

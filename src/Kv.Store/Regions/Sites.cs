@@ -36,6 +36,10 @@ internal static class Sites
     public static RegionError? WhyNotPrimary(RegionHandle region) =>
         region.WriteMode is { } mode && !WriteModes.IsPrimary(mode) ? WriteModes.Rejection(mode) : null;
 
+    /// <summary>The same for a request that may have asked for any site.</summary>
+    public static RegionError? WhyNotServed(Request request, RegionHandle region) =>
+        request.PrimaryOnly ? WhyNotPrimary(region) : null;
+
     /// <summary>
     /// Whether a request goes through the log and changes nothing, so that apply would let it pass a read-only region.
     /// </summary>
@@ -43,7 +47,6 @@ internal static class Sites
     {
         { Write: { } write } => OnlyRead(write.Mutations),
         { Step: { Kind: StepKind.Hold or StepKind.Decide } step } => OnlyRead(step.Mutations),
-        { View.Kind: ViewStepKind.Prepare } => true,
         _ => false,
     };
 

@@ -38,6 +38,8 @@ internal sealed class Door : IRequestDoor
     /// <summary>Where requests wait for held keys before they are admitted.</summary>
     public Transactions.KeyQueues Queues { get; }
 
+    private bool HasOneCluster => _context.Protocol.Current >= ProtocolVersion.OneCluster;
+
     public void Submit(Request request, IResponseSink sink)
     {
         if (request.Unreachable is not { } leader || !TryForward(request, sink, new StoreId(leader.StoreId)))
@@ -47,7 +49,12 @@ internal sealed class Door : IRequestDoor
     }
 
     /// <summary>As <see cref="Submit"/>, but never forwards.</summary>
-    public void SubmitHere(Request request, IResponseSink sink) => Queues.Submit(request, sink);
+    public void SubmitHere(Request request, IResponseSink sink)
+    {
+        // Site law. Until that protocol is active, the services of a standby may be too old to ask for any site.
+        request.PrimaryOnly |= !request.AnySite && HasOneCluster;
+        Queues.Submit(request, sink);
+    }
 
     private void Admit(Request request, IResponseSink sink)
     {
@@ -71,11 +78,10 @@ internal sealed class Door : IRequestDoor
         }
     }
 
-    /// <summary>Other reads are checked once they are confirmed, and apply rejects writes in a read-only region.
-    /// </summary>
+    /// <summary>Stands in for apply, until the active protocol lets a command say that it needs a primary.</summary>
     private RegionError? WhyNotPrimary(Request request)
     {
-        if (!request.PrimaryOnly || _table.Find(new RegionId(request.RegionId)) is not { } region
+        if (HasOneCluster || !request.PrimaryOnly || _table.Find(new RegionId(request.RegionId)) is not { } region
             || region.Leader.Peer != region.Self)
         {
             return null;

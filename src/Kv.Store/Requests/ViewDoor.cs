@@ -72,8 +72,12 @@ internal sealed class ViewDoor(
 
         // A copy without unknown fields, since the applied state has a bounded size.
         var mode = new WriteMode { Epoch = asked.Epoch, Kind = asked.Kind, PrimaryClusterId = asked.PrimaryClusterId };
-        return Errors.LedElsewhere(region, stores)
-            ?? Order(region, request, new RegionCommand { SetWriteMode = mode }, sink);
+        var order = new RegionCommand
+        {
+            SetWriteMode = mode,
+            RecordsPromotion = context.Protocol.Current >= ProtocolVersion.OneCluster,
+        };
+        return Errors.LedElsewhere(region, stores) ?? Order(region, request, order, sink);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)
@@ -111,9 +115,9 @@ internal sealed class ViewDoor(
             return Errors.EpochNotMatch(region);
         }
 
-        if (Errors.LedElsewhere(region, stores) is { } elsewhere)
+        if ((Errors.LedElsewhere(region, stores) ?? Sites.WhyNotServed(request, region)) is { } rejection)
         {
-            return elsewhere;
+            return rejection;
         }
 
         staging.OnOpeningView();
@@ -185,16 +189,22 @@ internal sealed class ViewDoor(
         }
 
         ReadRequest read = NewRound(region, request, sink);
-        read.Then = () => sink.OnResponse(new Response
+        read.Then = () =>
         {
-            Id = request.Id,
-            RegionTime = region.RegionTime,
-            View = new ViewStepResult
+            // A new leader may have applied the demotion only during the round (Site law).
+            if (Sites.WhyNotServed(request, region) is { } rejection)
+            {
+                sink.OnResponse(new Response { Id = request.Id, Error = rejection });
+                return;
+            }
+
+            var prepared = new ViewStepResult
             {
                 Region = region.Descriptor.ToUserMessage(),
                 AcceptsPause = AcceptsPause && !Buggify.At("store.view.noPause"),
-            },
-        });
+            };
+            sink.OnResponse(new Response { Id = request.Id, RegionTime = region.RegionTime, View = prepared });
+        };
         return raft.TryPostRead(read) ? null : Errors.Busy("too many requests wait", 50);
     }
 

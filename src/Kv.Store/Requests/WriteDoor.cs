@@ -85,7 +85,7 @@ internal sealed class WriteDoor(
             EntryCodec.EncodeWriteWithRoom(identity, keys, write.Mutations, ends, write.FirstIndex);
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
-        MaybeMarkFromStandbyService(request, command);
+        MarkSites(request, command);
         ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
         var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         return proposer.Submit(proposal with { LacksIdentity = write.Identity is null }, write.Mutations, keys);
@@ -141,7 +141,7 @@ internal sealed class WriteDoor(
         }
 
         EntryCodec.AddOptions(encoded, options);
-        MaybeMarkFromStandbyService(request, encoded);
+        MarkSites(request, encoded);
         var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         bool allowsStaging = step.Kind == StepKind.Hold && staging.IsOffered;
         return proposer.Submit(
@@ -302,11 +302,17 @@ internal sealed class WriteDoor(
         return null;
     }
 
-    private void MaybeMarkFromStandbyService(Request request, Span<byte> command)
+    /// <summary>Apply decides, since a new leader may not have applied the newest write mode yet.</summary>
+    private void MarkSites(Request request, Span<byte> command)
     {
         if (request.FromStandbyService && context.Protocol.Current >= ProtocolVersion.WriteModes)
         {
             EntryCodec.MarkFromStandbyService(command);
+        }
+
+        if (request.PrimaryOnly && context.Protocol.Current >= ProtocolVersion.OneCluster)
+        {
+            EntryCodec.MarkPrimaryOnly(command);
         }
     }
 

@@ -157,8 +157,8 @@ internal sealed class ChangePoll(Request request, IResponseSink sink, RegionHand
         : region.Descriptor.Epoch.Version != version ? Errors.EpochNotMatch(region)
         : WhyNotPrimary();
 
-    /// <summary>Null = the cluster is the primary, or the watch does not ask for that.</summary>
-    public RegionError? WhyNotPrimary() => request.PrimaryOnly ? Sites.WhyNotPrimary(region) : null;
+    /// <summary>Null = the cluster is the primary, or the watch has asked for any site.</summary>
+    public RegionError? WhyNotPrimary() => Sites.WhyNotServed(request, region);
 
     /// <summary>Where the poll ends at the edge of its region, the watch may go on.</summary>
     private KeyInterval MaybeWatched() => new(

@@ -91,8 +91,10 @@ internal static class ProtocolCheck
     {
         if (RegionCommandCodec.IsOne(entry))
         {
-            return RegionCommandCodec.Read(entry).KindCase switch
+            RegionCommand order = RegionCommandCodec.Read(entry);
+            return order.KindCase switch
             {
+                _ when order.RecordsPromotion => ProtocolVersion.OneCluster,
                 RegionCommand.KindOneofCase.Compare => ProtocolVersion.Lives,
                 RegionCommand.KindOneofCase.OpenView or RegionCommand.KindOneofCase.RaiseRevision =>
                     ProtocolVersion.Views,
@@ -105,6 +107,11 @@ internal static class ProtocolCheck
         var reader = new EntryReader(entry);
         while (reader.TryRead(out CommandReader command))
         {
+            if (command.IsPrimaryOnly)
+            {
+                return ProtocolVersion.OneCluster;
+            }
+
             if (command.Options != OutcomeOptions.None || command.Version >= EntryCodec.RangeVersion)
             {
                 return ProtocolVersion.KeyedOutcomes;

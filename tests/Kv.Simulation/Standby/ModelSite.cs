@@ -26,7 +26,7 @@ internal sealed class ModelSite(ModelStandby standby, TimeProvider clock)
         {
             response.Routes = Routes();
         }
-        else if (standby.Mode.Kind != WriteModeKind.Writable && (request.PrimaryOnly || request.Write is not null))
+        else if (standby.Mode.Kind != WriteModeKind.Writable && (!request.AnySite || request.Write is not null))
         {
             response.Error = WriteModes.Rejection(standby.Mode);
         }

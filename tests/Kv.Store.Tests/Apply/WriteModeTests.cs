@@ -69,8 +69,9 @@ public sealed class WriteModeTests
     public void Merge_TakesTheNewerMode_AndTheOlderView()
     {
         var mode = new WriteMode { Epoch = 3, Kind = WriteModeKind.Demoted };
-        SiteState? one = SiteStates.WithMode(View(null, standby: 1, stamp: 20, previous: 0), mode);
-        SiteState? other = SiteStates.WithMode(View(null, standby: 1, stamp: 10, previous: 0), new() { Epoch = 2 });
+        SiteState? one = SiteStates.WithMode(View(null, standby: 1, stamp: 20, previous: 0), mode, promotedAt: 0);
+        SiteState? other =
+            SiteStates.WithMode(View(null, standby: 1, stamp: 10, previous: 0), new() { Epoch = 2 }, promotedAt: 0);
 
         Assert.All([SiteStates.Merged(one, other), SiteStates.Merged(other, one)], merged =>
             Assert.Equal((mode, 10UL), (merged!.Mode, SiteStates.StampOf(merged, 1))));
@@ -91,8 +92,9 @@ public sealed class WriteModeTests
     public void LargestState_IsWrittenAndRead()
     {
         var mode = new WriteMode { Epoch = ulong.MaxValue, Kind = WriteModeKind.Demoted, PrimaryClusterId = 1 };
+        SiteState? promoted = SiteStates.WithMode(null, mode, promotedAt: 1);
         SiteState? site = Enumerable.Range(1, 20)
-            .Aggregate(SiteStates.WithMode(null, mode), (state, id) => View(state, (ulong)id, stamp: 1, previous: 0));
+            .Aggregate(promoted, (state, id) => View(state, (ulong)id, stamp: 1, previous: 0));
         var applied = new AppliedState(new LogIndex(1), new Term(1), 1, 1, 1) { MarkedKeys = 1, Site = site };
         byte[] bytes = new byte[AppliedState.BytesMax];
         int length = applied.Write(bytes);
@@ -123,7 +125,8 @@ public sealed class WriteModeTests
     private static SiteState? View(SiteState? site, ulong standby, ulong stamp, ulong previous) =>
         SiteStates.WithView(site, new StandbyView { StandbyId = standby, Stamp = stamp, PreviousStamp = previous });
 
-    private static Request Write(Mutation mutation) => new() { Write = new() { Mutations = { mutation } } };
+    private static Request Write(Mutation mutation) =>
+        new() { Write = new() { Mutations = { mutation } }, AnySite = true };
 
     private static WriteMode Set(StoreGroup group, ulong store, ulong epoch, WriteModeKind kind) =>
         Ask(group, store, new Request { WriteMode = new() { Epoch = epoch, Kind = kind } }).WriteMode.Mode;

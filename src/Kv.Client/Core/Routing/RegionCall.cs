@@ -111,7 +111,8 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
         request.RegionId = Region.Id;
         request.Version = Region.Version;
         request.FromStandbyService = pump.Options.IsStandbyService && Operation.IsWrite;
-        request.PrimaryOnly = Operation.IsPrimaryOnly || pump.Site.Use != SiteUse.Only;
+        request.PrimaryOnly = Operation.IsPrimaryOnly || !pump.Options.AnySite;
+        request.AnySite = !request.PrimaryOnly;
         if (pump.LaneOf(Region.LeaderStoreId) is { IsDown: true } leader)
         {
             // The store that gets the request may still reach the leader.

@@ -12,8 +12,7 @@ internal interface ISeedProbe : IDisposable
     ValueTask<IReadOnlyList<string>> ListMachinesAsync();
 
     /// <summary>
-    /// Returns the cluster's id, stores and site; null = the machine did not tell them in time. A seed that is another
-    /// name for a store is among the stores.
+    /// Returns the cluster's id, stores and site; null = the machine did not tell them in time.
     /// </summary>
     Task<RoutesResponse?> AskAsync(string machine);
 }

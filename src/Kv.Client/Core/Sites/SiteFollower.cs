@@ -64,8 +64,7 @@ internal sealed class SiteFollower : IDisposable
     {
         lock (_lock)
         {
-            bool waits = _current.Site.Use == SiteUse.Undecided
-                || (_current.Site.Use == SiteUse.Primary && _map.HasLostPrimary);
+            bool waits = _current.Site.IsUndecided || (_map.HasLostPrimary && _map.MayMove);
             return waits && !_map.IsEmpty ? _map.Describe() : null;
         }
     }
@@ -89,8 +88,28 @@ internal sealed class SiteFollower : IDisposable
         }
     }
 
-    /// <summary>A store says that its cluster is no primary.</summary>
-    public void OnRejected() => Want(WaitingPause);
+    /// <inheritdoc cref="SiteMap.FindConflict"/>
+    public string? FindConflict()
+    {
+        lock (_lock)
+        {
+            return _map.FindConflict();
+        }
+    }
+
+    /// <summary>A store says that its cluster is no primary. Returns whether a seed may lead to one.</summary>
+    public bool OnRejected()
+    {
+        lock (_lock)
+        {
+            if (_map.MayMove)
+            {
+                Want(WaitingPause);
+            }
+
+            return _map.MayMove;
+        }
+    }
 
     /// <summary>A store does not respond, or belongs to another cluster.</summary>
     public void OnSilence()
@@ -116,7 +135,7 @@ internal sealed class SiteFollower : IDisposable
                 return !_hasMoved;
             }
 
-            if (denied.Site.Use != SiteUse.Undecided || !_survey.HasSeveralSeeds)
+            if (!denied.Site.IsUndecided || !_survey.HasSeveralSeeds)
             {
                 return false;
             }
@@ -205,13 +224,14 @@ internal sealed class SiteFollower : IDisposable
             return;
         }
 
-        if (_map.Choose() is { } choice)
+        if (_map.Choose() is { } clusterId)
         {
-            Use(choice);
+            Use(clusterId);
         }
 
-        if (_current.Site.Use == SiteUse.Undecided)
+        if (_current.Site.IsUndecided)
         {
+            _current.Site.Use = _map.FindConflict() is null ? SiteUse.Undecided : SiteUse.Conflict;
             Want(OutagePause);
         }
         else if (_map.MayHaveRival)
@@ -220,25 +240,25 @@ internal sealed class SiteFollower : IDisposable
         }
     }
 
-    private void Use(SiteChoice choice)
+    private void Use(ulong clusterId)
     {
         ClientPump before = _current;
-        ClientPump next = before.ClusterId == choice.ClusterId
+        ClientPump next = before.ClusterId == clusterId
             ? before
-            : _pumps.Find(pump => pump.ClusterId == choice.ClusterId)
-                ?? Open(_map.OptionsOf(choice.ClusterId, _survey.Sites));
-        next.Site.Use = choice.HasAllSeeds ? SiteUse.Only : SiteUse.Primary;
+            : _pumps.Find(pump => pump.ClusterId == clusterId)
+                ?? Open(_map.OptionsOf(clusterId, _survey.Sites));
+        next.Site.Use = SiteUse.Chosen;
         if (next == before)
         {
             return;
         }
 
         _current = next;
-        if (before.Site.Use != SiteUse.Undecided)
+        if (!before.Site.IsUndecided)
         {
             _log?.LogWarning(
                 "cluster {Next} has become the primary, so the client leaves cluster {Before}",
-                new ClusterId(choice.ClusterId), new ClusterId(before.ClusterId));
+                new ClusterId(clusterId), new ClusterId(before.ClusterId));
             _hasMoved = true;
             ClientMetrics.OnSiteChanged();
             Interlocked.Exchange(ref _left, new CancellationTokenSource()).Cancel();

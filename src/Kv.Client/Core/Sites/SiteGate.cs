@@ -1,6 +1,5 @@
 // Owns one pump's part in following a promotion: it tells the follower what the stores say, holds calls back, and hands
 // operations over (Site law). Without a follower it does nothing. Used by the pump only, apart from Use.
-using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Client.Core;
@@ -20,7 +19,7 @@ internal sealed class SiteGate(ClientPump pump)
         {
             bool isNews = _use != value;
             _use = value;
-            if (isNews && value == SiteUse.Left)
+            if (isNews && value is SiteUse.Left or SiteUse.Conflict)
             {
                 pump.Post(static () => { });
             }
@@ -30,14 +29,11 @@ internal sealed class SiteGate(ClientPump pump)
     /// <summary>A store that has served a key lately, and so knows the write mode; null = none has.</summary>
     public StoreLane? Serving { get; set; }
 
-    /// <summary>Whether a store has ever called this cluster the primary.</summary>
-    public bool WasPrimary { get; private set; }
+    /// <summary>Whether the client has yet to choose its first site.</summary>
+    public bool IsUndecided => _use is SiteUse.Undecided or SiteUse.Conflict;
 
-    public void OnRoutes(StoreLane lane, RoutesResponse routes)
-    {
-        WasPrimary |= routes.Site is { } site && WriteModes.IsPrimary(site.Mode);
+    public void OnRoutes(StoreLane lane, RoutesResponse routes) =>
         Follower?.OnResponse(lane.Address, pump.ClusterId, routes);
-    }
 
     public void OnSilence()
     {
@@ -50,7 +46,7 @@ internal sealed class SiteGate(ClientPump pump)
     /// <summary>True = the call is dispatched again later, because no site is chosen yet.</summary>
     public bool TryHold(Call call)
     {
-        if (_use != SiteUse.Undecided)
+        if (!IsUndecided)
         {
             return false;
         }
@@ -72,20 +68,16 @@ internal sealed class SiteGate(ClientPump pump)
     }
 
     /// <summary>True = the cluster is no primary, and the client looks for one.</summary>
-    public bool OnRejected(RegionError error)
-    {
-        if (_use == SiteUse.Only || !error.InvalidRequest.NotPrimary)
-        {
-            return false;
-        }
-
-        Follower!.OnRejected();
-        return true;
-    }
+    public bool OnRejected(RegionError error) => error.InvalidRequest.NotPrimary && Follower?.OnRejected() == true;
 
     /// <summary>Runs in each turn before anything is sent. Returns whether an operation has left.</summary>
     public bool HandOver(OperationList operations)
     {
+        if (_use == SiteUse.Conflict && Follower!.FindConflict() is { } conflict)
+        {
+            return FailAll(operations, conflict);
+        }
+
         bool any = false;
         ClientOperation? next = _use == SiteUse.Left ? operations.First : null;
         while (next is { } operation)
@@ -102,6 +94,18 @@ internal sealed class SiteGate(ClientPump pump)
                 pump.Release(operation);
                 Follower!.Current.Adopt(operation);
             }
+        }
+
+        return any;
+    }
+
+    /// <summary>None of them has been sent, since no site was chosen.</summary>
+    private bool FailAll(OperationList operations, string conflict)
+    {
+        bool any = operations.First is not null;
+        while (operations.First is { } operation)
+        {
+            pump.Finish(operation, SiteMap.ErrorOf(conflict));
         }
 
         return any;

@@ -1,5 +1,7 @@
 // Owns the choice of a site from what the seeds have said (Site law). Pure, and not thread-safe.
+// The stores of a site that is no primary reject keys themselves, so no choice here can show their data.
 // Invariant: the term of the chosen primary never falls.
+using System.Net;
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -21,8 +23,8 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     /// <summary>Every seed has had its chance to respond.</summary>
     public bool IsSurveyed { get; set; }
 
-    /// <summary>The application has said that all seeds are of one site, so a silent one is not another's.</summary>
-    public bool HasOneSite { get; init; }
+    /// <inheritdoc cref="KvClientOptions.AnySite"/>
+    public bool AnySite { get; init; }
 
     /// <summary>Whether a seed has led to another site of the chosen cluster's pair.</summary>
     public bool KnowsPartner => _current is { } own && FamilyOf(own).Count > 1;
@@ -32,13 +34,16 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     /// <summary>Whether the chosen cluster says that it is no primary.</summary>
     public bool HasLostPrimary => _current is { IsPrimary: false };
 
-    /// <summary>Whether a seed may lead to a site that can take over, even while the present one still works.</summary>
-    public bool MayHaveRival =>
-        hasSeveralSites || (_current is { } own && !HasAllSeeds(own) && (!own.IsAlone || KnowsPartner));
-
     /// <summary>Whether asking the seeds can reveal another cluster.</summary>
-    public bool MayHaveOtherSeeds => hasSeveralSites || _current is null || !seeds.All(_current.Stores.Contains)
-        || _reports.Count > 1;
+    public bool MayHaveOtherSeeds => _current is null || MayLeadBeyond(_current);
+
+    /// <summary>Whether the client would follow another site, and a seed may lead to one.</summary>
+    public bool MayMove => !AnySite && MayHaveOtherSeeds;
+
+    /// <summary>Whether a seed may lead to a site that can take over, even while the present one still works.</summary>
+    public bool MayHaveRival => MayMove && (hasSeveralSites || _current is { IsAlone: false } || KnowsPartner);
+
+    public static KvInvalidRequestException ErrorOf(string conflict) => new("seeds", conflict);
 
     public void Add(string address, ulong clusterId, RoutesResponse routes)
     {
@@ -58,11 +63,9 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
     }
 
     /// <summary>Null = no site can be used now, or the present one stays as it is.</summary>
-    public SiteChoice? Choose()
+    public ulong? Choose()
     {
-        SiteReport? only = hasSeveralSites ? null : _reports.Find(HasAllSeeds);
-        bool isOnly = only is not null && only == (_current ?? only);
-        SiteReport? chosen = isOnly ? only : _current is null ? FindFirstPrimary() : FindPrimaryAfter(_current);
+        SiteReport? chosen = _current is null ? FindFirst() : AnySite ? _current : FindPrimaryAfter(_current);
         if (chosen is null)
         {
             return null;
@@ -70,7 +73,38 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
 
         _current = chosen;
         _term = chosen.IsPrimary ? Math.Max(_term, chosen.Term) : _term;
-        return new SiteChoice(chosen.ClusterId, isOnly);
+        return chosen.ClusterId;
+    }
+
+    /// <summary>
+    /// The cluster to administer although it is no primary, since every seed is known to lead there; null = none.
+    /// </summary>
+    public ulong? FindOnlyCluster() =>
+        !hasSeveralSites && _reports is [var only]
+            && seeds.All(seed => only.Stores.Contains(seed) || ReportsOf(seed).Any())
+            ? only.ClusterId
+            : null;
+
+    /// <summary>Why the seeds allow no first choice; null = they do not contradict each other.</summary>
+    public string? FindConflict()
+    {
+        if (_current is not null || !IsSurveyed || Reached is not [var first, ..] reached)
+        {
+            return null;
+        }
+
+        List<SiteReport> allowed = AnySite ? [first] : FamilyOf(first);
+        if (reached.Except(allowed).FirstOrDefault() is not { } other)
+        {
+            return null;
+        }
+
+        string both = $"{SeedOf(first)} leads to cluster {new ClusterId(first.ClusterId)}, and {SeedOf(other)} to "
+            + $"cluster {new ClusterId(other.ClusterId)}";
+        return AnySite
+            ? $"the seeds lead to several clusters: {both}. To use any site, give the seeds of only one"
+            : $"the seeds lead to unrelated clusters: {both}. Give the seeds of one cluster, or of a primary and its "
+                + "standbys";
     }
 
     /// <summary>The options of the cluster's site, with only the seeds that are known to lead there.</summary>
@@ -98,27 +132,47 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
             clusters = clusters.Append($"{string.Join(", ", silent)} did not respond, or denied access");
         }
 
-        return $"no site is known to be the primary: {string.Join("; ", clusters)}. To use one site in any case, give "
-            + "only those of its seeds that respond, or in .NET give it as the only one of Sites";
+        return $"no site is known to be the primary: {string.Join("; ", clusters)}";
     }
+
+    /// <summary>The clusters that the seeds have led to last, in the order of the seeds.</summary>
+    private List<SiteReport> Reached => [.. seeds.SelectMany(ReportsOf).Distinct()];
+
+    private string SeedOf(SiteReport cluster) => seeds.First(seed => ReportsOf(seed).Contains(cluster));
 
     private IEnumerable<SiteReport> ReportsOf(string seed) =>
         _byMachine.Where(one => one.Key.Address == seed).Select(static one => one.Value);
 
-    /// <summary>A silent seed may be the primary's, unless the cluster advertises that address.</summary>
-    private bool HasAllSeeds(SiteReport cluster) => seeds.All(seed =>
-        ReportsOf(seed).All(report => report == cluster)
-        && (HasOneSite || cluster.Stores.Contains(seed) || (IsSurveyed && ReportsOf(seed).Any())));
+    private bool MayLeadBeyond(SiteReport cluster) =>
+        hasSeveralSites || _reports.Count > 1 || !seeds.All(cluster.Stores.Contains);
+
+    private SiteReport? FindFirst()
+    {
+        if (_reports is [var only] && !NeedsSurvey(only))
+        {
+            return only;
+        }
+
+        if (!IsSurveyed || FindConflict() is not null)
+        {
+            return null;
+        }
+
+        return AnySite ? Reached.Concat(_reports).FirstOrDefault() : FindFirstPrimary();
+    }
+
+    /// <summary>Whether the first response leaves a seed that may lead elsewhere.</summary>
+    private bool NeedsSurvey(SiteReport cluster)
+    {
+        // A name may stand for several machines. One IP address may be a load balancer's, which matters only to a pair.
+        bool isOnlyMachine = seeds is [var seed] && IPEndPoint.TryParse(seed, out _);
+        return MayLeadBeyond(cluster) && !(isOnlyMachine && (AnySite || cluster.IsAlone));
+    }
 
     private SiteReport? FindFirstPrimary()
     {
-        if (!IsSurveyed)
-        {
-            return !hasSeveralSites && _reports is [{ IsAlone: true } alone] ? alone : null;
-        }
-
         // A store without a mode may be a standby's.
-        SiteReport? first = seeds.SelectMany(ReportsOf).Concat(_reports)
+        SiteReport? first = Reached.Concat(_reports)
             .Where(static report => report.IsPrimary).OrderBy(static report => report.Mode is null).FirstOrDefault();
         if (first is null)
         {

@@ -38,7 +38,9 @@ internal sealed class SiteReport(ulong clusterId)
     /// <summary>Whether it gives its writes to the other cluster.</summary>
     public bool YieldsTo(SiteReport other) => !IsPrimary && Mode!.PrimaryClusterId == other.ClusterId;
 
-    public bool IsPairedWith(SiteReport other) => Names(other) || other.Names(this);
+    /// <summary>Whether one names the other, or both name a third, as two standbys of one primary do.</summary>
+    public bool IsPairedWith(SiteReport other) => NamedIds().Intersect(other.NamedIds()).Any();
 
-    private bool Names(SiteReport other) => YieldsTo(other) || _partners.Contains(other.ClusterId);
+    private IEnumerable<ulong> NamedIds() =>
+        _partners.Append(clusterId).Append(IsPrimary ? 0 : Mode!.PrimaryClusterId).Where(static id => id != 0);
 }

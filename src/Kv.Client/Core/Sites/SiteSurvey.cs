@@ -1,3 +1,4 @@
+using System.Net;
 using Kv.Client.Hosting;
 using Kv.Protocol.V1;
 
@@ -21,12 +22,13 @@ internal sealed class SiteSurvey(IReadOnlyList<ISeedProbe> probes) : IDisposable
     /// Chooses a site once, for a caller that does not follow a promotion. If no seed tells its cluster, it returns the
     /// first site as it is, whose calls then report the true cause.
     /// </summary>
+    /// <exception cref="KvInvalidRequestException">The seeds lead to unrelated clusters.</exception>
     /// <exception cref="KvUnavailableException">No site was the primary within the timeout.</exception>
     public static async Task<KvClientOptions> ChooseOnceAsync(
         KvClientOptions[] sites, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         KvClientOptions first = sites[0];
-        if (first.IgnoresSites || sites is [{ Seeds.Count: 1 }])
+        if (first.IgnoresSites || (sites is [{ Seeds: [var seed] }] && IPEndPoint.TryParse(seed, out _)))
         {
             return first;
         }
@@ -46,9 +48,19 @@ internal sealed class SiteSurvey(IReadOnlyList<ISeedProbe> probes) : IDisposable
                     return first;
                 }
 
-                if (map.Choose() is { } choice)
+                if (map.FindOnlyCluster() is not null)
                 {
-                    return choice.HasAllSeeds ? first : map.OptionsOf(choice.ClusterId, sites);
+                    return first;
+                }
+
+                if (map.Choose() is { } clusterId)
+                {
+                    return map.OptionsOf(clusterId, sites);
+                }
+
+                if (map.FindConflict() is { } conflict)
+                {
+                    throw SiteMap.ErrorOf(conflict);
                 }
 
                 if (first.Clock.GetElapsedTime(began) + RetryPause >= (timeout ?? first.OperationTimeout))
@@ -75,7 +87,7 @@ internal sealed class SiteSurvey(IReadOnlyList<ISeedProbe> probes) : IDisposable
 
     public SiteMap NewMap() => new([.. Sites.SelectMany(static site => site.Seeds)], HasSeveralSites)
     {
-        HasOneSite = probes is [{ Site.IsListedSite: true }],
+        AnySite = probes[0].Site.AnySite,
     };
 
     /// <summary>Ends when every machine has responded, failed or timed out.</summary>

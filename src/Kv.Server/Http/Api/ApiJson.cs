@@ -54,6 +54,7 @@ internal static class ApiJson
         headers.WWWAuthenticate = status == 401 ? "Bearer" : null;
         headers.RetryAfter = status is 429 or 503 ? $"{(failure.RetryAfterMs / 1_000) + 1}" : null;
         headers[GatewayException.ReadOnlyHeader] = failure.IsReadOnly ? "true" : null;
+        headers[GatewayException.NotPrimaryHeader] = failure.IsNotPrimary ? "true" : null;
         headers["Kv-Time"] = failure.UnixMs > 0 ? $"{failure.UnixMs}" : null;
         return http.RespondAsync(Problem(failure) + more, "application/problem+json");
     }

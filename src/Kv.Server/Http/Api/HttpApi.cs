@@ -60,7 +60,7 @@ internal sealed class HttpApi(ServerOptions options, Router router)
         }
         catch (Exception cause) when (FailureOf(cause) is { } failure)
         {
-            call.OnFailure(failure.Kind);
+            call.OnFailure(failure);
             bool isEvent = http.Response.HasStarted
                 || (route?.IsStream == true && WatchRoute.Reconnects(http, failure));
             await (isEvent ? WatchRoute.FailAsync(http, failure) : http.FailAsync(failure));

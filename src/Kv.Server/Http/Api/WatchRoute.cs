@@ -63,7 +63,7 @@ internal static class WatchRoute
     /// after an error status.
     /// </summary>
     public static bool Reconnects(HttpContext http, GatewayException failure) =>
-        failure.Kind is Failure.Unavailable or Failure.Limited
+        (failure.Kind is Failure.Unavailable or Failure.Limited || failure.IsNotPrimary)
         && $"{http.Request.Headers.Accept}".Contains(MediaType, StringComparison.OrdinalIgnoreCase);
 
     public static Task FailAsync(HttpContext http, GatewayException failure)
