@@ -111,12 +111,14 @@ class OutageTests(FaultTestCase):
             store.start()
         resumed.result(PATIENCE)
 
-        watcher = self.start_watcher(kv, "replaced")
-        with self.assertLogs("kvstore"), self.assertRaises(kvstore.LockLostError), kv.lock("old", ttl=600):
-            store.kill()
-            store.start(data="other")
-            kv.put("replaced", "after")
-        watcher.result(PATIENCE)
+        running = self.connect(store, timeout=2)
+        running.get("restart/key")
+        store.kill()
+        store.start(data="other")
+        self.connect(store).put("replaced", "new")
+        with self.assertRaises(kvstore.KvError):
+            running.put("replaced", "old")
+        self.assertEqual(self.connect(store).get("replaced"), b"new")
 
     def test_lost_quorum_and_frozen_store(self):
         stores = [self.enterContext(Store("cluster.founding=wait")) for _ in range(3)]

@@ -33,6 +33,8 @@ class Client:
         timeout: the time for each operation, retries included.
         tls: turns TLS on.
         token: the user's token, or a function that returns the current one.
+        any_site: uses the cluster of the seeds even if it is a standby, a former primary or a detached copy, whose
+            data may be out of date. The client then follows no promotion.
     """
 
     def __init__(
@@ -42,8 +44,9 @@ class Client:
         timeout: Duration = 10,
         tls: Tls | None = None,
         token: str | Callable[[], str] | None = None,
+        any_site: bool = False,
     ) -> None:
-        self._operations = aio.Client(seeds, timeout=timeout, tls=tls, token=token)
+        self._operations = aio.Client(seeds, timeout=timeout, tls=tls, token=token, any_site=any_site)
         self._connection = self._operations._connection
 
     def __enter__(self) -> Self:

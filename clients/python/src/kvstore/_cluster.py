@@ -4,16 +4,13 @@ import random
 import re
 import weakref
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from ._credentials import Headers, Tls, TokenSource, read_pem_files
 from ._errors import InvalidRequestError
-from ._failure import Failure
 from ._seed import Seed, Stream
 from ._seed_list import SeedList
 from ._site_map import Machine
-
-_PRIMARY_HEADER = "kv-primary"
 
 
 @dataclass(frozen=True)
@@ -30,7 +27,6 @@ class OpenSite:
     addresses: list[str]
     seeds: SeedList
     token: TokenSource
-    is_listed: bool  # The application has given it as a Site.
 
 
 def open_sites(
@@ -46,10 +42,10 @@ def open_sites(
         given = [seeds]
     else:
         given = list(seeds)
-    sites = [_open(one, tls, token, is_listed=True) for one in given if isinstance(one, Site)]
+    sites = [_open(one, tls, token) for one in given if isinstance(one, Site)]
     plain = [one for one in given if not isinstance(one, Site)]
     if plain or not sites:
-        sites.insert(0, _open(Site(plain), tls, token, is_listed=False))
+        sites.insert(0, _open(Site(plain), tls, token))
     return sites
 
 
@@ -57,13 +53,13 @@ def _split(seeds: str) -> list[str]:
     return seeds.replace(",", " ").split()
 
 
-def _open(site: Site, tls: Tls | None, token: str | Callable[[], str] | None, *, is_listed: bool) -> OpenSite:
+def _open(site: Site, tls: Tls | None, token: str | Callable[[], str] | None) -> OpenSite:
     addresses = _split(site.seeds) if isinstance(site.seeds, str) else list(site.seeds)
     if not addresses or not all(re.fullmatch(r"[^/\s]+:\d{1,5}", seed) for seed in addresses):
         raise InvalidRequestError(f"seeds are addresses such as 10.0.0.1:7400, not {addresses}")
     tls = site.tls or tls
     seeds = SeedList(addresses, None if tls is None else read_pem_files(tls))
-    return OpenSite(addresses, seeds, TokenSource(token if site.token is None else site.token), is_listed)
+    return OpenSite(addresses, seeds, TokenSource(token if site.token is None else site.token))
 
 
 class Cluster:
@@ -74,7 +70,6 @@ class Cluster:
         self.id = cluster_id  # 0 = whichever responds.
         self.current = site.seeds.all()[random.randrange(len(site.addresses))]
         self.foreign = frozenset[Machine]()  # The seeds of other clusters.
-        self.is_gone = False  # A new cluster without its data has all its addresses.
         self.headers: Headers = []
         self.streams = weakref.WeakSet[Stream]()
 
@@ -83,9 +78,10 @@ class Cluster:
         seeds = self.site.seeds.all()
         return [seed for seed in seeds if self._may_use(seed)] or seeds if self.foreign else seeds
 
-    def require(self, *, is_primary: bool) -> None:
-        """With `is_primary`, the cluster also rejects reads once another site takes its place."""
-        self.headers = [(_PRIMARY_HEADER if is_primary else "kv-cluster", f"{self.id:016x}")]
+    def require(self, *, any_site: bool) -> None:
+        """Without `any_site`, the cluster rejects all calls once another site takes its place."""
+        own = f"{self.id:016x}"
+        self.headers = [("kv-cluster", own), ("kv-any-site", "true")] if any_site else [("kv-primary", own)]
         if not self._may_use(self.current):
             self.current = random.choice(self.seeds)
 
@@ -99,9 +95,3 @@ class Cluster:
 
     def _may_use(self, seed: Seed) -> bool:
         return (seed.address, seed.machine) not in self.foreign
-
-
-def judge(failure: Failure, sent: Headers) -> Failure:
-    """For a client that asked for the primary, the rejection by a former one is not final."""
-    waits = "kv-not-primary" in failure.trailers and any(name == _PRIMARY_HEADER for name, _ in sent)
-    return replace(failure, kind="not_primary") if waits else failure

@@ -41,10 +41,10 @@ class SiteChangedError(UnavailableError):
 
 
 class Connection:
-    def __init__(self, sites: list[OpenSite], timeout: float) -> None:
+    def __init__(self, sites: list[OpenSite], timeout: float, *, any_site: bool) -> None:
         self.timeout = timeout
         self.closed = Signal()
-        self.sites = Sites(sites, self.closed)
+        self.sites = Sites(sites, self.closed, any_site=any_site)
         self._clock_offset_ms = 0
         self._next_search = 0.0
         self._queues_by_pid: dict[int, tuple[Window, KeyTurns]] = {}
@@ -117,8 +117,7 @@ class Connection:
         while time.monotonic() < retries.deadline and not self.closed.is_set:
             check_not_forked(pid, "call")
             # A write in doubt keeps its site and its token: elsewhere, or as another user, it would be applied again.
-            may_move = not in_doubt or (retries.cluster.is_gone and moves is None)
-            if may_move and not await retries.prepare():
+            if not in_doubt and not await retries.prepare():
                 continue
             if not in_doubt and moves not in (None, self.sites.moves):
                 raise SiteChangedError("another site has become the primary")

@@ -1,8 +1,8 @@
 """The attempts of one call: where the next one goes, how long it may take, and why the others have failed."""
 
 import time
+from dataclasses import replace
 
-from ._cluster import judge
 from ._credentials import Headers
 from ._errors import AccessDeniedError, KvError, UnavailableError
 from ._failure import INTERRUPTED, LOST, Failure
@@ -73,7 +73,9 @@ class Retries:
         if failure is INTERRUPTED:
             self.record_own(failure)
             return failure
-        failure = self._failures[str(seed)] = judge(failure, self.headers)
+        if "kv-not-primary" in failure.trailers and self._sites.may_move:
+            failure = replace(failure, kind="not_primary")
+        self._failures[str(seed)] = failure
         self._sites.on_failure(failure)
         if failure.kind == "not_primary":
             return failure
@@ -123,6 +125,7 @@ class Retries:
         if self._sites.needs_survey:
             news = self._sites.has_news
             self._sites.on_waiting()
+            self._sites.check_seeds()
             if self.cluster is self._sites.cluster:
                 await news.wait(min(_PRIMARY_SECONDS, deadline - time.monotonic()))
             self._failures = {"this client": self._sites.describe()} if not self._sites.cluster.id else {}

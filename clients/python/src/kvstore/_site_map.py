@@ -1,8 +1,11 @@
 """The choice of a site from what the seeds have said (Site law). Pure, and not thread-safe.
 
+The stores of a site that is no primary reject keys themselves, so no choice here can show their data.
+
 Invariant: within a pair of sites, the term of the chosen primary never falls.
 """
 
+import ipaddress
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -47,9 +50,10 @@ class Report:
         return self.is_primary and not self.partners
 
     @property
-    def is_fresh(self) -> bool:
-        """Its mode has never changed, so it has never been a standby, and has no write of another cluster."""
-        return self.mode is None or self.mode.epoch == 0
+    def named_ids(self) -> set[int]:
+        """Its own id, and those of the sites that it names."""
+        successor = self.mode.primary_cluster_id if self.mode and not self.is_primary else 0
+        return {self.cluster_id, successor, *self.partners} - {0}
 
     def add(self, routes: pb.RoutesResponse) -> None:
         self.stores.update(store.client_address for store in routes.stores)
@@ -61,15 +65,16 @@ class Report:
         return self.mode is not None and not self.is_primary and self.mode.primary_cluster_id == other.cluster_id
 
     def is_paired_with(self, other: "Report") -> bool:
-        return any(one.yields_to(two) or two.cluster_id in one.partners for one, two in ((self, other), (other, self)))
+        """Whether one names the other, or both name a third, as two standbys of one primary do."""
+        return not self.named_ids.isdisjoint(other.named_ids)
 
     def __str__(self) -> str:
         return f"cluster {self.cluster_id:016x} {f'is {self.role}' if self.role else 'accepts writes'}"
 
 
 class SiteMap:
-    def __init__(self, seeds: Sequence[str], *, has_several_sites: bool, has_one_site: bool) -> None:
-        self._has_one_site = has_one_site  # The application has said so: a silent seed is not another site's.
+    def __init__(self, seeds: Sequence[str], *, has_several_sites: bool, any_site: bool) -> None:
+        self.any_site = any_site  # The application accepts a site in any role, and follows no promotion.
         self.has_several_sites = has_several_sites  # The application has said so, whatever the seeds say.
         self.is_surveyed = False  # Every seed has had its chance to respond.
         self.current: Report | None = None
@@ -79,16 +84,22 @@ class SiteMap:
         self._term = 0
 
     @property
+    def may_have_other_seeds(self) -> bool:
+        """Whether asking the seeds can reveal another cluster."""
+        return self.current is None or self._may_lead_beyond(self.current)
+
+    @property
+    def may_move(self) -> bool:
+        """Whether the client would follow another site, and a seed may lead to one."""
+        return not self.any_site and self.may_have_other_seeds
+
+    @property
     def may_have_rival(self) -> bool:
         """Whether a seed may lead to a site that can take over, even while the present one still works."""
         own = self.current
-        return own is not None and not self.has_all_seeds(own) and (not own.is_alone or len(self._family_of(own)) > 1)
-
-    @property
-    def may_have_other_seeds(self) -> bool:
-        """Whether asking the seeds can reveal another cluster."""
-        own = self.current
-        return self.has_several_sites or own is None or not own.stores.issuperset(self._seeds) or len(self.reports) > 1
+        if own is None or not self.may_move:
+            return False
+        return self.has_several_sites or not own.is_alone or len(self._family_of(own)) > 1
 
     def add(self, machine: Machine, routes: pb.RoutesResponse) -> None:
         is_new = routes.cluster_id not in self.reports
@@ -98,41 +109,67 @@ class SiteMap:
             self.by_machine = {one: old for one, old in self.by_machine.items() if one[0] not in report.stores}
         self.by_machine[machine] = report
 
-    def has_all_seeds(self, cluster: Report) -> bool:
-        """A silent seed may be the primary's, unless the cluster advertises that address."""
-        return not self.has_several_sites and all(
-            all(report is cluster for report in self._reports_of(seed))
-            and (self._has_one_site or seed in cluster.stores or (self.is_surveyed and bool(self._reports_of(seed))))
-            for seed in self._seeds
-        )
-
     def choose(self) -> Report | None:
         """None = no site can be used now, or the present one stays as it is."""
         own = self.current
-        only = next(filter(self.has_all_seeds, self.reports.values()), None)
-        chosen: Report | None
-        if only is not None and (own is None or only is own or only not in self._family_of(own)):
-            # A cluster that was created in the place of another starts its own order.
-            self._term = self._term if only is own else 0
-            chosen = only
+        if own is None:
+            chosen = self._find_first()
         else:
-            chosen = self._find_first_primary() if own is None else self._find_primary_after(own)
+            chosen = own if self.any_site else self._find_primary_after(own)
         if chosen is not None:
             self.current = chosen
             self._term = max(self._term, chosen.term) if chosen.is_primary else self._term
         return chosen
 
-    def are_paired(self, cluster: Report, other_id: int) -> bool:
-        return self.reports[other_id] in self._family_of(cluster)
+    def find_conflict(self) -> str | None:
+        """Why the seeds allow no first choice; None = they do not contradict each other."""
+        reached = self._reached()
+        if self.current is not None or not self.is_surveyed or not reached:
+            return None
+        first = reached[0]
+        allowed = [first] if self.any_site else self._family_of(first)
+        other = next((report for report in reached if report not in allowed), None)
+        if other is None:
+            return None
+        both = (
+            f"{self._seed_of(first)} leads to cluster {first.cluster_id:016x}, "
+            f"and {self._seed_of(other)} to cluster {other.cluster_id:016x}"
+        )
+        if self.any_site:
+            return f"the seeds lead to several clusters: {both}. To use any site, give the seeds of only one"
+        advice = "Give the seeds of one cluster, or of a primary and its standbys"
+        return f"the seeds lead to unrelated clusters: {both}. {advice}"
 
     def _reports_of(self, seed: str) -> list[Report]:
         return [report for (address, _), report in self.by_machine.items() if address == seed]
 
-    def _find_first_primary(self) -> Report | None:
-        reports = [report for seed in self._seeds for report in self._reports_of(seed)]
-        if not self.is_surveyed:
-            is_alone = not self.has_several_sites and len(self.reports) == 1 and reports[0].is_alone
-            return reports[0] if is_alone else None
+    def _reached(self) -> list[Report]:
+        """The clusters that the seeds have led to last, in the order of the seeds."""
+        return [report for seed in self._seeds for report in self._reports_of(seed)]
+
+    def _seed_of(self, cluster: Report) -> str:
+        return next(seed for seed in self._seeds if cluster in self._reports_of(seed))
+
+    def _may_lead_beyond(self, cluster: Report) -> bool:
+        return self.has_several_sites or len(self.reports) > 1 or not cluster.stores.issuperset(self._seeds)
+
+    def _needs_survey(self, cluster: Report) -> bool:
+        """Whether the first response leaves a seed that may lead elsewhere."""
+        # A name may stand for several machines. One IP address may be a load balancer's, which matters only to a pair.
+        is_only_machine = len(self._seeds) == 1 and _has_ip_address(self._seeds[0])
+        return self._may_lead_beyond(cluster) and not (is_only_machine and (self.any_site or cluster.is_alone))
+
+    def _find_first(self) -> Report | None:
+        reports = self._reached()
+        if not reports:
+            return None
+        if len(self.reports) == 1 and not self._needs_survey(reports[0]):
+            return reports[0]
+        if not self.is_surveyed or self.find_conflict():
+            return None
+        return reports[0] if self.any_site else self._find_first_primary(reports)
+
+    def _find_first_primary(self, reports: list[Report]) -> Report | None:
         # A store without a mode may be a standby's.
         first = min((one for one in reports if one.is_primary), key=lambda one: one.mode is None, default=None)
         if first is None:
@@ -157,3 +194,11 @@ class SiteMap:
         for member in family:
             family += [other for other in self.reports.values() if other not in family and member.is_paired_with(other)]
         return family
+
+
+def _has_ip_address(seed: str) -> bool:
+    try:
+        ipaddress.ip_address(seed.rpartition(":")[0].strip("[]"))
+    except ValueError:
+        return False
+    return True

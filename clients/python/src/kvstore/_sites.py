@@ -13,9 +13,9 @@ import weakref
 from contextlib import suppress
 from dataclasses import replace
 
-from ._aliases import find_aliases
 from ._cluster import Cluster, OpenSite
 from ._credentials import Headers
+from ._errors import InvalidRequestError
 from ._failure import NO_GATEWAY, Failure
 from ._proto import kv_pb2 as pb
 from ._seed import Seed
@@ -37,7 +37,7 @@ _log = logging.getLogger("kvstore")
 
 
 class Sites:
-    def __init__(self, sites: list[OpenSite], closed: Signal) -> None:
+    def __init__(self, sites: list[OpenSite], closed: Signal, *, any_site: bool) -> None:
         self.cluster = Cluster(sites[0])
         self.moves = 0  # How often the connection has left a cluster.
         self.has_news = Signal()  # Is set and replaced after each decision.
@@ -46,7 +46,7 @@ class Sites:
         self._map = SiteMap(
             [seed for site in sites for seed in site.addresses],
             has_several_sites=len(sites) > 1,
-            has_one_site=len(sites) == 1 and sites[0].is_listed,
+            any_site=any_site,
         )
         self._is_denied = False
         self._silences: dict[str, str] = {}
@@ -61,6 +61,12 @@ class Sites:
     def needs_survey(self) -> bool:
         """Whether one more response cannot decide it."""
         return self._map.has_several_sites or bool(self._map.reports) or self._may_be_known_elsewhere
+
+    @property
+    def may_move(self) -> bool:
+        """Whether a call that a site rejects as no primary should wait for another."""
+        with self._lock():
+            return self._map.may_move
 
     @property
     def _may_be_known_elsewhere(self) -> bool:
@@ -79,8 +85,14 @@ class Sites:
         """Why no site is chosen."""
         with self._lock():
             facts = [*map(str, self._map.reports.values()), *map(": ".join, self._silences.items())]
-        advice = "To use one site in any case, give only those of its seeds that respond, or pass one kvstore.Site"
+        advice = "To use a site that is no primary, pass its seeds and any_site=True"
         return Failure("unavailable", f"no site is known to be the primary: {'; '.join(facts)}. {advice}")
+
+    def check_seeds(self) -> None:
+        """Raises if the seeds lead to clusters that exclude each other."""
+        with self._lock():
+            if conflict := self._map.find_conflict():
+                raise InvalidRequestError(conflict)
 
     def take(self, seed: Seed, credentials: Headers, outcome: bytes | Failure) -> Failure | None:
         """Takes the outcome of a lookup. Returns its failure, if that is worth another attempt."""
@@ -119,7 +131,8 @@ class Sites:
 
     def reopened(self, closed: Signal) -> "Sites":
         """Returns the same sites and the same choice, with connections of their own."""
-        other = Sites([replace(site, seeds=site.seeds.copy()) for site in self._sites], closed)
+        sites = [replace(site, seeds=site.seeds.copy()) for site in self._sites]
+        other = Sites(sites, closed, any_site=self._map.any_site)
         with self._lock():
             other._map = copy.deepcopy(self._map)
             other.moves = self.moves
@@ -137,13 +150,17 @@ class Sites:
     def _decide(self) -> None:
         if chosen := self._map.choose():
             self._use(chosen)
-        if self._map.may_have_rival or (self._map.has_several_sites and self.cluster.id):
+        if self._map.may_have_rival:
             self._want(_RIVAL_SECONDS)
-        elif self._map.current and not self._map.has_all_seeds(self._map.current):
-            self._surveyed = self._surveyed if self._map.is_surveyed else time.monotonic()
+        elif self._map.current and self._has_silent_seed():
             self._want(_UNKNOWN_SECONDS)
         news, self.has_news = self.has_news, Signal()
         news.set()
+
+    def _has_silent_seed(self) -> bool:
+        """Whether a seed that may be another site's has not told its cluster."""
+        heard = {address for address, _ in self._map.by_machine}
+        return self._map.may_move and not heard.issuperset(self._sites[0].addresses)
 
     def _use(self, chosen: Report) -> None:
         before = cluster = self.cluster
@@ -153,11 +170,10 @@ class Sites:
             cluster = Cluster(next(site for site in self._sites if own.intersection(site.addresses)), chosen.cluster_id)
             cluster.current = before.current if cluster.site is before.site else cluster.current
         cluster.foreign = frozenset(machine for machine, report in machines.items() if report is not chosen)
-        cluster.require(is_primary=not self._map.has_all_seeds(chosen))
+        cluster.require(any_site=self._map.any_site)
         if before.id not in (0, cluster.id):
             _log.warning("cluster %016x has taken the place of cluster %016x", cluster.id, before.id)
             self.moves += 1
-            before.is_gone = chosen.is_fresh and not self._map.are_paired(chosen, before.id)
         self.cluster = cluster
         for stream in [] if cluster is before else list(before.streams):
             stream.close()
@@ -195,7 +211,6 @@ class Sites:
                     run_in_thread("kvstore-site", self._ask(site, seed, asked[-1]))
                 except RuntimeError:  # No thread can be started.
                     await self._ask(site, seed, asked[-1])
-        self._add_aliases()
         for done in asked:
             await done.wait()
         with self._lock():
@@ -205,18 +220,6 @@ class Sites:
                 self.cluster = Cluster(next(site for site in self._sites if mute.address in site.addresses))
                 self.cluster.current = mute
             self._decide()
-
-    def _add_aliases(self) -> None:
-        """They matter only for the first choice, in which a silent seed may otherwise be another site's."""
-        with self._lock():
-            if self._map.current is not None or self._map.has_several_sites:
-                return
-            advertised = [(report, set(report.stores)) for report in self._map.reports.values()]
-        for report, stores in advertised:
-            aliases = find_aliases(self._sites[0].addresses, stores)
-            with self._lock():
-                report.stores.update(aliases)
-                self._decide()
 
     async def _ask(self, site: OpenSite, seed: Seed, done: Signal) -> None:
         try:

@@ -129,8 +129,9 @@ class Client:
         timeout: Duration = 10,
         tls: Tls | None = None,
         token: str | Callable[[], str] | None = None,
+        any_site: bool = False,
     ) -> None:
-        self._connection = Connection(open_sites(seeds, tls, token), to_seconds(timeout))
+        self._connection = Connection(open_sites(seeds, tls, token), to_seconds(timeout), any_site=any_site)
 
     async def __aenter__(self) -> Self:
         return self
