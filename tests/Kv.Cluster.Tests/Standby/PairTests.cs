@@ -39,7 +39,9 @@ public sealed class PairTests
         string[] readOnly = ["cluster", "read-only", "on", "--token-file", folder["a-backup"]];
         (await Kvctl.RunAsync(sites.Primary.Seeds, readOnly)).FailedWith(1, "access denied");
         Assert.DoesNotContain(
-            "kv_", (await Kvctl.RunAsync(sites.Standby.Seeds, "scan", "--token-file", folder["b-backup"])).Output);
+            "kv_",
+            (await Kvctl.RunAsync(sites.Standby.Seeds, "scan", "--any-site", "--token-file", folder["b-backup"]))
+                .Succeeded().Output);
         (await sites.RunAsync(["promote", .. asBackup, .. own, "--yes"])).Succeeded();
         (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "a", "1", "--token-file", folder["a-admin"]))
             .FailedWith(1, "switchover");
@@ -76,7 +78,8 @@ public sealed class PairTests
         await Task.Delay(TimeSpan.FromSeconds(1.1));
         await sites.Reader.PutAsync("price", "june");
         (await Kvctl.RunAsync(sites.Standby.Seeds, "backup", folder["points/b1"])).Succeeded();
-        KvctlResult stale = await Kvctl.RunAsync(sites.Primary.Seeds, "backup", folder["points/a2"]);
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "backup", folder["rejected"])).FailedWith(1, "--any-site");
+        KvctlResult stale = await Kvctl.RunAsync(sites.Primary.Seeds, "backup", folder["points/a2"], "--any-site");
         Assert.Contains("former primary", stale.Succeeded().Error);
 
         foreach ((string time, string price) in ((string, string)[])[(january, "january"), ("latest", "june")])
@@ -95,41 +98,44 @@ public sealed class PairTests
             .FailedWith(1, $"of cluster {new ClusterId(BackupLab.Open(folder["points/a1"]).Manifest.ClusterId)}");
     }
 
+    /// <summary>The steps of docs/operate/upgrade.md: the services first, and then the clusters.</summary>
     [Theory]
-    [InlineData(true, true)]
-    [InlineData(false, false)]
-    public async Task PairOf060_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst, bool keepsKvctl)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PairOf070_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst)
     {
-        string old = Release.Program("0.6.0", "kvctl");
+        string old = Release.Program("0.7.0", "kvctl");
         await using Sites sites = await Sites.ConnectAsync(await StartOldAsync(), await StartOldAsync());
         IReadOnlyList<string> seeds = sites.Standby.Seeds;
         string[] primary = ["--primary", sites.PrimarySeeds];
         (await KvctlProcess.RunAsync(old, seeds, [], ["standby", "init", .. primary])).Succeeded();
-        Process send = sites.StartWith(old, seeds, ["send", .. primary, "--pause-percent", "20"]);
-        Process apply = sites.StartWith(old, seeds, "apply");
+        Process[] oldServices =
+        [
+            sites.StartWith(old, seeds, ["send", .. primary, "--pause-percent", "20"]),
+            sites.StartWith(old, seeds, "apply"),
+        ];
         await sites.WaitReceivedAsync();
+        await sites.WaitEqualAsync();
+        await using KvClient kv = await KvClient.ConnectAsync($"{sites.PrimarySeeds},{seeds[0]}");
 
+        Process[] services = [sites.StartSend(), sites.StartApply()];
+        await Task.WhenAll(oldServices.Select(KvctlProcess.WaitAsync));
+        (await KvctlProcess.RunAsync(old, seeds, [], ["get", "mark"])).Succeeded();
+        (await Kvctl.RunAsync(seeds, "get", "mark")).FailedWith(1, "standby");
         using LocalCluster first =
             await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Primary : sites.Standby);
-        await using KvClient kv = await KvClient.ConnectAsync($"{sites.PrimarySeeds},{seeds[0]}");
         await kv.AppendAsync("steps", "1");
-        Assert.Contains("no grant", (await sites.StatusAsync()).GetProperty("warnings").GetString());
         await sites.WaitEqualAsync();
         using LocalCluster second =
             await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Standby : sites.Primary);
         await kv.AppendAsync("steps", "2");
-        (await sites.RunAsync(["grant", .. primary])).Succeeded();
         await sites.WaitEqualAsync();
-        Assert.False(send.HasExited || apply.HasExited);
 
-        string kvctl = keepsKvctl ? old : Programs.KvCtl;
-        (await KvctlProcess.RunAsync(kvctl, seeds, [], ["standby", "promote", .. primary, "--yes"])).Succeeded();
+        Assert.DoesNotContain(services, service => service.HasExited);
+        (await KvctlProcess.RunAsync(old, seeds, [], ["get", "mark"])).FailedWith(1, "standby");
+        (await sites.RunAsync(["promote", .. primary, "--yes"])).Succeeded();
         await kv.AppendAsync("steps", "3");
-
         Assert.Equal("123", (await KvctlProcess.RunAsync(old, seeds, [], ["get", "steps"])).Output.Trim());
-        (await KvctlProcess.RunAsync(old, seeds, [], ["cluster", "read-only", "on"])).Succeeded();
-        (await KvctlProcess.RunAsync(old, seeds, [], ["cluster", "read-only", "off"])).Succeeded();
-        await kv.AppendAsync("steps", "4");
         await first.KillAndKeepLogsAsync();
         await second.KillAndKeepLogsAsync();
     }
@@ -148,7 +154,7 @@ public sealed class PairTests
 
     private static async Task<TestCluster> StartOldAsync()
     {
-        TestCluster cluster = TestCluster.PrepareWith(Release.Program("0.6.0", "kvserver"), 1, []);
+        TestCluster cluster = TestCluster.PrepareWith(Release.Program("0.7.0", "kvserver"), 1, []);
         await cluster.FoundAsync(regions: 2);
         return cluster;
     }

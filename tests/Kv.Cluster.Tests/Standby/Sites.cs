@@ -14,7 +14,7 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
 
     public TestCluster Standby => standby;
 
-    /// <summary>The client of the primary.</summary>
+    /// <summary>The client of the primary. It also reads that site after a switchover.</summary>
     public KvClient Writer => writer;
 
     /// <summary>The client of the standby. It can write there as the services do.</summary>
@@ -35,7 +35,8 @@ internal sealed class Sites(TestCluster primary, TestCluster standby, KvClient w
 
     public static async Task<Sites> ConnectAsync(TestCluster primary, TestCluster standby)
     {
-        KvClient writer = await primary.ConnectAsync();
+        KvClient writer = await KvClient.ConnectAsync(
+            new KvClientOptions { Seeds = primary.Seeds, OperationTimeout = TimeSpan.FromMinutes(2), AnySite = true });
         KvClientOptions service = writer.Options with { Seeds = standby.Seeds, IsStandbyService = true };
         return new Sites(primary, standby, writer, await KvClient.ConnectAsync(service));
     }
