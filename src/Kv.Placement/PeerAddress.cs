@@ -30,4 +30,7 @@ public static class PeerAddress
             ? string.Create(CultureInfo.InvariantCulture, $"{host}:{port}")
             : null;
     }
+
+    /// <summary>Whether both are spellings of one address.</summary>
+    public static bool AreSame(string one, string other) => Normalise(one) is { } address && address == Normalise(other);
 }

@@ -7,6 +7,11 @@ public sealed record PlacementOptions
 {
     public static readonly PlacementOptions Default = new();
 
+    /// <summary>
+    /// The setting by which this store would bootstrap a cluster alone if it lost its directory; null = it would not.
+    /// </summary>
+    public string? BootstrapsAloneBy { get; init; }
+
     /// <summary>A store that has not reported for this long counts as silent.</summary>
     public long StoreLeaseMs { get; init; } = 10 * StoreTimes.ReportMs;
 

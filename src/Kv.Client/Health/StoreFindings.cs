@@ -70,6 +70,16 @@ internal sealed class StoreFindings(ClusterSurvey survey)
                 id);
         }
 
+        if (answer is { BootstrapsAloneBy.Length: > 0 } && survey.Stores.Count > 1)
+        {
+            yield return Warn(
+                "may-bootstrap",
+                $"store {id} runs with {answer.BootstrapsAloneBy}, and would bootstrap a second cluster if it lost "
+                    + "its directory",
+                $"restart store {id} with cluster.founding=wait",
+                id);
+        }
+
         if (health.IsLowOnSpace)
         {
             yield return health.IsFull

@@ -35,6 +35,12 @@ internal sealed class Joins(Leadership lead)
             return;
         }
 
+        if (WhyNotGrow() is { } mayBootstrap)
+        {
+            done(new JoinAnswer(null, mayBootstrap, null));
+            return;
+        }
+
         if (there.Length > 0)
         {
             lead.GivenUp.Replace(there[0], request, done);
@@ -50,6 +56,17 @@ internal sealed class Joins(Leadership lead)
         StoreInfo told = PlacementRecords.Lasting(request.Store!);
         lead.Ids.Take(1, id => OnId(id, told, request.Attempt, address, done));
     }
+
+    /// <summary>
+    /// An empty directory cannot be told from a first start, so a store that would bootstrap alone has to stay alone
+    /// (System region law). The only store is the one that runs placement. After an unsafe recovery a join is a repair.
+    /// </summary>
+    private string? WhyNotGrow() =>
+        lead.Driver.Started.BootstrapsAloneBy is { } setting && lead.Stores is { All.Count: 1, VotersMin: 0 }
+            ? $"its only store, at {lead.Stores.All.First().Info.PeerAddress}, runs with {setting}, and would bootstrap "
+                + "a second cluster if it lost its directory: restart that store with cluster.founding=wait, and then "
+                + "start this one again"
+            : null;
 
     private void OnId(ulong? id, StoreInfo told, ulong attempt, string address, Action<JoinAnswer> done)
     {

@@ -286,6 +286,7 @@ internal sealed class AdminService(
         UnsafeSurveyResponse survey = await source.Task.WaitAsync(context.CancellationToken);
         survey.NotReady = readiness.WhyNot ?? "";
         survey.AuditFailure = auditFailure() ?? "";
+        survey.BootstrapsAloneBy = Founders.BootstrapsAloneBy(options) ?? "";
         return survey;
     }
 

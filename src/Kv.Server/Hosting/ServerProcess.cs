@@ -7,6 +7,7 @@ using Kv.Base;
 using Kv.Engine;
 using Kv.Engine.Files;
 using Kv.Os;
+using Kv.Placement.Founding;
 using Kv.Protocol.V1;
 using Kv.Server.Access;
 using Kv.Server.Client;
@@ -290,7 +291,7 @@ internal sealed class ServerProcess : IDisposable
         using CancellationTokenRegistration registration = stop.Register(() => _failed.TrySetResult(Asked()));
         if (await Task.WhenAny(_entry.MayServe, _entry.Rejected, _failed.Task) == _entry.MayServe)
         {
-            Serve(await _entry.MayServe);
+            await ServeAsync(await _entry.MayServe);
         }
 
         StartException end = await await Task.WhenAny(_entry.Rejected, _failed.Task);
@@ -336,7 +337,7 @@ internal sealed class ServerProcess : IDisposable
         _log.LogInformation("{Start}: {State}", StartLine(null), whyNot);
     }
 
-    private void Serve(IReadOnlyList<StoreInfo> known)
+    private async Task ServeAsync(IReadOnlyList<StoreInfo> known)
     {
         _readiness.Set(Readiness.Starting);
         _door.Close("the store is starting");
@@ -356,6 +357,11 @@ internal sealed class ServerProcess : IDisposable
 
         _serving = store;
         _exchange.Open(store.Identity, store.Store, store.OnCalledBy);
+        if (await Task.WhenAny(store.Checked, _failed.Task) != store.Checked)
+        {
+            return;
+        }
+
         _door.Open(store.Store.Door, store.Identity.Cluster);
         _readiness.Set(null);
         _options.Switch?.OnServing();
@@ -435,9 +441,9 @@ internal sealed class ServerProcess : IDisposable
 
     private void OnPumpFailed(Pump pump, Exception e)
     {
-        if (e is StoreLostException)
+        if (e is StoreLostException or MisplacedStoreException)
         {
-            // No defect: an administrator has taken this store out of the cluster.
+            // No defect: an administrator has taken this store out of the cluster, or has given it a wrong address.
             Fail(new StartException(ExitCode.Refused, e.Message));
             return;
         }

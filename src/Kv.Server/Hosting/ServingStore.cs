@@ -56,6 +56,9 @@ internal sealed class ServingStore
 
     public StoreIdentity Identity { get; }
 
+    /// <summary>Completes when the <see cref="StartCheck"/> lets the store serve clients.</summary>
+    public required Task Checked { get; init; }
+
     public LocalStore Store { get; }
 
     public PlacementDriver Placement { get; }
@@ -130,8 +133,25 @@ internal sealed class ServingStore
         // Placement first: when it stops, the loops behind it still answer.
         var seeds = new SeedPump(
             identity.Cluster, options.Seeds, calls.Inspect, BootTimeProvider.Instance, store.LearnStore);
-        PumpGroup pumps = StartPumps([driver, .. store.Pumps, seeds], options, onFailure);
-        return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"));
+        StartCheck check = NewStartCheck(options, folder, identity, store, calls, out Task asked);
+        Pump[] checks = check.NextDue == Instant.Never ? [] : [check];
+        PumpGroup pumps = StartPumps([driver, .. store.Pumps, seeds, .. checks], options, onFailure);
+        return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"))
+        {
+            Checked = asked,
+        };
+    }
+
+    private static StartCheck NewStartCheck(
+        ServerOptions options, DataFolder folder, StoreIdentity identity, LocalStore store, FoundingCalls calls,
+        out Task asked)
+    {
+        var source = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        asked = source.Task;
+        IReadOnlyList<string> join = folder.Meta.Load().Founders.Count == 1 ? options.Join : [];
+        return new StartCheck(
+            identity.Cluster, identity.Self, join, store.OtherStores, calls.Inspect, BootTimeProvider.Instance,
+            source.SetResult);
     }
 
     private static PumpGroup StartPumps(Pump[] pumps, ServerOptions options, Action<Pump, Exception> onFailure)
@@ -168,7 +188,7 @@ internal sealed class ServingStore
 
     private static PlacementDriver NewDriver(
         ServerOptions options, DataFolder folder, PlacementBinding binding, ILoggerFactory loggers) => new(
-        options.Placement,
+        options.Placement with { BootstrapsAloneBy = Founders.BootstrapsAloneBy(options) },
         BootTimeProvider.Instance,
         binding,
         binding,

@@ -19,6 +19,16 @@ internal static class Founders
     public static bool Include(ServerOptions options) =>
         options.Join.Count == 0 && options.Founders.Contains(PeerAddress.Normalise(options.PeerAddress));
 
+    /// <summary>The setting by which an empty store bootstraps a cluster of itself; null = it does not.</summary>
+    public static string? BootstrapsAloneBy(ServerOptions options) =>
+        options.Seeds.Count == 0 && !options.WaitForInit ? "cluster.founding=auto"
+        : IsOnlyFounder(options) ? "only itself in cluster.founders"
+        : null;
+
+    /// <summary>With cluster.founding=wait no store bootstraps alone, not even as the only founder.</summary>
+    public static ServerOptions ApplyWait(ServerOptions options) =>
+        options.WaitForInit && IsOnlyFounder(options) ? options with { Founders = [] } : options;
+
     /// <exception cref="FormatException">The list is not valid.</exception>
     public static string[] Parse(IEnumerable<string> values)
     {
@@ -65,6 +75,8 @@ internal static class Founders
 
         return FoundingWish.Read(request, out string error) is null ? throw Invalid(error) : request;
     }
+
+    private static bool IsOnlyFounder(ServerOptions options) => options.Founders.Count == 1 && Include(options);
 
     private static string ReadToken(string path)
     {

@@ -78,7 +78,7 @@ internal static partial class OptionsReader
 
         options = MemoryBudget.Fit(options, given);
         Check(options);
-        return options;
+        return Founders.ApplyWait(options);
     }
 
     private static ServerOptions FitLargestValue(ServerOptions options)

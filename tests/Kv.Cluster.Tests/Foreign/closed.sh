@@ -10,8 +10,9 @@ start() {
 }
 
 kvctl cert ca && kvctl cert store 127.0.0.1 && kvctl cert client ops
-start "$1" "$2" "$3"
+start "$1" "$2" "$3" --wait-init
 export KVCTL_CA=certs/ca.crt
+kvctl cluster init --founders "$2" --timeout 2m
 kvctl put first key --timeout 2m
 kvctl user add ops --role admin --certificate ops --timeout 2m
 export KVCTL_CERT=certs/ops.crt KVCTL_KEY=certs/ops.key

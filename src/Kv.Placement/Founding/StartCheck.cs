@@ -1,0 +1,124 @@
+// Owns the questions that a restarted store asks about the addresses in its settings (Finding law). Invariants: only a
+// response ends the store, so an unreachable address blocks no restart; nothing is written, so corrected settings do.
+using Kv.Base;
+using Kv.Protocol;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+
+namespace Kv.Placement.Founding;
+
+/// <summary>
+/// Throws <see cref="MisplacedStoreException"/> from its turn if the store is a cluster of its own and is configured to
+/// join another, or if another store runs at its peer address.
+/// </summary>
+public sealed class StartCheck : Pump
+{
+    private const int PauseMsMin = 500;
+    private const int PauseMsMax = 30_000;
+
+    private readonly ClusterId _cluster;
+    private readonly StoreInfo _self;
+    private readonly Func<IReadOnlyList<StoreInfo>> _others;
+    private readonly Action<string, Action<FoundingReply<InspectResponse>>> _inspect;
+    private readonly TimeProvider _clock;
+    private readonly Action _onAsked;
+    private readonly Mailbox<Action> _mailbox;
+
+    /// <summary>Addresses at which no store of a cluster has responded yet.</summary>
+    private readonly List<string> _open;
+
+    /// <summary>Addresses whose first call has not ended.</summary>
+    private readonly HashSet<string> _unasked;
+    private Instant _due = Instant.Zero;
+    private int _pauseMs = PauseMsMin;
+
+    /// <param name="cluster">The cluster that the directory holds.</param>
+    /// <param name="self">This store, with its id.</param>
+    /// <param name="join">The addresses of cluster.join, if this store has bootstrapped its cluster; else none.</param>
+    /// <param name="others">The other stores that this one knows, also removed and lost ones.</param>
+    /// <param name="inspect">Asks who is at an address; the callback is called once, from any thread.</param>
+    /// <param name="clock">The clock seam.</param>
+    /// <param name="onAsked">Called once, when each address has responded or failed: the store may serve clients.</param>
+    public StartCheck(
+        ClusterId cluster,
+        StoreInfo self,
+        IReadOnlyList<string> join,
+        Func<IReadOnlyList<StoreInfo>> others,
+        Action<string, Action<FoundingReply<InspectResponse>>> inspect,
+        TimeProvider clock,
+        Action onAsked)
+    {
+        _cluster = cluster;
+        _self = self;
+        _others = others;
+        _inspect = inspect;
+        _clock = clock;
+        _onAsked = onAsked;
+        _mailbox = new Mailbox<Action>(this, 64);
+        _unasked = others().Count == 0 ? [.. join] : [];
+        _open = others().Any(self.HasAddressOf) ? [self.PeerAddress] : [.. _unasked];
+        if (_unasked.Count == 0)
+        {
+            onAsked();
+        }
+    }
+
+    public override string Name => "start";
+
+    public override Instant NextDue => _open.Count == 0 ? Instant.Never : _due;
+
+    public override bool RunOnce()
+    {
+        List<Action> mail = _mailbox.Drain();
+        foreach (Action item in mail)
+        {
+            item();
+        }
+
+        Instant now = Instant.Now(_clock);
+        if (now < NextDue)
+        {
+            return mail.Count > 0;
+        }
+
+        _due = now.PlusMs(_pauseMs);
+        _pauseMs = Math.Min(2 * _pauseMs, PauseMsMax);
+        foreach (string address in _open)
+        {
+            _inspect(address, reply => _mailbox.Post(() => OnReply(address, reply.Value)));
+        }
+
+        return true;
+    }
+
+    private void OnReply(string address, InspectResponse? there)
+    {
+        if (there is { ClusterId: not 0, Undecided: false } && _open.Remove(address)
+            && WhyMisplaced(address, there) is { } why)
+        {
+            throw new MisplacedStoreException(why);
+        }
+
+        if (_unasked.Remove(address) && _unasked.Count == 0)
+        {
+            _onAsked();
+        }
+    }
+
+    private string? WhyMisplaced(string address, InspectResponse there)
+    {
+        if (there.ClusterId != _cluster.Value)
+        {
+            return _others().Count > 0 ? null
+                : $"cluster.join names {address}, a store of cluster {new ClusterId(there.ClusterId)}, but this "
+                    + $"directory holds the single-store cluster {_cluster}: to join, start with an empty directory; "
+                    + "to keep this cluster and its data, remove cluster.join";
+        }
+
+        // A stale DNS record can lead to another store too, but that one advertises another name.
+        return there.StoreId != _self.Id && PeerAddress.AreSame(there.Store?.PeerAddress ?? "", _self.PeerAddress)
+            ? $"store {there.StoreId} runs at {address}, which this store advertises too: give this store an address "
+                + "of its own (advertise.peer)"
+            : null;
+    }
+}

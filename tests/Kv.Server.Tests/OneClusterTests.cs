@@ -1,0 +1,84 @@
+using Kv.Protocol.V1;
+using Kv.Rpc;
+
+namespace Kv.Server.Tests;
+
+/// <summary>Settings that would lead to a second cluster, or to two stores at one address.</summary>
+public sealed class OneClusterTests : IDisposable
+{
+    private static readonly GrpcMethod<UnsafeSurveyRequest, UnsafeSurveyResponse> Survey =
+        new(AdminReflection.Descriptor.Services[0], "UnsafeSurvey");
+
+    private readonly TestFolder _folder = new();
+    private readonly string[][] _stores = [.. TestPorts.Addresses(9).Chunk(3)];
+
+    public OneClusterTests() => RunningServer.SkipWithoutRocksDb();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("cluster.founding")]
+    [InlineData("cluster.founders")]
+    [Sweep(QuickRows = 1)]
+    public async Task SecondStore_WhileTheFirstWouldBootstrapAlone_IsRejectedUntilThatWaits(string setting)
+    {
+        string alone = $"--set={setting}={(setting == "cluster.founders" ? PeerOf(0) : "auto")}";
+        await using (RunningServer first = Start(0, alone))
+        {
+            await first.PutAsync("a", "1");
+            await using RunningServer rejected = Start(1, "--join", PeerOf(0));
+            await ExitsAsync(rejected, setting, "restart that store with cluster.founding=wait");
+            Assert.Single((await first.StatusAsync()).Stores);
+        }
+
+        await using (RunningServer first = Start(0, alone, "--wait-init"))
+        {
+            await using RunningServer second = Start(1, "--join", PeerOf(0));
+            await second.UntilAsync(async () => (await second.HttpAsync("/readyz")).Code == 200 ? null : "not ready");
+            Assert.Equal("1", await first.GetAsync("a"));
+            Assert.Equal("", (await first.Channel.CallUnaryAsync(Survey, new())).BootstrapsAloneBy);
+        }
+
+        await using (RunningServer empty = Start(0, alone, "--wait-init", "--data", _folder["unmounted"]))
+        {
+            await SaysAsync(empty, "waiting for init");
+        }
+
+        // The setting blocks no restart, and the store reports it.
+        await using RunningServer again = Start(0, alone);
+        await SaysAsync(again, ": serving");
+        Assert.Contains(setting, (await again.Channel.CallUnaryAsync(Survey, new())).BootstrapsAloneBy);
+    }
+
+    [Fact]
+    public async Task Join_OfAStoreThatIsAClusterOfItsOwn_IsAnError_AndChangesNothing()
+    {
+        await using RunningServer other = Start(0);
+        await using (RunningServer alone = Start(1))
+        {
+            await alone.PutAsync("a", "1");
+        }
+
+        await other.PutAsync("a", "other");
+        await using (RunningServer joining = Start(1, "--join", PeerOf(0)))
+        {
+            await ExitsAsync(joining, $"cluster.join names {PeerOf(0)}", "start with an empty directory");
+        }
+
+        await using RunningServer unanswered = Start(1, "--join", PeerOf(2));
+        Assert.Equal("1", await unanswered.GetAsync("a"));
+    }
+
+    private static async Task ExitsAsync(RunningServer store, params string[] words)
+    {
+        Assert.Equal(ExitCode.Refused, await store.EndAsync());
+        Assert.All(words, word => Assert.Contains(word, store.Said, StringComparison.Ordinal));
+    }
+
+    private static Task SaysAsync(RunningServer store, string words) =>
+        store.UntilAsync(() => Task.FromResult(store.Said.Contains(words, StringComparison.Ordinal) ? null : words));
+
+    private string PeerOf(int store) => _stores[store][1];
+
+    private RunningServer Start(int store, params string[] more) => new(_folder[$"store{store}"], _stores[store], more);
+}
