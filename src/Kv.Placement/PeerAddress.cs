@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Protocol.V1;
 
 namespace Kv.Placement;
 
@@ -32,5 +33,14 @@ public static class PeerAddress
     }
 
     /// <summary>Whether both are spellings of one address.</summary>
-    public static bool AreSame(string one, string other) => Normalise(one) is { } address && address == Normalise(other);
+    public static bool AreSame(string one, string other) =>
+        Normalise(one) is { } address && address == Normalise(other);
+
+    /// <summary>A store's peer and client address, as far as they are valid, each in its one spelling.</summary>
+    public static IEnumerable<string> AllOf(StoreInfo store) =>
+        new[] { store.PeerAddress, store.ClientAddress }.Select(Normalise).OfType<string>();
+
+    /// <summary>An address that both stores advertise; null = there is none.</summary>
+    public static string? Shared(StoreInfo one, StoreInfo other) =>
+        AllOf(one).Intersect(AllOf(other), StringComparer.Ordinal).FirstOrDefault();
 }

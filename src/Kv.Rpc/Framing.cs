@@ -17,6 +17,12 @@ public static class Framing
     /// <summary>As long as that of HTTP/2, and no valid HTTP/1 request, so other servers reject it at once.</summary>
     public static ReadOnlyMemory<byte> Preface { get; } = "kvstore framed rpc/1\r\n\r\n"u8.ToArray();
 
+    /// <summary>Of streams between stores. It differs, so that no client's message is parsed as a store's.</summary>
+    public static ReadOnlyMemory<byte> PeerPreface { get; } = "kvstore framed peers\r\n\r\n"u8.ToArray();
+
+    /// <summary>The preface of a stream that calls the method at this path.</summary>
+    public static ReadOnlyMemory<byte> PrefaceOf(string? path) => WrongPort.IsPeerCall(path) ? PeerPreface : Preface;
+
     /// <summary>The frame has exactly the size of the prefix and the message.</summary>
     internal static void Write(IMessage message, Span<byte> frame)
     {
@@ -26,16 +32,16 @@ public static class Framing
     }
 
     /// <summary>The preface, followed by the message if there is one.</summary>
-    internal static ReadOnlyMemory<byte> Opening(IMessage? first)
+    internal static ReadOnlyMemory<byte> Opening(ReadOnlyMemory<byte> preface, IMessage? first)
     {
         if (first is null)
         {
-            return Preface;
+            return preface;
         }
 
-        byte[] opening = new byte[Preface.Length + PrefixBytes + first.CalculateSize()];
-        Preface.CopyTo(opening);
-        Write(first, opening.AsSpan(Preface.Length));
+        byte[] opening = new byte[preface.Length + PrefixBytes + first.CalculateSize()];
+        preface.CopyTo(opening);
+        Write(first, opening.AsSpan(preface.Length));
         return opening;
     }
 }

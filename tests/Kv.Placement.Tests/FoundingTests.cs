@@ -208,6 +208,46 @@ public class FoundingTests
         Assert.Equal(FoundingStep.None, world.Stores[1].Disk.Step);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void Init_WaitsForWhicheverStoreIsLate(int late)
+    {
+        var world = new FoundingWorld(3) { RestartAfterRounds = 200 };
+        world.Stores[late].Die();
+        FoundingReply<InitResponse>? answer = null;
+
+        world.Stores[1].Pump!.Init(world.InitRequest(), reply => answer = reply);
+        world.Run(500, () => answer is not null);
+
+        Assert.NotNull(answer!.Value.Value);
+    }
+
+    [Fact]
+    public void UnreachableCoordinator_IsNamed()
+    {
+        var world = new FoundingWorld(3) { RestartAfterRounds = 1_000 };
+        world.Stores[0].Die();
+        FoundingReply<InitResponse>? answer = null;
+
+        world.Stores[1].Pump!.Init(world.InitRequest(), reply => answer = reply);
+        world.Run(500, () => answer is not null);
+
+        Assert.StartsWith($"{world.AddressOf(0)} coordinates this bootstrap and cannot be", answer!.Value.Failure);
+    }
+
+    [Fact]
+    public void FoundersWithOneClientAddress_AreRejected()
+    {
+        var world = new FoundingWorld(3);
+        world.Stores[2].ClientAddress = "10.0.0.2:7400";
+        world.Stores[2].Start();
+
+        string? refusal = world.InitUntilAnswered(_ => 0, world.InitRequest()).Refusal;
+
+        Assert.Contains("both advertise 10.0.0.2:7400", refusal, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void UnreachableFounder_IsNamed_AndNothingIsDurable()
     {

@@ -150,6 +150,8 @@ internal sealed class FoundingWorld
 
         public string? Address { get; set; }
 
+        public string? ClientAddress { get; set; }
+
         public int Births { get; private set; }
 
         public FoundingRecord Disk => FoundingRecord.Parser.ParseFrom(_disk);
@@ -168,7 +170,7 @@ internal sealed class FoundingWorld
                 Self = new StoreInfo
                 {
                     PeerAddress = Address ?? world.AddressOf(index),
-                    ClientAddress = $"10.0.0.{index + 1}:7400"
+                    ClientAddress = ClientAddress ?? $"10.0.0.{index + 1}:7400"
                 },
                 Instance = (ulong)((index * 1_000) + ++_life),
                 LeaseMs = 800,

@@ -19,8 +19,8 @@ public sealed class BrokenFrameTests
         {
             await client.ConnectAsync(server.Options.ListenPeer, Token);
             NetworkStream stream = client.GetStream();
-            await stream.WriteAsync(Framing.Preface, Token);
-            await stream.ReadExactlyAsync(new byte[Framing.Preface.Length], Token);
+            await stream.WriteAsync(Framing.PeerPreface, Token);
+            await stream.ReadExactlyAsync(new byte[Framing.PeerPreface.Length], Token);
             await stream.WriteAsync(Convert.FromHexString(hex), Token);
             if (closes)
             {

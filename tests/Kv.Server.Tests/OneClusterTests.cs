@@ -69,10 +69,59 @@ public sealed class OneClusterTests : IDisposable
         Assert.Equal("1", await unanswered.GetAsync("a"));
     }
 
+    [Fact]
+    public async Task ClientAddress_OfARunningStore_IsRejectedAtAJoinAndAtARestart()
+    {
+        string copied = $"--set=advertise.client={_stores[0][0]}";
+        await using RunningServer first = await BootstrapAsync();
+        await using (RunningServer joining = Start(1, "--join", PeerOf(0), copied))
+        {
+            await ExitsAsync(joining, $"store 1 is running, and advertises {_stores[0][0]} too", "advertise.client");
+        }
+
+        await using (RunningServer second = Start(1, "--join", PeerOf(0)))
+        {
+            await SaysAsync(second, ": serving");
+        }
+
+        await using (RunningServer restarted = Start(1, "--join", PeerOf(0), copied))
+        {
+            await ExitsAsync(restarted, $"store 1 is running, and advertises {_stores[0][0]} too");
+        }
+
+        await using RunningServer corrected = Start(1, "--join", PeerOf(0));
+        await corrected.UntilAsync(async () => (await corrected.HttpAsync("/readyz")).Code == 200 ? null : "not ready");
+    }
+
+    [Fact]
+    [Sweep]
+    public async Task PeerAddress_OfARunningStore_IsRejectedAtARestart()
+    {
+        await using RunningServer first = await BootstrapAsync();
+        await using (RunningServer second = Start(1, "--join", PeerOf(0)))
+        {
+            await second.UntilAsync(async () => (await second.HttpAsync("/readyz")).Code == 200 ? null : "not ready");
+        }
+
+        await using RunningServer restarted = Start(1, "--join", PeerOf(0), $"--set=advertise.peer={PeerOf(0)}");
+
+        await ExitsAsync(restarted, "give this store an address of its own (advertise.peer)");
+    }
+
+    private async Task<RunningServer> BootstrapAsync()
+    {
+        RunningServer first = Start(0, "--wait-init");
+        await SaysAsync(first, "waiting for init");
+        await first.Channel.CallUnaryAsync(RunningServer.Init, new InitRequest { Founders = { PeerOf(0) } });
+        await first.PutAsync("a", "1");
+        return first;
+    }
+
     private static async Task ExitsAsync(RunningServer store, params string[] words)
     {
-        Assert.Equal(ExitCode.Refused, await store.EndAsync());
-        Assert.All(words, word => Assert.Contains(word, store.Said, StringComparison.Ordinal));
+        StartException end = await Assert.ThrowsAsync<StartException>(store.EndAsync);
+        Assert.Equal(ExitCode.Refused, end.ExitCode);
+        Assert.All(words, word => Assert.Contains(word, end.Message, StringComparison.Ordinal));
     }
 
     private static Task SaysAsync(RunningServer store, string words) =>
@@ -80,5 +129,7 @@ public sealed class OneClusterTests : IDisposable
 
     private string PeerOf(int store) => _stores[store][1];
 
-    private RunningServer Start(int store, params string[] more) => new(_folder[$"store{store}"], _stores[store], more);
+    /// <summary>With a switch, a store that fails releases its directory and its ports.</summary>
+    private RunningServer Start(int store, params string[] more) =>
+        new(RunningServer.ReadOptions(_folder[$"store{store}"], _stores[store], more) with { Switch = new() });
 }

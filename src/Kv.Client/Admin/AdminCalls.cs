@@ -322,6 +322,7 @@ internal sealed class AdminCalls(string[] seeds, TimeSpan callTimeout, TimeProvi
                 new KvUnavailableException($"no store is reachable for {call}: {Describe(failures)}", cause),
             StatusCode.DeadlineExceeded =>
                 new KvTimeoutException($"{call} got no response in time: {Describe(failures)}"),
+            StatusCode.Unimplemented when WrongPort.IsIn(cause.Detail) => new KvException(failure.Describe(), cause),
             StatusCode.Unimplemented => new KvException(
                 $"{failure.Address} does not implement {call}: the store needs an upgrade, or the address is "
                     + "not the client port of a KvStore of this version",

@@ -52,6 +52,10 @@ internal sealed class StoreTable(Leadership lead)
     public IEnumerable<StoreEntry> At(string address) => _stores.Values.Where(store =>
         !store.IsGivenUp && PeerAddress.Normalise(store.Info.PeerAddress) == address);
 
+    /// <summary>The stores that use the peer or the client address of this one.</summary>
+    public IEnumerable<StoreEntry> Sharing(StoreInfo info) =>
+        _stores.Values.Where(store => !store.IsGivenUp && PeerAddress.Shared(store.Info, info) is not null);
+
     /// <summary>Takes a record of the replicated state.</summary>
     public void Load(StoreRecord record)
     {

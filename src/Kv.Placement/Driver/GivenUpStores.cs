@@ -16,7 +16,7 @@ internal sealed class GivenUpStores(Leadership lead)
     /// <summary>Gives up a silent store whose address a new one has, and takes the new one in.</summary>
     public void Replace(StoreEntry old, JoinRequest request, Action<JoinAnswer> done)
     {
-        string whose = $"address {old.Info.PeerAddress} is that of store {old.Id}";
+        string whose = $"address {PeerAddress.Shared(old.Info, request.Store)} is that of store {old.Id}";
         if (lead.Liveness.IsUp(old))
         {
             done(new JoinAnswer(
@@ -54,12 +54,12 @@ internal sealed class GivenUpStores(Leadership lead)
     public bool TryTakeBack(StoreEntry store, StoreReport report)
     {
         if (lead.Driver.SilentSince.ContainsKey(store.Id)
-            || PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is not { } address)
+            || PeerAddress.Normalise(report.Info?.PeerAddress ?? "") is null)
         {
             return false;
         }
 
-        StoreEntry[] there = [.. lead.Stores.At(address)];
+        StoreEntry[] there = [.. lead.Stores.Sharing(report.Info!)];
         foreach (StoreEntry successor in there.Where(other => !lead.Liveness.IsUp(other) && !IsBeingRecorded(other)))
         {
             StoreRecord record = successor.Record.Clone();

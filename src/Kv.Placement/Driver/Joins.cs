@@ -10,8 +10,8 @@ namespace Kv.Placement.Driver;
 /// </summary>
 internal sealed class Joins(Leadership lead)
 {
-    /// <summary>Addresses of stores that are being recorded.</summary>
-    private readonly HashSet<string> _joining = new(StringComparer.Ordinal);
+    /// <summary>The stores that are being recorded, by peer address.</summary>
+    private readonly Dictionary<string, StoreInfo> _joining = new(StringComparer.Ordinal);
 
     public void Take(JoinRequest request, Action<JoinAnswer> done)
     {
@@ -41,19 +41,29 @@ internal sealed class Joins(Leadership lead)
             return;
         }
 
-        if (there.Length > 0)
-        {
-            lead.GivenUp.Replace(there[0], request, done);
-            return;
-        }
-
-        if (!_joining.Add(address))
-        {
-            done(new JoinAnswer(null, null, $"another store is joining from address {address}"));
-            return;
-        }
-
+        // The store has responded at its peer address, so no other runs there. Its client address has no such proof.
         StoreInfo told = PlacementRecords.Lasting(request.Store!);
+        StoreEntry[] rivals = [.. lead.Stores.Sharing(told).Except(there)];
+        if (lead.Addresses.WhyRejected(told, request.Attempt, rivals) is { } taken)
+        {
+            done(new JoinAnswer(null, taken, null));
+            return;
+        }
+
+        if (rivals.Concat(there).FirstOrDefault() is { } predecessor)
+        {
+            lead.GivenUp.Replace(predecessor, request, done);
+            return;
+        }
+
+        if (_joining.Values.FirstOrDefault(other => PeerAddress.Shared(told, other) is not null) is { } earlier)
+        {
+            string shared = PeerAddress.Shared(told, earlier)!;
+            done(new JoinAnswer(null, null, $"another store is joining from address {shared}"));
+            return;
+        }
+
+        _joining.Add(address, told);
         lead.Ids.Take(1, id => OnId(id, told, request.Attempt, address, done));
     }
 
@@ -63,9 +73,9 @@ internal sealed class Joins(Leadership lead)
     /// </summary>
     private string? WhyNotGrow() =>
         lead.Driver.Started.BootstrapsAloneBy is { } setting && lead.Stores is { All.Count: 1, VotersMin: 0 }
-            ? $"its only store, at {lead.Stores.All.First().Info.PeerAddress}, runs with {setting}, and would bootstrap "
-                + "a second cluster if it lost its directory: restart that store with cluster.founding=wait, and then "
-                + "start this one again"
+            ? $"its only store, at {lead.Stores.All.First().Info.PeerAddress}, runs with {setting}, and would "
+                + "bootstrap a second cluster if it lost its directory: restart that store with cluster.founding=wait, "
+                + "and then start this one again"
             : null;
 
     private void OnId(ulong? id, StoreInfo told, ulong attempt, string address, Action<JoinAnswer> done)

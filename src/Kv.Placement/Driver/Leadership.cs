@@ -38,6 +38,7 @@ internal sealed class Leadership
         Stores = new StoreTable(this);
         Quotas = new ClusterQuotas(Records, Regions, Stores, Log);
         Liveness = new Liveness(this);
+        Addresses = new AddressClaims(Stores, Liveness);
         Links = new StoreLinks(Stores, Liveness, driver);
         Views = new ClusterViews(this);
         Operators = new OperatorTable(this);
@@ -126,6 +127,8 @@ internal sealed class Leadership
     public RouteTable Routes { get; }
 
     public Joins Joins { get; }
+
+    public AddressClaims Addresses { get; }
 
     public ProtocolRaise Protocol { get; }
 

@@ -87,7 +87,11 @@ internal sealed class ReportIntake(Leadership lead)
             lead.Stores.Update(store, info);
         }
 
-        NoteLife(store);
+        if (!ClaimsTakenAddress(store))
+        {
+            NoteLife(store);
+        }
+
         TakeRegions(store, report);
         lead.Drains.NoteSnapshots(report.Receiving);
         if (report.ForgotPeers && lead.Liveness.CheckComplete() && _toTellFirstNew.Add(store.Id))
@@ -114,6 +118,23 @@ internal sealed class ReportIntake(Leadership lead)
                 store.Id, new PlacementOrders { PlacementTerm = lead.Term, FirstNewPeer = id });
         }
     });
+
+    /// <summary>
+    /// Whether the store was restarted with another store's address. That is not recorded, so every later driver knows
+    /// which of the two has changed. If the other one runs, this one has to exit.
+    /// </summary>
+    private bool ClaimsTakenAddress(StoreEntry store)
+    {
+        StoreEntry[] holders = lead.Addresses.HoldersOfNewAddresses(store);
+        if (holders.Length > 0 && lead.Addresses.WhyRejected(store.Info, store.Incarnation, holders) is { } why)
+        {
+            lead.Log($"store {store.Id} is rejected: {why}");
+            var rejection = new StoreRejection { Incarnation = store.Incarnation, Reason = why };
+            lead.Driver.Outbox.Send(store.Id, new PlacementOrders { PlacementTerm = lead.Term, Rejection = rejection });
+        }
+
+        return holders.Length > 0;
+    }
 
     /// <summary>
     /// Records the store's address, and that it lives. While something else is recorded of the store, this waits for

@@ -17,6 +17,7 @@ internal sealed class FoundingCoordinator(
     FoundingJournal journal,
     JoinState join,
     IFoundingPeer peers,
+    InitForwarding forwarding,
     DeterministicRandom random,
     Action<Action> post,
     ILogger log)
@@ -87,10 +88,7 @@ internal sealed class FoundingCoordinator(
 
         if (wish.Founders[0] != SelfAddress)
         {
-            peers.Init(wish.Founders[0], request, reply => done(reply.Failure is null
-                ? reply
-                : FoundingReply<InitResponse>.Failed(
-                    $"{wish.Founders[0]} coordinates this bootstrap and cannot be reached: {reply.Failure}")));
+            forwarding.Add(wish.Founders[0], request, now, done);
             return;
         }
 
@@ -405,10 +403,15 @@ internal sealed class FoundingCoordinator(
 
             for (int j = 0; j < i; j++)
             {
-                if (_inspected[j].Instance == founder.Instance
-                    || _inspected[j].Store.PeerAddress == founder.Store.PeerAddress)
+                if (_inspected[j].Instance == founder.Instance)
                 {
                     return $"initial stores {_wish.Founders[j]} and {address} are the same store";
+                }
+
+                if (PeerAddress.Shared(_inspected[j].Store, founder.Store) is { } shared)
+                {
+                    return $"initial stores {_wish.Founders[j]} and {address} both advertise {shared}: give each "
+                        + "addresses of its own (advertise.client, advertise.peer)";
                 }
             }
         }

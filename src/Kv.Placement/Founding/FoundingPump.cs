@@ -18,6 +18,7 @@ public sealed class FoundingPump : Pump
     private readonly Mailbox<Action> _mailbox;
     private readonly FoundingParticipant _participant;
     private readonly FoundingCoordinator _coordinator;
+    private readonly InitForwarding _forwarding;
     private readonly JoinState _join;
     private readonly SelfBootstrap? _selfBootstrap;
     private Instant _now;
@@ -48,7 +49,8 @@ public sealed class FoundingPump : Pump
         var journal = new FoundingJournal(storage, onCommitted);
         _join = new JoinState(options);
         _participant = new FoundingParticipant(options, journal, _join, peers, _mailbox.Post, log);
-        _coordinator = new FoundingCoordinator(options, journal, _join, peers, random, _mailbox.Post, log);
+        _forwarding = new InitForwarding(options, peers, clock, _mailbox.Post);
+        _coordinator = new FoundingCoordinator(options, journal, _join, peers, _forwarding, random, _mailbox.Post, log);
         _now = Instant.Now(clock);
         _coordinator.Resume();
         if (options.SelfBootstrap is not null)
@@ -60,8 +62,9 @@ public sealed class FoundingPump : Pump
 
     public override string Name => "founding";
 
-    public override Instant NextDue =>
-        Earlier(Earlier(_participant.NextDue, _coordinator.NextDue), _selfBootstrap?.NextDue ?? Instant.Never);
+    public override Instant NextDue => Earlier(
+        Earlier(_participant.NextDue, _coordinator.NextDue),
+        Earlier(_forwarding.NextDue, _selfBootstrap?.NextDue ?? Instant.Never));
 
     /// <summary>Founds the cluster the request describes, or answers which one it founded before.</summary>
     public void Init(InitRequest request, Action<FoundingReply<InitResponse>> done) =>
@@ -122,7 +125,8 @@ public sealed class FoundingPump : Pump
         }
 
         bool hasSearched = _selfBootstrap?.Advance(_now) == true;
-        return mail.Count > 0 | hasSearched | _coordinator.Advance(_now) | _participant.MaybeAsk(_now);
+        return mail.Count > 0 | hasSearched | _coordinator.Advance(_now) | _forwarding.Advance(_now)
+            | _participant.MaybeAsk(_now);
     }
 
     private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;

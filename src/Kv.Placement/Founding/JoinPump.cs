@@ -68,6 +68,9 @@ public sealed class JoinPump : Pump
         _mailbox = new Mailbox<Action>(this, 64);
     }
 
+    /// <summary>Called from the pump with the reason of each try that has failed.</summary>
+    public Action<string>? OnFailure { get; init; }
+
     public override string Name => "join";
 
     public override Instant NextDue => _ended ? Instant.Never : _due;
@@ -123,7 +126,8 @@ public sealed class JoinPump : Pump
 
         _redirects = 0;
         _due = Instant.Now(_clock).PlusMs(_retryMs);
-        _log.LogInformation("{Address} cannot accept this store yet: {Why}", address,
-            reply.Failure ?? "no response");
+        string why = reply.Failure ?? "no response";
+        _log.LogInformation("{Address} cannot accept this store yet: {Why}", address, why);
+        OnFailure?.Invoke(why);
     }
 }

@@ -38,7 +38,8 @@ public sealed class StartCheck : Pump
     /// <param name="others">The other stores that this one knows, also removed and lost ones.</param>
     /// <param name="inspect">Asks who is at an address; the callback is called once, from any thread.</param>
     /// <param name="clock">The clock seam.</param>
-    /// <param name="onAsked">Called once, when each address has responded or failed: the store may serve clients.</param>
+    /// <param name="onAsked">Called once, when each address has responded or failed: the store may serve
+    /// clients.</param>
     public StartCheck(
         ClusterId cluster,
         StoreInfo self,

@@ -41,7 +41,7 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
             string serverName = options.Tls?.ServerName ?? address.IdnHost;
             stream = await OpenAsync(socket, serverName, options.OnBytesReceived, timeout.Token).ConfigureAwait(false);
             await stream.WriteAsync(opening, timeout.Token).ConfigureAwait(false);
-            if (await EchoesPrefaceAsync(stream, timeout.Token).ConfigureAwait(false))
+            if (await EchoesAsync(stream, opening[..Framing.Preface.Length], timeout.Token).ConfigureAwait(false))
             {
                 return stream;
             }
@@ -60,14 +60,15 @@ internal sealed class ChannelHandler(Uri address, GrpcChannelOptions options)
         return null;
     }
 
-    private static async ValueTask<bool> EchoesPrefaceAsync(Stream stream, CancellationToken cancellationToken)
+    private static async ValueTask<bool> EchoesAsync(
+        Stream stream, ReadOnlyMemory<byte> preface, CancellationToken cancellationToken)
     {
-        byte[] echo = new byte[Framing.Preface.Length];
+        byte[] echo = new byte[preface.Length];
         for (int filled = 0; filled < echo.Length;)
         {
             int count = await stream.ReadAsync(echo.AsMemory(filled), cancellationToken).ConfigureAwait(false);
             filled += count;
-            if (count == 0 || !Framing.Preface.Span.StartsWith(echo.AsSpan(0, filled)))
+            if (count == 0 || !preface.Span.StartsWith(echo.AsSpan(0, filled)))
             {
                 return false;
             }

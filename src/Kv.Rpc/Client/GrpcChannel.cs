@@ -119,8 +119,10 @@ public sealed class GrpcChannel : IDisposable
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
+        ReadOnlyMemory<byte> preface = Framing.PrefaceOf(method.Method.FullName);
         Stream? stream = prefersFraming
-            ? await _handler.TryOpenFramedAsync(Framing.Opening(first), cancellationToken).ConfigureAwait(false)
+            ? await _handler.TryOpenFramedAsync(Framing.Opening(preface, first), cancellationToken)
+                .ConfigureAwait(false)
             : null;
         if (stream is not null)
         {

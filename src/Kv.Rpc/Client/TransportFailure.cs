@@ -65,7 +65,8 @@ internal static class TransportFailure
                 or SocketException => "cannot connect",
             // A server refuses a certificate after the handshake: what is met first then is a matter of luck.
             HttpRequestException or IOException or ObjectDisposedException when isHandshakeUnanswered =>
-                "the connection failed, as it does when a server wants a client's certificate that it trusts",
+                "the connection failed, as it does when a server wants a client's certificate that it trusts, or when "
+                    + "a client calls a store's peer port instead of its client port",
             HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException => Failed,
             _ => null,
         };

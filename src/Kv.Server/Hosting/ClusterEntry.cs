@@ -149,7 +149,10 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         OnWaiting($"joining through {string.Join(", ", seeds)}{why}; this needs a cluster with a quorum");
         _joinLoop.Add(new JoinPump(
             _self, identity.JoinAttempt, seeds, _calls, BootTimeProvider.Instance, OnJoined,
-            _loggers.CreateLogger("join")));
+            _loggers.CreateLogger("join"))
+        {
+            OnFailure = OnJoinFailed,
+        });
         _joinLoop.Start();
     }
 
@@ -280,6 +283,14 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
                 _ = FoundAloneAsync(again: true);
             }
         });
+    }
+
+    private void OnJoinFailed(string why)
+    {
+        if (Rpc.WrongPort.IsIn(why))
+        {
+            OnWaiting($"cannot join: {why}");
+        }
     }
 
     private void OnJoined(FoundingReply<JoinResponse> reply)

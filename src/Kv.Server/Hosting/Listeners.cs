@@ -2,6 +2,7 @@
 // connections without touching the stores'.
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Server.Admission;
 using Kv.Server.Http;
@@ -58,6 +59,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             {
                 EndPoint = options.ListenPeer,
                 Name = "peer",
+                Guide = PortGuide.OfPeerPort(options),
                 FramedPath = options.FramesPeers ? "/raft.v1.Raft/Exchange" : null,
                 Services = services,
                 Switch = options.Switch,
@@ -77,6 +79,7 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             {
                 EndPoint = options.ListenClient,
                 Name = "client",
+                Guide = PortGuide.OfClientPort(options),
                 FramedPath = options.FramesClients ? "/kv.v1.Kv/Pipeline" : null,
                 Services = services,
                 Switch = options.Switch,
@@ -180,7 +183,13 @@ internal sealed class Listeners(StoreTls? tls, IMeterFactory meters) : IAsyncDis
             kestrel.Listen(point, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;
-                tls?.HttpPort.Apply(listen, loggers.CreateLogger("Kv.Rpc"));
+
+                // A caller that offers both gets the first. gRPC offers only the second, and is told the right port.
+                tls?.HttpPort.Apply(
+                    listen, loggers.CreateLogger("Kv.Rpc"),
+                    [SslApplicationProtocol.Http11, SslApplicationProtocol.Http2]);
+                var grpc = new GrpcAtHttpPort(PortGuide.OfHttpPort(options).Text, kestrel.Limits.KeepAliveTimeout);
+                listen.Use(next => connection => grpc.RunAsync(connection, next));
             });
         });
         return builder.Build();

@@ -245,7 +245,6 @@ internal sealed class ServerProcess : IDisposable
         var endpoints = new HttpEndpoints(
             _options, _readiness, () => _serving?.Store.Site, diagnostics, dashboard, _admissions.Http(callers),
             new(_options, router));
-        await listeners.ListenHttpAsync(_options, endpoints, _loggers);
         var foundingService = new FoundingService(_entry.Founding, () => _serving, _calls);
         await listeners.ListenPeerAsync(
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
@@ -262,6 +261,9 @@ internal sealed class ServerProcess : IDisposable
             Forwarded(Guarded(access.Bind())), Guarded(health),
         ];
         await listeners.ListenClientAsync(_options, services, _admissions.Client(callers), _loggers);
+
+        // Last, so that /healthz responds only when all ports are open.
+        await listeners.ListenHttpAsync(_options, endpoints, _loggers);
 
         GrpcService Guarded(GrpcService service) =>
             service with { Bind = binder => service.Bind(new CallGuard(binder, callers, log)) };

@@ -138,24 +138,21 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
             receiver = _receiver;
         }
 
+        // What a store of another cluster says can end this one, so it has to name all that a store names.
+        if (hello is { ClusterId: not 0, FromStoreId: not 0, FromIncarnation: not 0, ToStoreId: not 0 }
+            && hello.ClusterId != identity?.Cluster.Value)
+        {
+            onStranger(hello);
+        }
+
         if (identity is not null && identity.Check(hello) is string refusal)
         {
-            if (hello.ClusterId != identity.Cluster.Value)
-            {
-                onStranger(hello);
-            }
-
             SayOnce(refusal);
             throw Refusal.Of(StatusCode.FailedPrecondition, refusal);
         }
 
         if (identity is null || receiver is null)
         {
-            if (identity is null)
-            {
-                onStranger(hello);
-            }
-
             throw Refusal.Of(StatusCode.Unavailable, "the store is not serving yet");
         }
 

@@ -82,6 +82,13 @@ internal sealed class FoundingCalls(GrpcChannelTls? tls = null) : IFoundingPeer,
             {
                 done(FoundingReply<TResponse>.Refused(e.Detail));
             }
+            catch (RpcException e) when (WrongPort.IsIn(e.Detail) && e.StatusCode == StatusCode.Unimplemented)
+            {
+                // A bootstrap needs every address. A joining store may have another one that is right.
+                string why = $"{address}: {e.Detail}";
+                done(request is JoinRequest
+                    ? FoundingReply<TResponse>.Failed(why) : FoundingReply<TResponse>.Refused(why));
+            }
             catch (RpcException e)
             {
                 done(FoundingReply<TResponse>.Failed(e.Detail));

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Logging;
@@ -10,16 +11,16 @@ namespace Kv.Server.Ports;
 /// Stands before TLS and HTTP/2 on a port: closes connections whose client does not begin to speak in time, so that
 /// silence costs the port nothing.
 /// </summary>
-internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, ILogger logger)
+internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
 {
     /// <summary>How a TLS connection begins. That byte will do: TLS watches over its own handshake.</summary>
     private const byte Handshake = 0x16;
 
     /// <summary>Who was answered has so long to close the connection.</summary>
-    private const int LeaveMs = 1_000;
+    public const int LeaveMs = 1_000;
 
     // What HTTP/2 in the clear opens with.
-    private static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
+    public static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
 
     /// <summary>In HTTP/2, to whoever speaks in the clear: no settings, and an end for want of security.</summary>
     private static readonly byte[] UseTlsAnswer =
@@ -28,11 +29,9 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
         0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xc,
     ];
 
-    private static readonly byte[] Http1Answer =
-    [
-        .. "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: 35\r\n"u8,
-        .. "Connection: close\r\n\r\nThis port speaks gRPC over HTTP/2.\n"u8,
-    ];
+    private readonly bool _isTls = port.Tls is not null;
+    private readonly ReadOnlyMemory<byte> _framedPreface = Rpc.Framing.PrefaceOf(port.FramedPath);
+    private readonly byte[] _http1Answer = Http1Answer(port.Guide?.Text ?? "This port speaks gRPC over HTTP/2.");
 
     public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
     {
@@ -53,9 +52,13 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
         return source;
     }
 
+    private static byte[] Http1Answer(string text) => Encoding.ASCII.GetBytes(
+        $"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: {text.Length + 1}\r\n"
+            + $"Connection: close\r\n\r\n{text}\n");
+
     private async ValueTask<bool> SpeaksInTimeAsync(ConnectionContext connection)
     {
-        using CancellationTokenSource source = NewTimeout(connection, firstBytesTimeout);
+        using CancellationTokenSource source = NewTimeout(connection, port.FirstBytesTimeout);
         string reason = "idle for too long";
         try
         {
@@ -66,10 +69,10 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
                 return true;
             }
 
-            reason = isTls ? "not TLS" : "not HTTP/2";
-            if (isTls || isHttp1)
+            reason = _isTls ? "not TLS" : "not HTTP/2";
+            if (_isTls || isHttp1)
             {
-                await connection.Transport.Output.WriteAsync(isTls ? UseTlsAnswer : Http1Answer, source.Token)
+                await connection.Transport.Output.WriteAsync(_isTls ? UseTlsAnswer : _http1Answer, source.Token)
                     .ConfigureAwait(false);
                 source.CancelAfter(LeaveMs);
                 await ReadToEndAsync(input, source.Token).ConfigureAwait(false);
@@ -108,10 +111,10 @@ internal sealed class ConnectionGuard(TimeSpan firstBytesTimeout, bool isTls, IL
             ReadResult result = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
             ReadOnlySequence<byte> first = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, Preface.Length));
             int length = (int)first.Length;
-            bool isSoFarGood = isTls
+            bool isSoFarGood = _isTls
                 ? length == 0 || first.FirstSpan[0] == Handshake
-                : Preface.StartsWith(first.ToArray()) || Rpc.Framing.Preface.Span.StartsWith(first.ToArray());
-            bool isEnough = length >= (isTls ? 1 : Preface.Length);
+                : Preface.StartsWith(first.ToArray()) || _framedPreface.Span.StartsWith(first.ToArray());
+            bool isEnough = length >= (_isTls ? 1 : Preface.Length);
             if (!isSoFarGood || isEnough || result.IsCompleted)
             {
                 bool isHttp1 = length > 0 && char.IsAsciiLetterUpper((char)first.FirstSpan[0]);

@@ -25,6 +25,7 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
         "kv.connections.framed", null, "Open connections that carry a framed stream, by port.");
 
     private readonly KeyValuePair<string, object?> _tag = new("port", port.Name);
+    private readonly ReadOnlyMemory<byte> _preface = Framing.PrefaceOf(port.FramedPath);
 
     public void Begin() => Open.Add(0, _tag);
 
@@ -72,9 +73,9 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
     {
         using CancellationTokenSource timeout = ConnectionGuard.NewTimeout(connection, port.FirstBytesTimeout);
         PipeReader input = connection.Transport.Input;
-        ReadOnlySequence<byte> first = (await input.ReadAtLeastAsync(Framing.Preface.Length, timeout.Token)).Buffer;
+        ReadOnlySequence<byte> first = (await input.ReadAtLeastAsync(_preface.Length, timeout.Token)).Buffer;
         var reader = new SequenceReader<byte>(first);
-        bool isFramed = reader.IsNext(Framing.Preface.Span, advancePast: true);
+        bool isFramed = reader.IsNext(_preface.Span, advancePast: true);
         input.AdvanceTo(reader.Position, isFramed ? reader.Position : first.GetPosition(Math.Max(0, first.Length - 1)));
         return isFramed;
     }
@@ -82,7 +83,7 @@ internal sealed class FramedStreams(GrpcPort port, RequestDelegate handler, ISer
     private async Task ServeAsync(ConnectionContext connection)
     {
         Configure(connection.Features.Get<IConnectionSocketFeature>()!.Socket);
-        await connection.Transport.Output.WriteAsync(Framing.Preface);
+        await connection.Transport.Output.WriteAsync(_preface);
         var call = new FramedRequest(connection, port.FramedPath!, services);
         Open.Add(1, _tag);
         try

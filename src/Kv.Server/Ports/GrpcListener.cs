@@ -101,8 +101,9 @@ internal sealed class GrpcListener : IAsyncDisposable
         RequestDelegate answer = calls.AnswerAsync;
         var admission = new GrpcAdmission(
             port.Admission, services.Select(static service => service.Descriptor), port.ReceiveMessageBytesMax);
-        return http => port.Tls?.WhyNotCaller?.Invoke(http.Connection.ClientCertificate!) is { } whyNot
-            ? RejectCallerAsync(http, whyNot, log)
+        return http => port.Guide is { } guide && guide.IsMisdirected(http.Request) ? guide.RejectAsync(http)
+            : port.Tls?.WhyNotCaller?.Invoke(http.Connection.ClientCertificate!) is { } whyNot
+                ? RejectCallerAsync(http, whyNot, log)
             : admission.RunAsync(http, answer);
     }
 
@@ -173,7 +174,7 @@ internal sealed class GrpcListener : IAsyncDisposable
             listen.Use(next => connection => hostSwitch.RunAsync(connection, next));
         }
 
-        ConnectionGuard guard = new(port.FirstBytesTimeout, isTls: port.Tls is not null, log);
+        ConnectionGuard guard = new(port, log);
         listen.Use(next => connection => guard.RunAsync(connection, next));
         port.Tls?.Apply(listen, log);
         listen.Use(next => connection => framed().RunAsync(connection, next));

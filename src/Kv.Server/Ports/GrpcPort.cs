@@ -22,6 +22,9 @@ internal sealed record GrpcPort
     /// <summary>The method that a framed stream calls; null = the port serves only gRPC.</summary>
     public string? FramedPath { get; init; }
 
+    /// <summary>Rejects the requests that belong to the store's other ports; null = there are none.</summary>
+    public PortGuide? Guide { get; init; }
+
     /// <summary>Whether clients may ask which services there are and what their messages look like.</summary>
     public bool HasReflection { get; init; }
 

@@ -44,12 +44,17 @@ internal sealed record PortTls
     /// <summary>Checks the caller's certificate again at each call; returns why it is rejected, or null.</summary>
     public Func<X509Certificate2, string?>? WhyNotCaller { get; init; }
 
-    public void Apply(ListenOptions listen, ILogger log) => listen.UseHttps(new TlsHandshakeCallbackOptions
+    /// <summary>Without <paramref name="protocols"/>, the handshake offers those that the port serves.</summary>
+    public void Apply(ListenOptions listen, ILogger log, List<SslApplicationProtocol>? protocols = null) =>
+        listen.UseHttps(Handshake(log, protocols));
+
+    private TlsHandshakeCallbackOptions Handshake(ILogger log, List<SslApplicationProtocol>? protocols) => new()
     {
         HandshakeTimeout = TimeSpan.FromSeconds(10),
         OnConnection = context => ValueTask.FromResult(new SslServerAuthenticationOptions
         {
             ServerCertificateContext = Certificate(),
+            ApplicationProtocols = protocols,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ClientCertificateRequired = Callers != CallerCertificate.None,
             CertificateChainPolicy = CertificateCheck.OfflinePolicy(Authorities()),
@@ -60,7 +65,7 @@ internal sealed record PortTls
                 ? null
                 : (_, shown, chain, _) => IsWelcome(shown, chain, context.Connection.RemoteEndPoint?.ToString(), log),
         }),
-    });
+    };
 
     private bool IsWelcome(X509Certificate? shown, X509Chain? chain, string? caller, ILogger log)
     {

@@ -36,6 +36,11 @@ internal sealed class Orders(LoopParts loop)
             return;
         }
 
+        if (orders.Rejection is { } rejection && rejection.Incarnation == loop.Context.Self.Incarnation)
+        {
+            throw new Lives.StoreLostException($"the cluster rejects this store: {rejection.Reason}");
+        }
+
         loop.Stores.LearnSystemLeader(from, orders.PlacementTerm);
         foreach (StoreInfo store in orders.Stores)
         {

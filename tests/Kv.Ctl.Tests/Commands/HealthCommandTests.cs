@@ -35,6 +35,15 @@ public sealed class HealthCommandTests
     }
 
     [Fact]
+    public async Task StoreThatWouldBootstrapAlone_IsReported_AndAnyStoreCanStop()
+    {
+        _stores[1].BootstrapsAloneBy = "cluster.founding=auto";
+
+        Assert.Equal((ExitCode.Unhealthy, "degraded", "may-bootstrap"), await CheckAsync());
+        Assert.Equal(ExitCode.Success, (await _ctl.RunAsync("store", "can-stop", "3")).ExitCode);
+    }
+
+    [Fact]
     public async Task StoreIsDown_TheVerdictNamesWhatOneMoreFailureCosts()
     {
         Down(3);

@@ -63,7 +63,7 @@ def to_failure(error: grpc.RpcError) -> Failure:
     if "kv-error" in trailers:
         return from_trailers(reason, trailers)
     if error.code() == grpc.StatusCode.UNIMPLEMENTED:
-        return NO_GATEWAY
+        return Failure("unavailable", reason) if reason.startswith("wrong port") else NO_GATEWAY
     if reason.startswith(("failed to connect to all addresses", "DNS resolution failed", "errors resolving")):
         return Failure("unreachable", reason)
     if reason == "Channel closed!":
