@@ -340,7 +340,10 @@ public sealed class SimStore
     {
         _reads = new ReadStateCheck(Id, engine, Problem);
         var published = new PublicationCheck(Id, store.Table, engine, Problem);
-        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = OnPause };
+        _process = new SimProcess($"{Id}", Machine, store, Preempter) { OnPause = OnPause, ForcedPause = ForcedPause };
+
+        long? ForcedPause(string thread, string place) =>
+            (thread, place) is ("snapshot", "engine.snapshot.iterate") ? SnapshotBegun?.Invoke() : null;
 
         void OnPause()
         {
@@ -396,7 +399,9 @@ public sealed class SimStore
     }
 
     /// <summary>Damages a few neighbouring keys of its engine; null when it has none.</summary>
-    public string? DamageData(DeterministicRandom random)
+    /// <param name="random">Chooses the keys.</param>
+    /// <param name="inCompaction">The table spans all keys, as one of level 0 does, and is found at once.</param>
+    public string? DamageData(DeterministicRandom random, bool inCompaction)
     {
         ColumnFamily family = random.Chance(0.8) ? ColumnFamily.Data : ColumnFamily.Aux;
         var keys = new List<byte[]>();
@@ -421,10 +426,10 @@ public sealed class SimStore
             return null;
         }
 
-        int first = random.Next(keys.Count);
-        int last = Math.Min(keys.Count - 1, first + random.Next(4));
+        int first = inCompaction ? 0 : random.Next(keys.Count);
+        int last = inCompaction ? keys.Count - 1 : Math.Min(keys.Count - 1, first + random.Next(4));
         _wasHarmed = true;
-        _engineDisk.Damage(family, keys[first], keys[last]);
+        _engineDisk.Damage(family, keys[first], keys[last], isFound: inCompaction);
         return $"{last - first + 1} keys in {family}";
     }
 
@@ -501,6 +506,9 @@ public sealed class SimStore
 
     /// <summary>Told once, when this store sends the first message of a new ReadIndex round.</summary>
     public Action? RoundBegun { get; set; }
+
+    /// <summary>Called before the store reads rows for a snapshot. Returns the nanoseconds of a pause there.</summary>
+    public Func<long?>? SnapshotBegun { get; set; }
 
     /// <summary>Gets <see cref="PublicationCheck.RangesAhead"/> whenever a thread pauses.</summary>
     public Action<List<RegionDescriptor>>? RangesWritten { get; set; }

@@ -6,6 +6,9 @@ internal interface IMemoryDamage
     /// <summary>The tables that a read has met since the engine was opened.</summary>
     TableDamage[] Found { get; }
 
+    /// <summary>The tables that were dropped, in that order.</summary>
+    TableDamage[] Dropped { get; }
+
     /// <summary>Returns null if the table has been dropped.</summary>
     TableDamage? Find(TableDamage table);
 

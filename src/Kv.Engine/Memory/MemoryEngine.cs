@@ -262,10 +262,7 @@ public sealed class MemoryEngine : IEngine
                 return;
             }
 
-            // The last key followed by a zero byte is the very next key there can be.
-            byte[] end = [.. damaged.LastKey, 0];
-            MemoryState state = _state.Apply(
-                [new MemoryWrite(MemoryWriteKind.DeleteRange, damaged.Family, damaged.FirstKey, end)]);
+            MemoryState state = _state.Without(damaged);
             _disk.Drop(this, state, damaged);
             Publish(state);
         });
@@ -292,9 +289,9 @@ public sealed class MemoryEngine : IEngine
     private MemorySnapshot SnapshotRaw()
     {
         Preemption.At("engine.snapshot.before");
-        MemoryState state = State;
+        var snapshot = new MemorySnapshot(State, _disk.Damaged, _shortcuts);
         Preemption.At("engine.snapshot.after");
-        return new MemorySnapshot(state, _disk.Damaged, _shortcuts);
+        return snapshot;
     }
 
     private byte[]? Find(ColumnFamily family, ReadOnlySpan<byte> key)

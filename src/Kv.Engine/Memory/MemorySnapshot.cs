@@ -1,4 +1,5 @@
-// Owns a reference to one immutable state, with the gaps of the same moment.
+// Owns a reference to one immutable state, with the gaps of the same moment. As in RocksDB, a table that is
+// dropped later takes its rows out of it, so that simulations show what the Drop law prevents.
 using System.Buffers;
 using Kv.Base;
 using Kv.Engine.Shortcuts;
@@ -8,6 +9,7 @@ namespace Kv.Engine.Memory;
 internal sealed class MemorySnapshot(MemoryState state, IMemoryDamage? damage, IMemoryShortcuts? shortcuts)
     : IEngineSnapshot
 {
+    private readonly int _droppedCount = damage?.Dropped.Length ?? 0;
     private MemoryState? _state = state;
 
     internal ViewGaps Gaps { get; set; }
@@ -18,6 +20,11 @@ internal sealed class MemorySnapshot(MemoryState state, IMemoryDamage? damage, I
         {
             MemoryState? current = _state;
             ObjectDisposedException.ThrowIf(current is null, this);
+            foreach (TableDamage table in (damage?.Dropped).AsSpan(_droppedCount))
+            {
+                current = current.Without(table);
+            }
+
             return current;
         }
     }

@@ -15,6 +15,10 @@ internal sealed record MemoryState(KeyTree Data, KeyTree Aux, KeyTree Meta)
         _ => throw Invariant.Unreachable(family),
     };
 
+    /// <summary>The state without any key of the table.</summary>
+    internal MemoryState Without(TableDamage table) =>
+        Apply([new MemoryWrite(MemoryWriteKind.DeleteRange, table.Family, table.FirstKey, [.. table.LastKey, 0])]);
+
     /// <summary>The state after the writes, in their order.</summary>
     internal MemoryState Apply(List<MemoryWrite> writes)
     {

@@ -6,6 +6,9 @@ namespace Kv.Simulation.Faults;
 /// </summary>
 public sealed partial class FaultDriver
 {
+    /// <summary>Long enough for the store to notice a corrupt table, and to drop it.</summary>
+    private const long DropNs = 600_000_000;
+
     private SimStore? _damagedStore;
 
     /// <summary>
@@ -20,9 +23,48 @@ public sealed partial class FaultDriver
     /// </summary>
     private bool DamageData(PlannedFault fault)
     {
-        SimStore store = _damagedStore ?? VictimOf(fault);
-        bool isOneMore = _damagedStore is null && _rotten.Count > 0 && !_rotten.Contains(store.Id);
-        if (!store.IsUp || (isOneMore && !MayRot) || store.DamageData(_random) is not { } keys)
+        if (fault.VictimB % 2 == 0)
+        {
+            return DamageData(_damagedStore ?? VictimOf(fault), inCompaction: false);
+        }
+
+        foreach (SimStore store in _stores)
+        {
+            store.SnapshotBegun = () => DamageUnderSnapshot(store);
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// The store has taken the engine snapshot for a region's snapshot. It loses a table before it reads the rows (Drop
+    /// law).
+    /// </summary>
+    private long? DamageUnderSnapshot(SimStore store)
+    {
+        store.SnapshotBegun = null;
+        if (!MayDamage(store))
+        {
+            return null;
+        }
+
+        AfterUnlessHealed(0, $"s{store.Id} meets corruption while it makes a snapshot", () =>
+        {
+            if (DamageData(store, inCompaction: true))
+            {
+                _log.Count(FaultKind.DataDamage);
+            }
+        });
+        return DropNs;
+    }
+
+    private bool MayDamage(SimStore store) => store.IsUp && (_damagedStore is null
+        ? _rotten.Count == 0 || _rotten.Contains(store.Id) || MayRot
+        : _damagedStore == store);
+
+    private bool DamageData(SimStore store, bool inCompaction)
+    {
+        if (!MayDamage(store) || store.DamageData(_random, inCompaction) is not { } keys)
         {
             return false;
         }

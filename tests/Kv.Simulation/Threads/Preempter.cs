@@ -94,7 +94,8 @@ public sealed class Preempter
             return;
         }
 
-        long ns = _plan.Draw(work.Thread, work.Place, place, _events.Now);
+        long ns = work.Process.ForcedPause(work.Thread, place)
+            ?? _plan.Draw(work.Thread, work.Place, place, _events.Now);
         work.Place = place;
         if (ns == 0 || work.Process.HoldsLock)
         {

@@ -19,6 +19,9 @@ public sealed class SimProcess(string name, SimMachine machine, LocalStore store
     /// <summary>Checks the state that the other threads are about to see.</summary>
     public required Action OnPause { get; init; }
 
+    /// <summary>The nanoseconds for which a fault pauses this thread at this place; null = none does.</summary>
+    public required Func<string, string, long?> ForcedPause { get; init; }
+
     /// <summary>Such a thread must not pause: the next one to want the lock would block the whole world.</summary>
     public bool HoldsLock => (_locks ??= FindLocks(store)).Exists(static one => one.IsHeldByCurrentThread);
 

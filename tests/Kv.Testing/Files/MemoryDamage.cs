@@ -12,7 +12,10 @@ internal sealed class MemoryDamage : IMemoryDamage
     private readonly Lock _lock = new();
     private readonly SortedSet<string> _found = new(StringComparer.Ordinal);
     private TableDamage[] _tables = [];
+    private TableDamage[] _dropped = [];
     private int _made;
+
+    public TableDamage[] Dropped => Volatile.Read(ref _dropped);
 
     public TableDamage[] Found
     {
@@ -25,13 +28,17 @@ internal sealed class MemoryDamage : IMemoryDamage
         }
     }
 
-    public void Add(ColumnFamily family, byte[] firstKey, byte[] lastKey)
+    public void Add(ColumnFamily family, byte[] firstKey, byte[] lastKey, bool isFound)
     {
         lock (_lock)
         {
             string file = string.Create(CultureInfo.InvariantCulture, $"{++_made:D6}.table");
             var table = new TableDamage(family, file, firstKey, lastKey, "Corruption: injected corruption");
             Volatile.Write(ref _tables, [.. _tables, table]);
+            if (isFound)
+            {
+                _found.Add(file);
+            }
         }
     }
 
@@ -43,6 +50,7 @@ internal sealed class MemoryDamage : IMemoryDamage
         lock (_lock)
         {
             _found.Remove(table.File);
+            Volatile.Write(ref _dropped, [.. _dropped, table]);
             Volatile.Write(ref _tables, [.. _tables.Where(one => one != table)]);
         }
     }

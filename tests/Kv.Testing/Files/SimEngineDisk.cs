@@ -107,10 +107,12 @@ public sealed class SimEngineDisk : MemoryEngineDisk
     /// <see cref="EngineDamagedException"/>, also after the engine was opened anew, until the table is dropped; then
     /// the keys are gone. Writes are not hindered, and what they wrote there cannot be read either.
     /// </summary>
-    public void Damage(ColumnFamily family, ReadOnlySpan<byte> firstKey, ReadOnlySpan<byte> lastKey)
+    /// <remarks>With <paramref name="isFound"/> the engine reports it at once, as after a compaction.</remarks>
+    public void Damage(
+        ColumnFamily family, ReadOnlySpan<byte> firstKey, ReadOnlySpan<byte> lastKey, bool isFound = false)
     {
         Invariant.Require(firstKey.SequenceCompareTo(lastKey) <= 0);
-        _damage.Add(family, firstKey.ToArray(), lastKey.ToArray());
+        _damage.Add(family, firstKey.ToArray(), lastKey.ToArray(), isFound);
     }
 
     /// <summary>
