@@ -70,8 +70,8 @@ internal static class RestoreMoment
         bool Continues(BackupManifest one) => one.ClusterId == restored.ClusterId
             || (one.Term > restored.Term && one.Partners.Contains(restored.ClusterId));
 
-        // A term is at least the Unix time of its promotion.
+        // A term that is too low for the other's date comes from a promotion before that date.
         static bool Outdates(BackupManifest one, BackupManifest other) => one.Term > other.Term
-            && (one.PointTime < other.PointTime || (long)one.Term < other.Date.ToUnixTimeSeconds());
+            && (one.PointTime < other.PointTime || one.Term < RaisedRevisions.LowestTermAt(other.Date));
     }
 }
