@@ -172,6 +172,10 @@ public interface IEngine : IEngineReader, IDisposable
     /// <see cref="EngineDamagedException"/> when another table, which it names, has to be given up as well before
     /// either can go.
     /// </summary>
+    /// <remarks>
+    /// Whatever its outcome, every older snapshot and iterator throws <see cref="TableDroppedException"/> from then on,
+    /// and new ones wait for its end (Drop law).
+    /// </remarks>
     void DropTable(TableDamage table);
 
     /// <summary>
@@ -205,10 +209,16 @@ public interface IEngineReader
     IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end);
 }
 
-/// <summary>A frozen view. See <see cref="IEngine.Snapshot"/>.</summary>
+/// <summary>
+/// A frozen view. See <see cref="IEngine.Snapshot"/>. Once a table is dropped, its reads and the moves of its iterators
+/// throw <see cref="TableDroppedException"/>. A value that such a read has handed over means nothing.
+/// </summary>
 public interface IEngineSnapshot : IEngineReader, IDisposable;
 
-/// <summary>Walks keys inside its bounds, both ways. Spans are valid until the next move or dispose.</summary>
+/// <summary>
+/// Walks keys inside its bounds, both ways. Spans are valid until the next move or dispose. Once a table is dropped,
+/// every move throws <see cref="TableDroppedException"/>.
+/// </summary>
 public interface IEngineIterator : IDisposable
 {
     /// <summary>
@@ -291,7 +301,7 @@ public class EngineException : Exception
 /// Until the table is dropped, reads right beside its keys may meet it too: a walk looks one step beyond its bounds,
 /// and young tables are looked into whatever keys they hold.
 /// </remarks>
-public sealed class EngineDamagedException : EngineException
+public class EngineDamagedException : EngineException
 {
     public EngineDamagedException(string message, TableDamage? table)
         : base(message) => Table = table;

@@ -337,7 +337,9 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
     /// <summary>
     /// Counts keys and bytes of a region in this store's engine, exactly, at one moment. Walks the whole region.
     /// </summary>
-    public (ulong Keys, ulong Bytes)? CountRegion(RegionId id)
+    public (ulong Keys, ulong Bytes)? CountRegion(RegionId id) => TableDroppedException.Repeat(() => CountRows(id));
+
+    private (ulong Keys, ulong Bytes)? CountRows(RegionId id)
     {
         if (_table.Find(id) is not { } region)
         {
@@ -358,7 +360,7 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
             }
         }
 
-        return (keys, bytes);
+        return region.Damage is null ? (keys, bytes) : null;
     }
 
     /// <summary>

@@ -3,6 +3,7 @@
 // after a failed write, flush or sync; no place of preemption is under the lock.
 using System.Buffers;
 using Kv.Base;
+using Kv.Engine.Drops;
 using Kv.Engine.Files;
 using Kv.Engine.Shortcuts;
 
@@ -17,6 +18,7 @@ public sealed class MemoryEngine : IEngine
     private readonly MemoryEngineDisk _disk;
     private readonly IMemoryShortcuts? _shortcuts;
     private readonly Lock _writeLock = new();
+    private readonly TableDrops _drops = new();
     private MemoryState _state = MemoryState.Empty;
     private string? _failure;
     private long _cachedReads;
@@ -86,14 +88,18 @@ public sealed class MemoryEngine : IEngine
     }
 
     public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        _shortcuts is null
-            ? IterateRaw(family, start, end)
-            : GapIterator.Open(new WalkRange(_shortcuts, family, start, end.GetValueOrDefault(), WalkKind.Short));
+        new StampedIterator(
+            _drops.TakeStamp(),
+            _shortcuts is null
+                ? IterateRaw(family, start, end)
+                : GapIterator.Open(new WalkRange(_shortcuts, family, start, end.GetValueOrDefault(), WalkKind.Short)));
 
     public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
         Iterate(family, start, end);
 
-    public IEngineSnapshot Snapshot()
+    public IEngineSnapshot Snapshot() => new StampedSnapshot(_drops.TakeStamp(), SnapshotWithGaps());
+
+    private MemorySnapshot SnapshotWithGaps()
     {
         if (_shortcuts is null)
         {
@@ -255,7 +261,7 @@ public sealed class MemoryEngine : IEngine
     public void DropTable(TableDamage table)
     {
         ArgumentNullException.ThrowIfNull(table);
-        ChangeTables(() =>
+        ChangeTables(() => _drops.Run(() =>
         {
             if (_disk.Damaged?.Find(table) is not { } damaged)
             {
@@ -265,7 +271,7 @@ public sealed class MemoryEngine : IEngine
             MemoryState state = _state.Without(damaged);
             _disk.Drop(this, state, damaged);
             Publish(state);
-        });
+        }));
     }
 
     public void Dispose() => _disk.Detach(this);

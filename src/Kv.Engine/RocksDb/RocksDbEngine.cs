@@ -5,6 +5,7 @@
 // laws); the folder is made only when told, and never repaired by deleting.
 using System.Buffers;
 using System.Globalization;
+using Kv.Engine.Drops;
 using Kv.Engine.Files;
 using Kv.Engine.Shortcuts;
 using Kv.Os;
@@ -37,6 +38,7 @@ public sealed unsafe class RocksDbEngine : IEngine
     private readonly bool _maySkipWal;
     private readonly SpaceReclaimer _reclaimer;
     private readonly TableDrop _drop;
+    private readonly TableDrops _drops = new();
     private readonly BacklogMeter _backlog;
     private readonly TableRowCounts _rowCounts = new();
     private EngineManifest _manifest;
@@ -144,12 +146,16 @@ public sealed unsafe class RocksDbEngine : IEngine
     }
 
     public IEngineIterator Iterate(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        GapIterator.Open(new WalkRange(Database, family, start, end.GetValueOrDefault(), WalkKind.Short));
+        OpenIterator(family, start, end.GetValueOrDefault(), WalkKind.Short);
 
     public IEngineIterator Walk(ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
-        GapIterator.Open(new WalkRange(Database, family, start, end.GetValueOrDefault(), WalkKind.Long));
+        OpenIterator(family, start, end.GetValueOrDefault(), WalkKind.Long);
 
-    public IEngineSnapshot Snapshot() => new RocksDbSnapshot(Database);
+    public IEngineSnapshot Snapshot() => new StampedSnapshot(_drops.TakeStamp(), new RocksDbSnapshot(Database));
+
+    private StampedIterator OpenIterator(
+        ColumnFamily family, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, WalkKind kind) =>
+        new(_drops.TakeStamp(), GapIterator.Open(new WalkRange(Database, family, start, end, kind)));
 
     public IEngineBatch NewBatch() => new RocksDbBatch(Database);
 
@@ -343,11 +349,12 @@ public sealed unsafe class RocksDbEngine : IEngine
         return (tableBytes, State.Blobs.LiveBytes(use.Database, start, end));
     }
 
-    public IEngineIterator WalkUnflushed(byte[] start, byte[] end) =>
-        new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.MemoryTables);
+    public IEngineIterator WalkUnflushed(byte[] start, byte[] end) => new StampedIterator(
+        _drops.TakeStamp(),
+        new RocksDbIterator(Database, ColumnFamily.Data, snapshot: 0, start, end, WalkKind.MemoryTables));
 
     public IEngineIterator WalkKeys(byte[] start, byte[] end) =>
-        GapIterator.Open(new WalkRange(Database, ColumnFamily.Data, start, end, WalkKind.Keys));
+        OpenIterator(ColumnFamily.Data, start, end, WalkKind.Keys);
 
     /// <summary>No blob file is written before this holds. It is asked from a thread of the engine.</summary>
     public void AllowBlobFiles(Func<bool> when) => State.Blobs.AreAllowed = when;
@@ -412,7 +419,8 @@ public sealed unsafe class RocksDbEngine : IEngine
             ResumeWal();
             using DatabaseHandle.Use use = EnterWritable();
             DatabaseHandle before = use.Database;
-            Volatile.Write(ref _database, ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows)));
+            _drops.Run(() =>
+                Volatile.Write(ref _database, ChangeTables(() => _drop.Run(before, table, (RocksDbBatch?)rows))));
         });
     }
 

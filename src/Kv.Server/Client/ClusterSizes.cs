@@ -76,7 +76,8 @@ internal sealed class ClusterSizes(KvClientOptions options, Func<Task<ClusterSur
         }
         catch (Engine.EngineDamagedException cause)
         {
-            throw Refusal.Of(StatusCode.DataLoss, cause.Message);
+            throw Refusal.Of(
+                cause is Engine.TableDroppedException ? StatusCode.Unavailable : StatusCode.DataLoss, cause.Message);
         }
         finally
         {

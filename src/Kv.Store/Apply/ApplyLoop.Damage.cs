@@ -43,7 +43,6 @@ internal sealed partial class ApplyLoop
 
         _batch.Write(sync: true);
         TellGivenUp();
-        _views.OnTableDropped();
         try
         {
             _engine.DropTable(table);

@@ -316,7 +316,7 @@ internal sealed partial class ApplyLoop : Pump, IDisposable
             OpenView view = RegionCommandCodec.Read(entry.Data.Span).OpenView;
             _views.Open(new RegionView(
                 view.ViewId, view.AgeSeconds, applier.Handle.Descriptor, opened, applier.Holds.Count > 0,
-                _batch.View(), _views.DropCount));
+                _batch.View()));
         }
     }
 

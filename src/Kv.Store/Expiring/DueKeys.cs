@@ -67,9 +67,9 @@ internal sealed class DueKeys(
             {
                 Read(slice, read, rowsMax, costMax);
             }
-            catch (EngineDamagedException)
+            catch (EngineDamagedException e)
             {
-                Keep(read, _now + DamagedMicroseconds);
+                Keep(read, _now + (e is TableDroppedException ? RestMicroseconds : DamagedMicroseconds));
             }
 
             Cost += SliceCost;

@@ -103,10 +103,10 @@ internal sealed class ReadLoop : Pump
         {
             Run(read, now);
         }
-        catch (EngineDamagedException)
+        catch (EngineDamagedException e)
         {
             // The raft loop hears of it from the engine (Damage law).
-            read.Fail(Errors.DataDamaged(read.Region));
+            read.Fail(Errors.ReadFailed(read.Region, e));
         }
 
         Slow.End(Instant.Now(_clock));

@@ -208,6 +208,10 @@ internal static class Errors
         return error;
     }
 
+    /// <summary>A read that a dropped table has interrupted says nothing about the region (Drop law).</summary>
+    public static RegionError ReadFailed(RegionHandle region, Engine.EngineDamagedException cause) =>
+        cause is Engine.TableDroppedException ? NotReady(cause.Message) : DataDamaged(region);
+
     public static RegionError ViewLost(RegionId region) => new()
     {
         Message = $"this store does not have region {region} of the view",

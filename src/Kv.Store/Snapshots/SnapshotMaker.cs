@@ -52,14 +52,24 @@ internal sealed class SnapshotMaker : IDisposable
     public static SnapshotMaker? Begin(IEngine engine, SnapshotFiles files, ulong number, RegionId region)
     {
         IEngineSnapshot view = engine.Snapshot();
-        if (view.Get(ColumnFamily.Meta, MetaKeys.Region(region)) is { } bytes
-            && PeerRecord.Decode(bytes) is { Life: PeerLife.Live } record)
+        SnapshotMaker? maker = null;
+        try
         {
-            return new SnapshotMaker(engine, files, number, view, record);
-        }
+            if (view.Get(ColumnFamily.Meta, MetaKeys.Region(region)) is { } bytes
+                && PeerRecord.Decode(bytes) is { Life: PeerLife.Live } record)
+            {
+                maker = new SnapshotMaker(engine, files, number, view, record);
+            }
 
-        view.Dispose();
-        return null;
+            return maker;
+        }
+        finally
+        {
+            if (maker is null)
+            {
+                view.Dispose();
+            }
+        }
     }
 
     /// <summary>

@@ -31,7 +31,8 @@ internal sealed partial class RegionHolds(RegionApplier owner)
     /// <summary>Reads what transactions have left in the region. Before anybody sees the peer.</summary>
     public void Load(IEngineReader engine)
     {
-        Set(HoldTable.Load(engine, owner.Handle.Descriptor));
+        // After a snapshot, the raft loop reads while apply may drop a table of other regions.
+        Set(TableDroppedException.Repeat(() => HoldTable.Load(engine, owner.Handle.Descriptor)));
         Publish();
     }
 

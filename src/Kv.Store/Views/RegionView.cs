@@ -10,8 +10,5 @@ namespace Kv.Store.Views;
 /// <param name="Opened">What its leader answered then.</param>
 /// <param name="HasHolds">Transactions held keys of it.</param>
 /// <param name="Data">The engine then; released by who keeps this.</param>
-/// <param name="DropCount">Tables that the engine had lost by then: what a view finds after another one is nothing.
-/// </param>
 internal sealed record RegionView(
-    ulong ViewId, uint AgeSeconds, RegionDescriptor Region, ViewStepResult Opened, bool HasHolds,
-    SharedView Data, int DropCount);
+    ulong ViewId, uint AgeSeconds, RegionDescriptor Region, ViewStepResult Opened, bool HasHolds, SharedView Data);

@@ -35,9 +35,6 @@ internal sealed class ViewLoop : Pump, IDisposable
     private readonly EndedViews _ended = new();
     private Instant _next = Instant.Never;
 
-    // Written by the apply loop.
-    private volatile int _dropCount;
-
     // Written by this loop, read by the door and metrics.
     private volatile int _count;
     private long _oldest;
@@ -68,9 +65,6 @@ internal sealed class ViewLoop : Pump, IDisposable
     /// <summary>When the oldest of them was opened; null = there is none.</summary>
     public Instant? Oldest => Volatile.Read(ref _oldest) is not 0 and var at ? new Instant(at) : null;
 
-    /// <summary>Tables that the engine has lost since the start.</summary>
-    public int DropCount => _dropCount;
-
     private bool IsDiskFull => _room.Picture.State == Protocol.Raft.V1.DiskState.Full;
 
     /// <summary>Whether a further view has room.</summary>
@@ -81,11 +75,6 @@ internal sealed class ViewLoop : Pump, IDisposable
     /// The apply loop has applied the opening of a view, and has not yet told anybody that it did.
     /// </summary>
     public void Open(RegionView view) => _opened.Post(view);
-
-    /// <summary>
-    /// A table of the engine is about to go: no view is believed that was taken before. From the apply loop.
-    /// </summary>
-    public void OnTableDropped() => Interlocked.Increment(ref _dropCount);
 
     /// <summary>The reader still needs the view, or does not any more. False = too many say something.</summary>
     public bool TryTell(ulong view, bool keeps) => _words.TryPost((view, keeps));
@@ -206,9 +195,12 @@ internal sealed class ViewLoop : Pump, IDisposable
                 return new Response { Id = request.Id, Error = rejection };
             }
 
-            return region.DropCount == _dropCount
-                ? new Response { Id = request.Id, RegionTime = region.Opened.RegionTime, ViewPage = page }
-                : new Response { Id = request.Id, Error = Errors.ViewLost(id) };
+            return new Response { Id = request.Id, RegionTime = region.Opened.RegionTime, ViewPage = page };
+        }
+        catch (TableDroppedException)
+        {
+            End(region.ViewId);
+            return new Response { Id = request.Id, Error = Errors.ViewLost(id) };
         }
         catch (EngineDamagedException)
         {
@@ -230,8 +222,7 @@ internal sealed class ViewLoop : Pump, IDisposable
         foreach ((ulong id, KeptView view) in _views.ToArray())
         {
             view.HasSeenFreeSpace |= !isFull;
-            if ((isFull && view.HasSeenFreeSpace) || now >= view.KeptUntil || now >= view.EndsAt
-                || view.Regions.Values.Any(region => region.DropCount != _dropCount))
+            if ((isFull && view.HasSeenFreeSpace) || now >= view.KeptUntil || now >= view.EndsAt)
             {
                 End(id);
             }

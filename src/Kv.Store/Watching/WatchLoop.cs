@@ -188,9 +188,9 @@ internal sealed class WatchLoop : Pump
             {
                 Serve(feed, poll);
             }
-            catch (EngineDamagedException)
+            catch (EngineDamagedException e)
             {
-                poll.Fail(Errors.DataDamaged(poll.Region));
+                poll.Fail(Errors.ReadFailed(poll.Region, e));
             }
         }
     }

@@ -19,6 +19,16 @@ public abstract class EngineHarness : IDisposable
     /// </summary>
     public abstract void Damage(string firstKey, string lastKey, ColumnFamily family = ColumnFamily.Data);
 
+    /// <summary>Compacts all tables of data, if the engine has tables.</summary>
+    public virtual void Compact()
+    {
+    }
+
+    /// <summary>From now on all values go into blob files, which each compaction collects.</summary>
+    public virtual void UseBlobFiles()
+    {
+    }
+
     /// <summary>Closes the engine and opens it again, nothing lost.</summary>
     public abstract void Restart();
 

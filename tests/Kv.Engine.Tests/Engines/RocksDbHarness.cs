@@ -58,6 +58,21 @@ public sealed class RocksDbHarness : EngineHarness
         stream.WriteByte((byte)(old ^ 1));
     }
 
+    public override unsafe void Compact()
+    {
+        using DatabaseHandle.Use use = _engine.Database.Enter();
+        Native.CompactRange(
+            use.Pointer, use.Family(ColumnFamily.Data), use.Database.Options.Compact.Pointer, null, 0, null, 0);
+    }
+
+    public override void UseBlobFiles()
+    {
+        using DatabaseHandle.Use use = _engine.Database.Enter();
+        use.SetOptions(
+            ColumnFamily.Data, ("enable_blob_files", 1), ("min_blob_size", 0), ("enable_blob_garbage_collection", 1),
+            ("blob_garbage_collection_age_cutoff", 1));
+    }
+
     public override void Restart()
     {
         _engine.Dispose();

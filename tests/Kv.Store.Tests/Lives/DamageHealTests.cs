@@ -216,7 +216,7 @@ public sealed class DamageHealTests
         return leader;
     }
 
-    private static void Hold(StoreGroup group, ulong leader, string key)
+    internal static void Hold(StoreGroup group, ulong leader, string key)
     {
         var session = ByteString.CopyFrom(new byte[16]);
         const ulong Stamp = 1_000_000_000;
