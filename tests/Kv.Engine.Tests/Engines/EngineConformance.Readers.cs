@@ -39,7 +39,11 @@ public abstract partial class EngineConformance
             h.Engine.Open(), h.Engine.Open("a", "z"), h.Engine.Walk(ColumnFamily.Data, default, null),
             snapshot.Open("a", "z"), snapshot.Walk(ColumnFamily.Data, default, null),
         ];
-        Array.ForEach(iterators, static rows => rows.SeekToFirst());
+        if (change != Change.DropFamily)
+        {
+            // In level 0 a seek pins a block of every table, which would hide the corruption.
+            Array.ForEach(iterators, static rows => rows.SeekToFirst());
+        }
 
         Make(change, h, family);
         h.Engine.Flush();
