@@ -80,7 +80,7 @@ public sealed class DroppedTableTests
     {
         using var group = new StoreGroup(1);
         DamageHealTests.Hold(group, group.AwaitLeader(), "a");
-        RegionHandle region = group[1].Store!.Table.Find(group.Regions[^1].Id)!;
+        Store.Regions.RegionHandle region = group[1].Store!.Table.Find(group.Regions[^1].Id)!;
 
         Assert.True(ThreadPause.When(
             static place => place == "engine.iterate.after",
