@@ -55,6 +55,7 @@ public sealed partial class ClientPump
     private bool ReadMail()
     {
         List<Mail> mails = _mailbox.Drain();
+        Session.OnOperations();
         foreach (Mail mail in mails)
         {
             switch (mail.Kind)

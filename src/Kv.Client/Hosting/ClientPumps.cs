@@ -60,6 +60,7 @@ internal sealed class ClientPumps
         ClientSeed.Fill(seed);
         var random = new DeterministicRandom(BitConverter.ToUInt64(seed[SessionId.Bytes..]));
         var pump = new ClientPump(options, random, SessionId.Read(seed)) { Turns = Turns };
+        pump.Session.Entropy = ClientSeed.NextUInt64;
         KvClient.OwnedTransport transport = _open(options, pump);
         pump.SetTransport(transport.Transport);
         ReleasedFakes.Adapt(pump, transport.Owner);

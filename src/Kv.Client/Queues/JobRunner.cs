@@ -1,7 +1,7 @@
 // Owns the course of one attempt: the claim, the handler, and the write that records its outcome.
 using System.Diagnostics;
-using System.Security.Cryptography;
 using Kv.Client.Core;
+using Kv.Client.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Queues;
@@ -59,7 +59,7 @@ internal sealed class JobRunner(
         JobRecord claimed = record with
         {
             Attempts = Math.Min(record.Attempts + 1, JobRecord.AttemptsMax),
-            Claim = (isAlone ? JobRecord.AloneMark : "") + RandomNumberGenerator.GetHexString(16, lowercase: true),
+            Claim = $"{(isAlone ? JobRecord.AloneMark : "")}{ClientSeed.NextUInt64():x16}",
             ClaimMs = (int)options.ClaimTimeToLive.TotalMilliseconds,
         };
         using var claim = new JobClaim(queue, job.Row.Key, claimed.ToBytes(), options.ClaimTimeToLive);

@@ -1,9 +1,9 @@
 // Owns the keys of a queue, which all clients share (docs/internals/queues.md).
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Kv.Client.Core;
+using Kv.Client.Hosting;
 
 namespace Kv.Client.Queues;
 
@@ -32,7 +32,7 @@ internal sealed partial class QueueKeys(string name)
     public KvRange DeadLetters => KvRange.Prefix(Dead(""));
 
     public static string NewId(DateTimeOffset now) =>
-        $"{MsOf(now):x12}{RandomNumberGenerator.GetHexString(20, lowercase: true)}";
+        $"{MsOf(now):x12}{ClientSeed.NextUInt64():x16}{(ushort)ClientSeed.NextUInt64():x4}";
 
     /// <summary>The Unix time from which a job may run.</summary>
     public static long ReadyMsOf(string id, long dueMs) => dueMs > 0 ? dueMs : Convert.ToInt64(id[..TimeDigits], 16);

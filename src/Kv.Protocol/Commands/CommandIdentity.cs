@@ -21,7 +21,7 @@ public readonly record struct SessionId(ulong High, ulong Low) : IComparable<Ses
 
 /// <summary>Identity of a write as every retry repeats it (Once law).</summary>
 /// <param name="Session">Who writes.</param>
-/// <param name="Sequence">Rises by one per write of the session, from 1.</param>
+/// <param name="Sequence">Rises with each write of the session; at least 1.</param>
 /// <param name="Stamp">Newest region time the client had seen at the first send, in microseconds.</param>
 /// <param name="LowestUnacknowledged">No retry of a lower sequence will come.</param>
 public readonly record struct CommandIdentity(

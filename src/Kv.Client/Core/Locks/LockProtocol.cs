@@ -1,7 +1,7 @@
 // Owns the keys and values of locks, which all clients share (docs/clients/grpc.md).
 using System.Buffers.Text;
-using System.Security.Cryptography;
 using System.Text;
+using Kv.Client.Hosting;
 using Kv.Protocol;
 
 namespace Kv.Client.Core;
@@ -26,7 +26,7 @@ internal static class LockProtocol
     /// </summary>
     private const ulong FirstNumberStep = 0x1_0000;
 
-    public static ulong DrawMark() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    public static ulong DrawMark() => ClientSeed.NextUInt64();
 
     /// <summary>By the mark, a call recognizes its own write when the response was lost.</summary>
     public static string ValueOf(string owner, ulong mark) => $"{owner}{LockMarks.Start}{mark:x16}";

@@ -1,23 +1,21 @@
-// Owns the client's side of the Once law: the session, its sequence numbers, the newest region time seen, and which
-// sequences may still be retried. Invariant: LowestUnacknowledged never passes a sequence that some call still holds.
-using Google.Protobuf;
+// Owns the client's side of the Once law: its session, and the newest region time seen. A process that is cloned with
+// its virtual machine shares the session with the clone. So after new operations have arrived, the sequence skips a
+// random count: the two never use one identity for two writes. The one that falls behind begins a new session.
 using Kv.Base;
 using Kv.Protocol.Commands;
 
 namespace Kv.Client.Core;
 
-internal sealed class WriteSession
+internal sealed class WriteSession(SessionId first)
 {
-    private readonly ByteString _session;
-    private readonly Queue<WriteTicket> _open = new();
-    private ulong _lastSequence;
+    /// <summary>A new session begins long before the sequence could overflow.</summary>
+    private const ulong SequenceMax = 1UL << 62;
 
-    public WriteSession(SessionId session)
-    {
-        byte[] bytes = new byte[SessionId.Bytes];
-        session.Write(bytes);
-        _session = ByteString.CopyFrom(bytes);
-    }
+    private SessionNumbers _numbers = new(first);
+    private bool _mayBeCloned;
+
+    /// <summary>Draws numbers that differ between clones; null = none, and the sequence rises by one.</summary>
+    public Func<ulong>? Entropy { get; set; }
 
     /// <summary>
     /// Newest region time that any response carried, in microseconds. New writes are stamped with it, except in a
@@ -25,27 +23,43 @@ internal sealed class WriteSession
     /// </summary>
     public ulong NewestRegionTime { get; private set; }
 
-    /// <summary>No retry of a lower sequence will ever come.</summary>
-    public ulong LowestUnacknowledged
-    {
-        get
-        {
-            while (_open.TryPeek(out WriteTicket? ticket) && ticket.HolderCount == 0)
-            {
-                _open.Dequeue();
-            }
+    public void OnRegionTime(ulong regionTime) => NewestRegionTime = Math.Max(NewestRegionTime, regionTime);
 
-            return _open.Count > 0 ? _open.Peek().Sequence : _lastSequence + 1;
+    /// <summary>Operations have arrived, perhaps after a clone. One draw serves all their writes.</summary>
+    public void OnOperations()
+    {
+        _mayBeCloned = true;
+
+        // Not in Issue: the holds of a parallel commit share one session.
+        if (_numbers.Last > SequenceMax)
+        {
+            TryLeave(_numbers);
         }
     }
 
-    public void OnRegionTime(ulong regionTime) => NewestRegionTime = Math.Max(NewestRegionTime, regionTime);
-
     public WriteTicket Issue()
     {
-        var ticket = new WriteTicket(++_lastSequence);
-        _open.Enqueue(ticket);
-        return ticket;
+        if (_mayBeCloned && Entropy is not null)
+        {
+            _mayBeCloned = false;
+            _numbers.Skip((uint)Entropy());
+        }
+
+        return _numbers.Issue();
+    }
+
+    /// <summary>Writes that have an identity keep it.</summary>
+    public void Begin(SessionId session) => _numbers = new SessionNumbers(session);
+
+    /// <summary>Gives later writes another session than this one. False = it cannot draw one.</summary>
+    public bool TryLeave(SessionNumbers session)
+    {
+        if (Entropy is not null && session == _numbers)
+        {
+            Begin(new SessionId(Entropy(), Entropy()));
+        }
+
+        return session != _numbers;
     }
 
     public static void Share(WriteTicket ticket)
@@ -62,12 +76,12 @@ internal sealed class WriteSession
     }
 
     /// <summary>The identity to send; its session, sequence and stamp are the same in every retry.</summary>
-    public Protocol.V1.WriteIdentity Identify(WriteTicket ticket, ulong stamp) => new()
+    public static Protocol.V1.WriteIdentity Identify(WriteTicket ticket, ulong stamp) => new()
     {
-        Session = _session,
+        Session = ticket.Session.Id,
         Sequence = ticket.Sequence,
         Stamp = stamp,
-        LowestUnacknowledged = LowestUnacknowledged,
+        LowestUnacknowledged = ticket.Session.LowestUnacknowledged,
         IsUndivided = !ticket.IsShared,
     };
 }

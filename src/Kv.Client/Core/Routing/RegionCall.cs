@@ -194,7 +194,9 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
             _stamp = (Region?.Time ?? default).Stamp(pump.Session.NewestRegionTime, pump.Now);
         }
 
-        return pump.Session.Identify(_ticket, _stamp);
+        WriteIdentity identity = WriteSession.Identify(_ticket, _stamp);
+        identity.IsOnlyAttempt = !MaybeExecuted;
+        return identity;
     }
 
     /// <summary>
@@ -207,6 +209,19 @@ internal sealed class RegionCall(ClientPump pump, RegionOperation operation, int
     {
         Invariant.Require(!MaybeExecuted);
         _stamp = regionTime;
+    }
+
+    /// <summary>
+    /// A region has found its sequence acknowledged, which only a clone of this process can have done. True = later
+    /// writes get another session.
+    /// </summary>
+    public bool TryLeaveSession() => _ticket is not null && pump.Session.TryLeave(_ticket.Session);
+
+    /// <summary>No attempt was executed, so it becomes a write that was never sent.</summary>
+    public void ForgetIdentity()
+    {
+        Invariant.Require(!MaybeExecuted);
+        ReleaseTicket();
     }
 
     public void CutTo(int mutationCount, int newCostBytes)

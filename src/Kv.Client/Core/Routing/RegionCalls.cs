@@ -143,6 +143,7 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         string? earlierError = call.LastError;
         call.LastError = string.Create(
             CultureInfo.InvariantCulture, $"{call.Region} at {lane.Address}: {error.KindCase}: {error.Message}");
+        bool hasLeftSession = error is { Undetermined: not null, MaybeApplied: false } && call.TryLeaveSession();
         if (call.Wanted && (DenialRetry.TryStart(pump, call, error) || call.Operation.OnError(pump, call, error)))
         {
             return;
@@ -179,6 +180,10 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
                 break;
             case RegionError.KindOneofCase.StampTooOld:
                 OnStampTooOld(call, error.StampTooOld);
+                break;
+            case RegionError.KindOneofCase.Undetermined when hasLeftSession && call.Wanted && !call.MaybeExecuted:
+                call.ForgetIdentity();
+                Hop(call, BackoffKind.RegionMiss);
                 break;
             case RegionError.KindOneofCase.Undetermined:
                 OnUndetermined(call, error);

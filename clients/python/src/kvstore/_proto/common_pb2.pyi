@@ -345,18 +345,20 @@ class ViewLost(_message.Message):
     def __init__(self) -> None: ...
 
 class WriteIdentity(_message.Message):
-    __slots__ = ["is_undivided", "lowest_unacknowledged", "sequence", "session", "stamp"]
+    __slots__ = ["is_only_attempt", "is_undivided", "lowest_unacknowledged", "sequence", "session", "stamp"]
+    IS_ONLY_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     IS_UNDIVIDED_FIELD_NUMBER: _ClassVar[int]
     LOWEST_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     STAMP_FIELD_NUMBER: _ClassVar[int]
+    is_only_attempt: bool
     is_undivided: bool
     lowest_unacknowledged: int
     sequence: int
     session: bytes
     stamp: int
-    def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ..., is_undivided: bool = ...) -> None: ...
+    def __init__(self, session: _Optional[bytes] = ..., sequence: _Optional[int] = ..., stamp: _Optional[int] = ..., lowest_unacknowledged: _Optional[int] = ..., is_undivided: bool = ..., is_only_attempt: bool = ...) -> None: ...
 
 class WriteMode(_message.Message):
     __slots__ = ["epoch", "kind", "primary_cluster_id"]
