@@ -152,6 +152,8 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     public Shares Shares => _context.Shares;
 
+    internal Sizes.StoreQuotas Quotas => _context.Quotas;
+
     /// <inheritdoc cref="ApplyBatch.Observer"/>
     internal void ObserveEffects(Action<ulong, byte[], byte[]?, byte[]?>? observer) =>
         _apply.ForEach(loop => loop.ObserveEffects(observer));

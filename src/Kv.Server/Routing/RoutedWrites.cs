@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Server.Routing;
@@ -65,6 +66,16 @@ internal static class RoutedWrites
         {
             // The value may be the work of an earlier copy.
         }
+        catch (KvException cause) when (RejectsOnlyNewWrites(cause))
+        {
+            if (await call.FindOutcomeAsync(commit.LastKey, once) is not { } first
+                || first.Outcome == WriteOutcome.TransactionAborted)
+            {
+                throw;
+            }
+
+            return (ResponseOf(first, mutations), WrongValue(first.Outcome));
+        }
 
         if (commit.Committed)
         {
@@ -92,15 +103,40 @@ internal static class RoutedWrites
         List<ByteString> keys = [.. mutations.Select(static mutation => mutation.Key)];
         ask.FailedIndexes.Add(own.FailedKeys.Take(FailedKeysMax).Select(key => (uint)keys.IndexOf(key)));
         WriteResult first = (await call.RelayAsync(new Request { Step = ask }, commit.Once)).Write;
-        uint[] failed = [.. first.Results.Select(static result => result.Index)];
+        IEnumerable<uint> failed = first.Results.Select(static result => result.Index);
 
         // Before protocol 8, a region records only that the transaction has failed.
         bool isOwn = first.Outcome == own.Outcome && failed.SequenceEqual(ask.FailedIndexes);
-        return isOwn || first.Outcome == WriteOutcome.TransactionAborted ? own : new TransactResponse
+        return isOwn || first.Outcome == WriteOutcome.TransactionAborted ? own : ResponseOf(first, mutations);
+    }
+
+    private static TransactResponse ResponseOf(WriteResult recorded, IList<Mutation> mutations) => new()
+    {
+        Outcome = recorded.Outcome,
+        FailedKeys =
         {
-            Outcome = first.Outcome,
-            FailedKeys = { failed.Where(index => index < keys.Count).Select(index => keys[(int)index]) },
-        };
+            recorded.Results.Where(one => one.Index < mutations.Count).Select(one => mutations[(int)one.Index].Key),
+        },
+    };
+
+    /// <summary>Whether the cause is a quota, a full disk or a mode. A retry gets its first outcome instead.</summary>
+    public static bool RejectsOnlyNewWrites(Exception cause) =>
+        GatewayException.From(cause) is { Kind: Failure.DiskFull } or { IsReadOnly: true };
+
+    /// <summary>
+    /// Finds the outcome of a request whose writes have other identities than its own, and records none. Null = it has
+    /// no outcome, or no idempotency key.
+    /// </summary>
+    public static async ValueTask<WriteResult?> FindOutcomeAsync(
+        this RoutedCall call, ByteString key, TransactionId? once)
+    {
+        if (once is null || call.Protocol < ProtocolVersion.KeyedOutcomes)
+        {
+            return null;
+        }
+
+        WriteResult found = (await call.RelayAsync(new Request { Write = OutcomeLookup.Of([key]) }, once)).Write;
+        return OutcomeLookup.FoundNothing(found) ? null : found;
     }
 
     /// <summary>Null = the outcome is "applied" or "condition failed".</summary>

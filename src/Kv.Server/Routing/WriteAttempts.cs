@@ -38,6 +38,9 @@ internal sealed class WriteAttempts(RoutedCall call, ByteString key, Mutation[] 
         return first.Outcome == WriteOutcome.Applied ? first.Revision : null;
     }
 
+    /// <summary>The outcome of a copy: "applied" or "aborted". Null = none has one yet.</summary>
+    public ValueTask<WriteResult?> FindOutcomeAsync() => call.FindOutcomeAsync(key, _once);
+
     private static Request RequestOf(Mutation[] mutations, bool isTentative) =>
         new() { Write = new WriteCommand { Mutations = { mutations }, IsTentative = isTentative } };
 }

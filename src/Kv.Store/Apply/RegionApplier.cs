@@ -307,11 +307,17 @@ internal sealed partial class RegionApplier
         return Remember(identity, index, span, told, guarded);
     }
 
-    /// <summary>Why a new command is not executed: the write mode (Read-only law), or an intent.</summary>
-    public CommandResult? WhyNot(scoped in CommandReader command, bool joins) =>
-        SiteStates.Rejects(_state.Site, command)
+    /// <summary>
+    /// Why a new command is not executed: the write mode (Read-only law), or an intent. A step waits for intents first,
+    /// since they may belong to another copy of its transaction, which can still commit in another region.
+    /// </summary>
+    public CommandResult? WhyNot(scoped in CommandReader command, bool joins)
+    {
+        CommandResult? held = Holds.WhyNot(command, joins);
+        return (held is null || !command.IsStep) && SiteStates.Rejects(_state.Site, command)
             ? new(CommandStatus.ReadOnly, 0, 0, _state.RegionTime) { Mode = new() { Mode = _state.Site!.Mode } }
-            : Holds.WhyNot(command, joins);
+            : held;
+    }
 
     /// <summary>Each command that is decided has a revision of its own (Revision law).</summary>
     public ulong RaiseRevision()

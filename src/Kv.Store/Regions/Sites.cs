@@ -1,5 +1,6 @@
 // Owns what a store says about its cluster's part in a pair of sites (Site law).
 using Kv.Protocol;
+using Kv.Protocol.Commands;
 using Kv.Protocol.V1;
 
 namespace Kv.Store.Regions;
@@ -45,7 +46,7 @@ internal static class Sites
     /// </summary>
     public static bool ReadsThroughLog(Request request) => request switch
     {
-        { Write: { } write } => OnlyRead(write.Mutations),
+        { Write: { } write } => OnlyRead(write.Mutations) && !OutcomeLookup.IsOne(write),
         { Step: { Kind: StepKind.Hold or StepKind.Decide } step } => OnlyRead(step.Mutations),
         _ => false,
     };

@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol.Commands;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 
@@ -36,6 +37,15 @@ internal sealed class PendingWrite(
 
     /// <summary>Its client has sent no identity, and so cannot correct the stamp that the store chose.</summary>
     public bool LacksIdentity { get; init; }
+
+    /// <summary>The response if the command, an <see cref="OutcomeLookup"/>, finds nothing; null = none.</summary>
+    public RegionError? Rejection { get; init; }
+
+    /// <summary>
+    /// Asked before the proposal. Another attempt may have been rejected while this one waited, and its caller has
+    /// learned that the write has changed nothing. Null = there is no other attempt.
+    /// </summary>
+    public Func<bool>? IsOutOfSpace { get; init; }
 
     public Tenant Tenant => _tenant;
 
@@ -158,6 +168,11 @@ internal sealed class PendingWrite(
         for (int i = 0; i < _retries?.Count; i++)
         {
             _retries[i].Answer(response.Clone());
+        }
+
+        if (Rejection is not null && response.Write is { } found && OutcomeLookup.FoundNothing(found))
+        {
+            response.Error = Rejection;
         }
 
         response.Id = requestId;

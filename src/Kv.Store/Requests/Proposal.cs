@@ -1,4 +1,5 @@
 using Kv.Base;
+using Kv.Protocol.V1;
 
 namespace Kv.Store.Requests;
 
@@ -17,6 +18,12 @@ internal readonly record struct Proposal(
 
     /// <inheritdoc cref="PendingWrite.LacksIdentity"/>
     public bool LacksIdentity { get; init; }
+
+    /// <inheritdoc cref="PendingWrite.Rejection"/>
+    public RegionError? Rejection { get; init; }
+
+    /// <inheritdoc cref="PendingWrite.IsOutOfSpace"/>
+    public Func<bool>? IsOutOfSpace { get; init; }
 
     /// <summary>What applying it costs beyond its bytes.</summary>
     public long WorkBytes { get; init; }

@@ -127,6 +127,8 @@ internal sealed class Proposer(
             Ranges = proposal.Ranges,
             AllowsStaging = proposal.AllowsStaging,
             LacksIdentity = proposal.LacksIdentity,
+            Rejection = proposal.Rejection,
+            IsOutOfSpace = proposal.IsOutOfSpace,
             Cost = cost,
             IsUrgent = proposal.IsOwn || FairShare.PriorityOf(cost, memory?.IsUrgent == true) == Priority.Urgent,
             ReservedValueBytes = proposal.ReturnedBytes,

@@ -1,4 +1,5 @@
 // How writes come in: rejected with the cause, or encoded and handed to the Proposer.
+using Google.Protobuf;
 using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Commands;
@@ -63,9 +64,13 @@ internal sealed class WriteDoor(
             return bad;
         }
 
+        ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
+        var proposal = new Proposal(region, version, default, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
         if ((CheckAdmission(region) ?? CheckSpace(region, request)) is { } refused)
         {
-            return refused;
+            return NeedsLookup(write.Identity, refused)
+                ? LookUp(proposal with { Rejection = refused }, identity, [keys.Min(KeyOrder.Instance)!])
+                : refused;
         }
 
         if (ends is not null && CoversAll(keys, ends, descriptor))
@@ -86,9 +91,13 @@ internal sealed class WriteDoor(
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         MarkSites(request, command);
-        ulong version = request.Version == 0 ? descriptor.Epoch.Version : request.Version;
-        var proposal = new Proposal(region, version, command, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        return proposer.Submit(proposal with { LacksIdentity = write.Identity is null }, write.Mutations, keys);
+        proposal = proposal with
+        {
+            Command = command,
+            LacksIdentity = write.Identity is null,
+            IsOutOfSpace = MayHaveOtherAttempts(write.Identity) ? SpaceCheckOf(region, request) : null,
+        };
+        return proposer.Submit(proposal, write.Mutations, keys);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)
@@ -119,21 +128,27 @@ internal sealed class WriteDoor(
             return bad;
         }
 
-        long intentBytes = IntentBytesOf(step);
-        if ((CheckAdmission(region) ?? CheckSpace(region, request) ?? CheckIntents(intentBytes)) is { } refused)
-        {
-            return refused;
-        }
-
-        region.Load.NoteTransaction(key, step.Mutations);
-        OutcomeOptions options = OptionsOf(transaction?.Session);
-        CommandStep command = CommandOf(step, transaction ?? TransactionOf(identity), options);
-
         // The leader checks the ranges of a Decide, so its entry has none.
         var ranges = RangeCheck.Of(step);
         IReadOnlyList<Mutation> logged =
             ranges is null ? step.Mutations : [.. step.Mutations.SkipLast(ranges.Scans.Length)];
         keys.RemoveRange(logged.Count, keys.Count - logged.Count);
+        long intentBytes = IntentBytesOf(step);
+        var proposal = new Proposal(region, version, default, request.Id, context.DeadlineOf(request.TimeoutMs), sink)
+        {
+            AllowsStaging = step.Kind == StepKind.Hold && staging.IsOffered,
+        };
+        if ((CheckAdmission(region) ?? CheckSpace(region, request) ?? CheckIntents(intentBytes)) is { } refused)
+        {
+            // Another copy of the transaction may have its intents on any of the keys.
+            return NeedsLookup(step.Identity, refused)
+                ? LookUp(proposal with { Rejection = refused }, identity, keys)
+                : refused;
+        }
+
+        region.Load.NoteTransaction(key, step.Mutations);
+        OutcomeOptions options = OptionsOf(transaction?.Session);
+        CommandStep command = CommandOf(step, transaction ?? TransactionOf(identity), options);
         byte[] encoded = EntryCodec.EncodeStep(identity, command, keys, logged);
         if (step is { Kind: StepKind.Hold or StepKind.Decide, Identity: not null })
         {
@@ -142,10 +157,9 @@ internal sealed class WriteDoor(
 
         EntryCodec.AddOptions(encoded, options);
         MarkSites(request, encoded);
-        var proposal = new Proposal(region, version, encoded, request.Id, context.DeadlineOf(request.TimeoutMs), sink);
-        bool allowsStaging = step.Kind == StepKind.Hold && staging.IsOffered;
-        return proposer.Submit(
-            proposal with { WorkBytes = intentBytes, Ranges = ranges, AllowsStaging = allowsStaging }, logged, keys);
+        Func<bool>? isOutOfSpace = MayHaveOtherAttempts(step.Identity) ? SpaceCheckOf(region, request) : null;
+        proposal = proposal with { Command = encoded, WorkBytes = intentBytes, Ranges = ranges };
+        return proposer.Submit(proposal with { IsOutOfSpace = isOutOfSpace }, logged, keys);
     }
 
     /// <summary>
@@ -416,6 +430,27 @@ internal sealed class WriteDoor(
             ? Errors.Busy("open transactions have used up the memory for intents (memory.bytesMax)", 100)
             : null;
     }
+
+    private static bool MayHaveOtherAttempts(WriteIdentity? given) => given is { IsOnlyAttempt: false };
+
+    /// <summary>Other rejections here mean "retry", and say nothing about earlier attempts.</summary>
+    private static bool IsOutOfSpace(RegionError? rejection) => rejection?.ServerIsBusy?.DiskFull is not null;
+
+    private bool NeedsLookup(WriteIdentity? given, RegionError rejection) => IsOutOfSpace(rejection)
+        && MayHaveOtherAttempts(given) && context.Protocol.Current >= ProtocolVersion.KeyedOutcomes;
+
+    /// <summary>Responds with the outcome of an earlier attempt, or else with the rejection (Once law).</summary>
+    private RegionError? LookUp(Proposal proposal, CommandIdentity identity, List<byte[]> keys)
+    {
+        WriteCommand lookup =
+            OutcomeLookup.Of(keys.Select(static key => ByteString.CopyFrom(KeySpace.StartToUser(key))));
+        byte[] command = EntryCodec.EncodeWrite(identity, keys, lookup.Mutations, firstIndex: lookup.FirstIndex);
+        EntryCodec.AddOptions(command, OutcomeOptions.Tentative);
+        return proposer.Submit(proposal with { Command = command }, lookup.Mutations, keys);
+    }
+
+    private Func<bool> SpaceCheckOf(RegionHandle region, Request request) =>
+        () => IsOutOfSpace(CheckSpace(region, request));
 
     /// <summary>A standby has to copy whatever its primary has accepted.</summary>
     private RegionError? CheckSpace(RegionHandle region, Request request)

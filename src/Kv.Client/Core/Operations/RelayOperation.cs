@@ -74,6 +74,7 @@ internal sealed class RelayOperation(Request asked, TransactionId? once = null) 
         {
             request.Write = new WriteCommand { Mutations = { asked.Write.Mutations } };
             request.Write.IsTentative = asked.Write.IsTentative;
+            request.Write.FirstIndex = asked.Write.FirstIndex;
             request.Write.Identity = once is null
                 ? call.Identify()
                 : new WriteIdentity { Session = once.Session, Sequence = once.Sequence, Stamp = _stamp };

@@ -309,8 +309,13 @@ internal sealed class CommitAttempt(ClientPump pump, CommitOperation commit, Com
         return call;
     }
 
-    private TransactionStep StepOf(StepKind kind, RegionCall call) =>
-        new() { Kind = kind, Identity = call.Identify(), Mutations = { mutations.Of(call) } };
+    private TransactionStep StepOf(StepKind kind, RegionCall call)
+    {
+        // Another store may run a copy with the same idempotency key.
+        WriteIdentity identity = call.Identify();
+        identity.IsOnlyAttempt &= commit.Once is null;
+        return new() { Kind = kind, Identity = identity, Mutations = { mutations.Of(call) } };
+    }
 
     private StagedHold ToStaged(RegionCall hold)
     {
