@@ -36,6 +36,11 @@ internal sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>Most rows of a page.</summary>
     public int PageRows { get; set; } = 7;
 
+    public ulong ClusterId { get; set; } = 5;
+
+    /// <summary>Its part in a pair of sites; null = none.</summary>
+    public Site? Site { get; set; }
+
     public List<WriteIdentity> Identities { get; } = [];
 
     /// <summary>The first store listens on <paramref name="port"/>; 0 = on any.</summary>
@@ -252,7 +257,7 @@ internal sealed class LoopbackCluster : IAsyncDisposable
 
     private RoutesResponse Routes()
     {
-        var routes = new RoutesResponse { RegionTime = 1, ClusterId = 5 };
+        var routes = new RoutesResponse { RegionTime = 1, ClusterId = ClusterId, Site = Site };
         routes.Routes.Add(Messages.Route(10, "", "m", _leaders[0]));
         routes.Routes.Add(Messages.Route(20, "m", "", _leaders[1]));
         foreach (LoopbackStore store in _stores)

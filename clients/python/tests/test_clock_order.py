@@ -29,15 +29,18 @@ async def run_ready_tasks():
 class ClockOrder(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         self.now = 0
+        self.slept = 0  # Neither the monotonic clock nor the loop's counts it.
         self.pauses = []  # After each of the next readings of the clock.
         self.response_seconds = []
         loop = asyncio.get_running_loop()
         loop.set_debug(False)
         self.enterContext(mock.patch.object(loop, "time", lambda: self.now))
         clock = mock.Mock(monotonic=self.read_clock, time=lambda: 0)
-        for module in ("_lease", "queues._claim", "queues._board"):
+        clock.clock_gettime = lambda _: self.slept + self.read_clock()
+        for module in ("_holder_clock", "_lease", "queues._board"):
             self.enterContext(mock.patch(f"kvstore.{module}.time", clock))
-        self.store = mock.AsyncMock(timeout=TTL, write=self.write, compare_and_put=self.write)
+        self.sites = mock.Mock(moves=0, finished_moves=lambda: self.sites.moves)
+        self.store = mock.AsyncMock(timeout=TTL, write=self.write, compare_and_put=self.write, sites=self.sites)
         self.lease = Lease(self.store, b"lock", TTL, "owner")
 
     def read_clock(self):
@@ -79,6 +82,38 @@ class ClockOrder(unittest.IsolatedAsyncioTestCase):
         await self.lease._put()
         await self.lease._try_renew()
         self.assertFalse(self.lease.is_held)
+
+    async def test_a_lock_counts_the_sleep_of_its_machine(self):
+        self.response_seconds = [0]
+        await self.lease._put()
+        self.slept = 90
+        self.assert_held_until(5)
+
+    async def test_a_claim_ends_at_once_after_the_sleep_of_its_machine(self):
+        self.response_seconds = [0]
+        claim = Claim(self.store, KEY, b"", TTL)
+        await claim.try_write(b"")
+        renewing = asyncio.create_task(claim.renew_during(asyncio.Future()))
+        await run_ready_tasks()
+        self.slept, self.now = TTL, 0.2
+        await run_ready_tasks()
+        self.assertTrue(renewing.done())
+        self.assertFalse(renewing.result())
+
+    async def test_a_lock_that_the_left_site_grants_is_asked_for_at_the_new_site(self):
+        for outcome, token in ((pb.WRITE_OUTCOME_CONDITION_FAILED, 0), (pb.WRITE_OUTCOME_APPLIED, 2)):
+
+            async def write(*_, outcome=outcome, **__):
+                if self.sites.moves:
+                    return mock.Mock(outcome=outcome, revision=2)
+                self.sites.moves = 1
+                return mock.Mock(outcome=pb.WRITE_OUTCOME_APPLIED, revision=1)
+
+            with self.subTest(token=token):
+                self.sites.moves, self.store.write = 0, write
+                lease = Lease(self.store, b"lock", TTL, "owner")
+                await lease._put()
+                self.assertEqual((token, token > 0), (lease.revision, lease.is_held))
 
     async def test_a_claim_counts_from_before_its_write(self):
         self.response_seconds = [20]

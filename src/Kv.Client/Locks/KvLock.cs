@@ -42,7 +42,7 @@ public sealed class KvLock : IAsyncDisposable
 
     internal KvLock(
         IKvClient client, TimeProvider clock, string name, ulong token, TimeSpan timeToLive, long sentAt, bool isTicket,
-        byte[] value)
+        byte[] value, CancellationToken siteLeft)
     {
         _value = value;
         _client = client;
@@ -59,7 +59,7 @@ public sealed class KvLock : IAsyncDisposable
             _lost.Cancel();
         }
 
-        _renewing = RenewAsync(until: isTicket ? CancellationToken.None : Lost);
+        _renewing = RenewAsync(until: isTicket ? CancellationToken.None : Lost, siteLeft);
     }
 
     /// <summary>Gets the lock's name, which is its key.</summary>
@@ -73,7 +73,7 @@ public sealed class KvLock : IAsyncDisposable
 
     /// <summary>
     /// Gets a token that is canceled when the lock may have been lost. Releasing the lock does not cancel it. The
-    /// cancellation comes late if the process was suspended.
+    /// cancellation comes late if the process was suspended, and up to 0.1 s after its machine has woken.
     /// </summary>
     public CancellationToken Lost { get; }
 
@@ -199,12 +199,12 @@ public sealed class KvLock : IAsyncDisposable
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task RenewAsync(CancellationToken until)
+    private async Task RenewAsync(CancellationToken until, CancellationToken siteLeft)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(until, _released.Token);
         using var work = new BackgroundWork(_client, "lock", Name);
         using CancellationTokenRegistration? closing = KvClient.Inside(_client)?.Closed.Register(OnClientClosed);
-        using CancellationTokenRegistration? leaving = KvClient.Inside(_client)?.Sites?.Left.Register(OnSiteLeft);
+        using CancellationTokenRegistration leaving = siteLeft.Register(OnSiteLeft);
         TimeSpan wait = _timeToLive / RenewalsPerTime;
         while (!_isGone)
         {

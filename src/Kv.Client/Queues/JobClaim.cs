@@ -17,7 +17,8 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     private const int RenewalsPerTime = 3;
     private const int RetriesPerTime = 30;
 
-    private readonly CancellationTokenSource _lost = new(Timeout.InfiniteTimeSpan, queue.Clock);
+    private readonly TimeProvider _clock = HolderClock.Of(queue.Clock);
+    private readonly CancellationTokenSource _lost = new(Timeout.InfiniteTimeSpan, HolderClock.Of(queue.Clock));
     private long _renewedAt;
     private volatile bool _isCompleted;
     private volatile bool _isUnconfirmed;
@@ -38,7 +39,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     /// <summary>Whether the claim is lost because the cluster did not take a renewal that was sent in time.</summary>
     public bool IsCutOff => _isUnconfirmed && _lost.IsCancellationRequested;
 
-    public TimeSpan TimeLeft => (timeToLive * UsedShare) - queue.Clock.GetElapsedTime(_renewedAt);
+    public TimeSpan TimeLeft => (timeToLive * UsedShare) - _clock.GetElapsedTime(_renewedAt);
 
     /// <summary>False = the job has changed since it had this revision.</summary>
     public ValueTask<bool> TryTakeAsync(ulong revision) =>
@@ -50,7 +51,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
         TimeSpan pause = UntilRenewal();
         while (true)
         {
-            await Pause.ForAsync(pause, queue.Clock, handled).ConfigureAwait(false);
+            await Pause.ForAsync(pause, _clock, handled).ConfigureAwait(false);
             if (handled.IsCancellationRequested)
             {
                 return;
@@ -142,7 +143,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
 
     private async ValueTask<bool> TryWriteAsync(KvExpectation expected, CancellationToken cancellationToken)
     {
-        long sentAt = queue.Clock.GetTimestamp();
+        long sentAt = _clock.GetTimestamp();
         ConditionalReceipt receipt =
             await queue.Client.CompareAndPutAsync(key, expected, value, cancellationToken).ConfigureAwait(false);
         if (receipt.Applied)
@@ -164,7 +165,7 @@ internal sealed class JobClaim(KvQueue queue, ReadOnlyMemory<byte> key, ReadOnly
     }
 
     private TimeSpan UntilRenewal() =>
-        AtLeastZero((timeToLive / RenewalsPerTime) - queue.Clock.GetElapsedTime(_renewedAt));
+        AtLeastZero((timeToLive / RenewalsPerTime) - _clock.GetElapsedTime(_renewedAt));
 
     private static TimeSpan AtLeastZero(TimeSpan time) => time > TimeSpan.Zero ? time : TimeSpan.Zero;
 }

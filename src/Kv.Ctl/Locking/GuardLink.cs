@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Kv.Os;
 
 namespace Kv.Ctl.Locking;
 
@@ -9,7 +10,7 @@ internal enum GuardMessage : long
     /// <summary>The other process has ended.</summary>
     Closed = 0,
 
-    /// <summary>To the guard: the lock is held until this <see cref="Environment.TickCount64"/>.</summary>
+    /// <summary>To the guard: the lock is held until this <see cref="GuardLink.NowMs"/>.</summary>
     Deadline = 1,
 
     /// <summary>To the guard: kvctl has received this signal.</summary>
@@ -35,6 +36,9 @@ internal sealed class GuardLink : IDisposable
         Posix.CloseOnExec(descriptor);
         _socket = new Socket(new SafeSocketHandle(descriptor, ownsHandle: true));
     }
+
+    /// <summary>The clock of both processes. It runs while the machine sleeps.</summary>
+    public static long NowMs => ThisSystem.Machine.Nanoseconds() / 1_000_000;
 
     /// <summary>Does nothing if the other process has ended, which the next receive reports.</summary>
     public void Send(GuardMessage message, long number) =>

@@ -51,13 +51,13 @@ internal sealed class GuardedCommand : IDisposable
         using var link = new GuardLink(own);
 
         // The clock is read before the time left, here and below, so a pause between them makes the deadline earlier.
-        long deadline = Environment.TickCount64 + (long)held.TimeLeft.TotalMilliseconds;
+        long deadline = GuardLink.NowMs + (long)held.TimeLeft.TotalMilliseconds;
         link.Send(GuardMessage.Deadline, deadline);
         StartGuard(other, graceMs, words, held.Token);
         (GuardMessage Message, long Number)? end;
         while ((end = link.Receive(Look)) is null)
         {
-            long now = Environment.TickCount64;
+            long now = GuardLink.NowMs;
             long left = (long)held.TimeLeft.TotalMilliseconds;
             deadline = left > 0 ? now + left : Math.Min(deadline, now + graceMs);
             link.Send(GuardMessage.Deadline, deadline);

@@ -54,14 +54,14 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
     {
         // kvctl has sent the first deadline already.
         ReadMessages(TimeSpan.Zero, once: true);
-        bool isExpired = Environment.TickCount64 >= _deadline;
+        bool isExpired = GuardLink.NowMs >= _deadline;
         if (!isExpired && TryStart(words))
         {
             _group = Posix.LeaveGroup();
             StartWitness();
-            while (Reap() && Environment.TickCount64 < Math.Min(_killAt, _deadline))
+            while (Reap() && GuardLink.NowMs < Math.Min(_killAt, _deadline))
             {
-                long now = Environment.TickCount64;
+                long now = GuardLink.NowMs;
                 bool isLate = now >= _deadline - graceMs;
                 if (_killAt == long.MaxValue && (isLate || _isOrphaned || now >= _lingerUntil))
                 {
@@ -113,7 +113,7 @@ internal sealed class LockGuard(GuardLink link, long graceMs)
             if (id == _command && _status is null)
             {
                 _status = status;
-                _lingerUntil = Environment.TickCount64 + LingerMs;
+                _lingerUntil = GuardLink.NowMs + LingerMs;
                 EndWitness();
             }
         }

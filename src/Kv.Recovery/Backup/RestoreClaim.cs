@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Ctl.Text;
+using Kv.Os;
 
 namespace Kv.Ctl.Backup;
 
@@ -57,7 +58,7 @@ internal sealed class RestoreClaim : IDisposable
         try
         {
             _mark.SetWritten(region, isWritten);
-            if (!isWritten || TimeProvider.System.GetElapsedTime(_savedAt) >= SaveInterval)
+            if (!isWritten || BootTimeProvider.Instance.GetElapsedTime(_savedAt) >= SaveInterval)
             {
                 await SaveAsync(cancellationToken);
             }
@@ -72,7 +73,7 @@ internal sealed class RestoreClaim : IDisposable
     /// <exception cref="RecoveryException">Another process restores now.</exception>
     public async ValueTask ConfirmAsync(CancellationToken cancellationToken)
     {
-        if (TimeProvider.System.GetElapsedTime(Volatile.Read(ref _seenAt)) < TrustTime)
+        if (BootTimeProvider.Instance.GetElapsedTime(Volatile.Read(ref _seenAt)) < TrustTime)
         {
             return;
         }
@@ -80,7 +81,7 @@ internal sealed class RestoreClaim : IDisposable
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            long askedAt = TimeProvider.System.GetTimestamp();
+            long askedAt = BootTimeProvider.Instance.GetTimestamp();
             _revision = await _client.GetWithRevisionAsync(Key, options: null, cancellationToken) is { } found
                 && RestoreMark.Parse(found.Value).Run == _mark.Run
                     ? found.Revision
@@ -111,7 +112,7 @@ internal sealed class RestoreClaim : IDisposable
         byte[] text = _mark.ToBytes();
         while (true)
         {
-            long askedAt = TimeProvider.System.GetTimestamp();
+            long askedAt = BootTimeProvider.Instance.GetTimestamp();
             try
             {
                 ConditionalReceipt receipt = _revision == 0

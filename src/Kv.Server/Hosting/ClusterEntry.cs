@@ -1,6 +1,7 @@
 // Owns how a store comes to its cluster: by its data directory, by a bootstrap, or by joining.
 using Google.Protobuf;
 using Kv.Base;
+using Kv.Os;
 using Kv.Placement.Founding;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;

@@ -1,3 +1,4 @@
+using Kv.Os;
 using Kv.Server.Access;
 using Kv.Server.Admission;
 using Kv.Server.Options;

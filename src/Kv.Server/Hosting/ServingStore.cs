@@ -3,6 +3,7 @@
 using Kv.Base;
 using Kv.Engine.Log;
 using Kv.Engine.RocksDb;
+using Kv.Os;
 using Kv.Placement;
 using Kv.Placement.Driver;
 using Kv.Placement.Founding;

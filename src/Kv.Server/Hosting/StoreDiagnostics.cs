@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Os;
 using Kv.Protocol.V1;
 using Kv.Server.Http;
 using Kv.Server.Logging;

@@ -2,6 +2,7 @@
 // incarnation or another address of a store replaces its link.
 using System.Collections.Concurrent;
 using Kv.Base;
+using Kv.Os;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Rpc.Client;

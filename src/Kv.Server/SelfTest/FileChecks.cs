@@ -1,5 +1,5 @@
 using Kv.Engine.Files;
-using Kv.Server.Hosting;
+using Kv.Os;
 using static Kv.Server.SelfTest.SelfTestException;
 
 namespace Kv.Server.SelfTest;

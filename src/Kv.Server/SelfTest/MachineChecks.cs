@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Os;
-using Kv.Server.Hosting;
 using static System.FormattableString;
 using static Kv.Server.SelfTest.SelfTestException;
 

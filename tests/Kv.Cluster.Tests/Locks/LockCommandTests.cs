@@ -50,6 +50,27 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
         await ShellAsync(
             $"TTL=6s\n{Job}{loss}\nsurvivors; kill -CONT $holder 2>/dev/null; wait $holder; echo $?; cat errors"));
 
+    /// <summary>kvctl is stopped and renews nothing. Only a clock that counts the sleep reaches the deadline.</summary>
+    [Fact]
+    [Sweep]
+    public async Task Lock_ThatExpiresWhileTheMachineSleeps_TakesAllProcessesWithIt()
+    {
+        OptionalTool.Require((await ShortProgram.RunAsync("gcc", "-v")).ExitCode == 0, "gcc is not installed");
+        string source = Path.Combine(Programs.RepositoryRoot, "tests/Kv.Cluster.Tests/Locks/asleep.c");
+
+        Assert.Equal("running\nended\n", await ShellAsync($$"""
+            gcc -shared -fPIC -o asleep.so '{{source}}' || exit
+            export LD_PRELOAD=$PWD/asleep.so
+            TTL=10s
+            {{Job}}
+            unset LD_PRELOAD
+            kill -STOP $holder; touch asleep
+            [ -n "$(survivors)" ] && echo running
+            while [ -n "$(survivors)" ]; do sleep 0.05; done
+            kill -KILL $holder; echo ended
+            """));
+    }
+
     [Fact]
     [Sweep]
     public async Task Command_StartsAsFromAShell() => Assert.Equal(

@@ -13,6 +13,7 @@ from contextlib import closing
 
 from ._connection import Connection
 from ._errors import InDoubtError, KvError, ReadOnlyError, UnavailableError
+from ._holder_clock import holder_time
 from ._process import check_not_forked
 from ._proto import kv_pb2 as pb
 from ._values import to_ttl_ms
@@ -104,7 +105,7 @@ class Lease:
     def _seconds_left(self) -> float:
         if self._pid != os.getpid() or self._has_left_site:
             return 0
-        return self._renewed + self._ttl * _TRUSTED_SHARE - time.monotonic()
+        return self._renewed + self._ttl * _TRUSTED_SHARE - holder_time()
 
     async def _run(self) -> None:
         try:
@@ -125,16 +126,20 @@ class Lease:
 
     async def _put(self) -> None:
         check_not_forked(self._pid, "lock wait")
-        sent = time.monotonic()
         put = pb.Mutation(kind=pb.MUTATION_KIND_PUT_LEASE, key=self.key, value=self.value, ttl_ms=self._ttl_ms)
-        response = await self._connection.write(put)
+        while True:
+            sent, self._moves = holder_time(), self._connection.sites.finished_moves()
+            response = await self._connection.write(put)
+            if not self._has_left_site:
+                break
+            # Either site may have responded. Only the present one counts, and it may have the key already.
+            await self._write_own(pb.MUTATION_KIND_COMPARE_AND_DELETE, self._connection.timeout)
         if response.outcome != pb.WRITE_OUTCOME_APPLIED:
             return
         self.revision = response.revision
-        self._moves = self._connection.sites.moves
-        if time.monotonic() - sent > self._ttl / 2:
+        if holder_time() - sent > self._ttl / 2:
             # Little of the TTL is left after a slow write.
-            sent = time.monotonic()
+            sent = holder_time()
             if not await self._write_own(pb.MUTATION_KIND_TOUCH, self._connection.timeout, self._ttl_ms):
                 self.revision = 0
         self._renewed = sent
@@ -153,10 +158,10 @@ class Lease:
     def _seconds_to_renewal(self, failures: int) -> float:
         if failures:
             return min(0.05 * failures, self._ttl / 30, _RETRY_SECONDS_MAX)
-        return self._renewed + self._ttl / 3 - time.monotonic()
+        return self._renewed + self._ttl / 3 - holder_time()
 
     async def _try_renew(self) -> bool:
-        sent = time.monotonic()
+        sent = holder_time()
         try:
             is_own = await self._write_own(pb.MUTATION_KIND_TOUCH, self._timeout, self._ttl_ms)
         except Exception as error:

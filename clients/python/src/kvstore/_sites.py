@@ -113,6 +113,11 @@ class Sites:
                 return None
         return failure
 
+    def finished_moves(self) -> int:
+        """Waits for a move in progress, so that no later call goes to a cluster that this count has left."""
+        with self._lock():
+            return self.moves
+
     def on_waiting(self) -> None:
         self._want(_OUTAGE_SECONDS)
 

@@ -22,7 +22,7 @@ internal sealed class LockAttempt
     {
         ArgumentNullException.ThrowIfNull(client);
         _client = client;
-        _clock = KvLocks.ClockOf(client, options);
+        _clock = HolderClock.Of(KvLocks.ClockOf(client, options));
         _queue = new LockQueue(client, name, options, onResponse);
         _isFair = options.Fair;
         _isTicket = options.IsTicket;
@@ -76,23 +76,31 @@ internal sealed class LockAttempt
     /// <summary>Null = another has it.</summary>
     public async ValueTask<KvLock?> TakeAsync(CancellationToken cancellationToken)
     {
-        long sentAt = _clock.GetTimestamp();
         try
         {
-            ConditionalReceipt? receipt = await PutAsync(cancellationToken).ConfigureAwait(false);
+            Attempt sent;
+            ConditionalReceipt? receipt;
+            do
+            {
+                // If the client has moved meanwhile, either site may have responded. Only the present one counts.
+                sent = BeginAttempt();
+                receipt = await PutAsync(cancellationToken).ConfigureAwait(false);
+            }
+            while (sent.SiteLeft.IsCancellationRequested);
+
             if (receipt is { Applied: true })
             {
                 // After a slow write little of the time may be left: a renewal counts it from now.
-                return _clock.GetElapsedTime(sentAt) > _timeToLive / 2
-                    ? await TakeOwnAsync(receipt.Revision, cancellationToken).ConfigureAwait(false)
-                    : NewLock(receipt.Revision, sentAt);
+                return _clock.GetElapsedTime(sent.At) > _timeToLive / 2
+                    ? await TakeOwnAsync(receipt.Revision, sent.SiteLeft, cancellationToken).ConfigureAwait(false)
+                    : NewLock(receipt.Revision, sent);
             }
 
             ValueWithRevision? held = receipt is { CurrentDropped: false }
                 ? receipt.Current
                 : await _client.GetWithRevisionAsync(_key, options: null, cancellationToken).ConfigureAwait(false);
             return held is { } value && value.Value.AsSpan().SequenceEqual(_value)
-                ? await TakeOwnAsync(value.Revision, cancellationToken).ConfigureAwait(false)
+                ? await TakeOwnAsync(value.Revision, sent.SiteLeft, cancellationToken).ConfigureAwait(false)
                 : null;
         }
         catch (Exception cause) when (cause is KvUndeterminedException or OperationCanceledException)
@@ -123,16 +131,24 @@ internal sealed class LockAttempt
     /// <summary>
     /// This call has it already, from a write whose answer was lost. How much of its time has passed nobody knows.
     /// </summary>
-    public async ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken)
+    public ValueTask<KvLock?> TakeOwnAsync(ulong token, CancellationToken cancellationToken) =>
+        TakeOwnAsync(token, BeginAttempt().SiteLeft, cancellationToken);
+
+    /// <summary>A token means nothing at another site than the one that has granted it.</summary>
+    private async ValueTask<KvLock?> TakeOwnAsync(
+        ulong token, CancellationToken siteLeft, CancellationToken cancellationToken)
     {
-        long sentAt = _clock.GetTimestamp();
+        var sent = new Attempt(_clock.GetTimestamp(), siteLeft);
         ConditionalReceipt renewed = await _client.TouchAsync(
             _key, KvExpectation.Revision(token), _timeToLive, cancellationToken).ConfigureAwait(false);
-        return renewed.Applied ? NewLock(token, sentAt) : null;
+        return renewed.Applied ? NewLock(token, sent) : null;
     }
 
-    private KvLock NewLock(ulong token, long sentAt) =>
-        new(_client, _clock, _name, token, _timeToLive, sentAt, _isTicket, _value);
+    private Attempt BeginAttempt() =>
+        new(_clock.GetTimestamp(), KvClient.Inside(_client)?.Sites?.Left ?? CancellationToken.None);
+
+    private KvLock NewLock(ulong token, Attempt sent) =>
+        new(_client, _clock, _name, token, _timeToLive, sent.At, _isTicket, _value, sent.SiteLeft);
 
     /// <summary>A release wakes all waiters without a ticket. Only one of this client needs to write.</summary>
     private async ValueTask<KvLock?> TakeInTurnAsync(CancellationToken cancellationToken)
@@ -145,4 +161,7 @@ internal sealed class LockAttempt
             && await _client.ExistsAsync(_key, cancellationToken).ConfigureAwait(false);
         return isTaken ? null : await TakeAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>The time and the site from before a write was sent. A lock counts from both.</summary>
+    private readonly record struct Attempt(long At, CancellationToken SiteLeft);
 }

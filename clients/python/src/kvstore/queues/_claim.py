@@ -3,9 +3,8 @@
 import asyncio
 import inspect
 import json
-import time
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from typing import Any, TypeVar, overload
 
 from .. import aio
@@ -19,6 +18,7 @@ from .._errors import (
     ReadOnlyError,
     UnavailableError,
 )
+from .._holder_clock import LOOK_SECONDS, holder_time
 from .._leftovers import current_task
 from .._values import Data, Entry
 from ._layout import Record
@@ -31,9 +31,25 @@ _RENEWALS_PER_TTL = 3
 _RETRIES_PER_TTL = 30
 
 
-def _timeout_at(deadline: float) -> asyncio.Timeout:
-    """The loop may have its own clock. That is read first, so a pause cannot make the timeout late."""
-    return asyncio.timeout_at(asyncio.get_running_loop().time() + deadline - time.monotonic())
+@asynccontextmanager
+async def _timeout_at(deadline: float) -> AsyncIterator[None]:
+    """The loop's clock does not count a sleep. It is read first, so a pause cannot make the timeout late."""
+    loop = asyncio.get_running_loop()
+
+    def look() -> None:
+        nonlocal timer
+        now, left = loop.time(), deadline - holder_time()
+        if left > 0:
+            timer = loop.call_at(now + min(left, LOOK_SECONDS), look)
+        else:
+            timeout.reschedule(now)
+
+    async with asyncio.timeout(None) as timeout:
+        timer: asyncio.Handle = loop.call_soon(look)
+        try:
+            yield
+        finally:
+            timer.cancel()
 
 
 def _is_outage(cause: KvError) -> bool:
@@ -56,14 +72,14 @@ class Claim:
 
     @property
     def seconds_left(self) -> float:
-        return self._deadline - time.monotonic()
+        return self._deadline - holder_time()
 
     @property
     def _deadline(self) -> float:
         return self._renewed + self._ttl * _USED_SHARE
 
     async def try_write(self, expected: Entry | bytes) -> bool:
-        sent = time.monotonic()
+        sent = holder_time()
         is_held = await self._client.compare_and_put(self._key, self._value, expected=expected)
         if is_held:
             self._renewed = sent
@@ -72,7 +88,7 @@ class Claim:
     async def renew_during(self, handling: asyncio.Task[None], on_renewal: Callable[[], None] = lambda: None) -> bool:
         """Returns when the handler has ended or has completed the job. False = the claim is lost."""
         while True:
-            due = max(self._renewed + self._ttl / _RENEWALS_PER_TTL, time.monotonic() + self._ttl / _RETRIES_PER_TTL)
+            due = max(self._renewed + self._ttl / _RENEWALS_PER_TTL, holder_time() + self._ttl / _RETRIES_PER_TTL)
             with suppress(TimeoutError):
                 async with _timeout_at(min(due, self._deadline)):
                     await asyncio.wait([handling])

@@ -1,12 +1,10 @@
-using Kv.Os;
-
-namespace Kv.Server.Hosting;
+namespace Kv.Os;
 
 /// <summary>
-/// The clock of the Lease law: monotonic and counting machine sleep, in nanoseconds. With a clock that stops in
-/// sleep, a leader that has slept would trust a lease that has long expired.
+/// The clock of all leases: monotonic and counting machine sleep, in nanoseconds. With a clock that stops in sleep, a
+/// leader or a lock's holder that has slept would trust a lease that has long expired. Its timers do not count sleep.
 /// </summary>
-internal sealed class BootTimeProvider : TimeProvider
+public sealed class BootTimeProvider : TimeProvider
 {
     public static readonly TimeProvider Instance = new BootTimeProvider();
 
