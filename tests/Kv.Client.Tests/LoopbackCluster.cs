@@ -104,6 +104,15 @@ internal sealed class LoopbackCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>The response to a survey of sites; null = it is no site of a pair.</summary>
+    public RoutesResponse? DescribeSite()
+    {
+        lock (_lock)
+        {
+            return Site is null ? null : Routes();
+        }
+    }
+
     /// <summary>Null = no answer.</summary>
     public Response? Answer(ulong storeId, Request request)
     {

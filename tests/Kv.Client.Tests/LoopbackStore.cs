@@ -40,7 +40,8 @@ internal sealed class LoopbackStore : IAsyncDisposable
                     .Unary<DeleteRequest, WriteResponse>("Delete", (_, _) => throw Missing())
                     .Unary<WriteRequest, WriteResponse>("Write", (_, _) => throw Missing())
                     .Unary<ScanRequest, ScanResponse>("Scan", (_, _) => throw Missing())
-                    .Unary<RoutesRequest, RoutesResponse>("Routes", (_, _) => throw Missing())
+                    .Unary<RoutesRequest, RoutesResponse>(
+                        "Routes", (_, _) => new(cluster.DescribeSite() ?? throw Missing()))
                     .ServerStreaming<RoutesRequest, RoutesResponse>("WatchRoutes", (_, _, _) => throw Missing())
                     .Duplex<PipelineRequest, PipelineResponse>(
                         "Pipeline", (requests, responses, _) => store!.PipelineAsync(requests, responses))

@@ -42,7 +42,7 @@ public sealed class RejectedRetryTests : IAsyncDisposable
         _store = EmbeddedStore.Start(_options, NullLoggerFactory.Instance);
         _channel = GrpcChannel.ForAddress($"http://{_options.ClientAddress}", new() { HttpClient = _http });
         _anonymous = new() { Seeds = [_options.ClientAddress], OperationTimeout = TimeSpan.FromMinutes(2) };
-        _kv = new KvClient(_anonymous with { Token = "ann" });
+        _kv = new KvClient(_anonymous with { Token = "ann", AnySite = true });
         _admin = new KvAdmin(_anonymous with { Token = "ann" });
     }
 
@@ -53,8 +53,9 @@ public sealed class RejectedRetryTests : IAsyncDisposable
     [InlineData("quota", "disk_full", true)]
     [InlineData("disk", "disk_full", true)]
     [InlineData("read-only", "denied", true)]
+    [InlineData("demotion", "denied", true)]
     [InlineData("limit", "limited", false)]
-    [InlineData("right", "denied", false)]
+    [InlineData("right", "unauthenticated", false)]
     [Sweep(QuickRows = 1)]
     public async Task Retry_AfterARejectionHasBegun_GetsItsFirstOutcome(string cause, string kind, bool looksUp)
     {
@@ -162,9 +163,12 @@ public sealed class RejectedRetryTests : IAsyncDisposable
             case "disk":
                 _store.SetDiskFull(isOn);
                 break;
-            case "read-only":
+            case "read-only" or "demotion":
                 var mode = new WriteMode { Epoch = isOn ? 1UL : 2 };
-                mode.Kind = isOn ? WriteModeKind.Maintenance : WriteModeKind.Writable;
+                mode.Kind = !isOn ? WriteModeKind.Writable
+                    : cause == "demotion" ? WriteModeKind.Demoted
+                    : WriteModeKind.Maintenance;
+                mode.PrimaryClusterId = mode.Kind == WriteModeKind.Demoted ? 7UL : 0;
                 await _kv.RunAsync(new WriteModeOperation(mode, KeyInterval.All), Token);
                 break;
             case "limit":

@@ -27,23 +27,9 @@ internal sealed class RoutedLock(RoutedCall call, Mutation put, RoutedLockQueue?
     }
 
     /// <summary>Returns the fencing token; null = the lock was not acquired before the patience ended.</summary>
-    public async Task<ulong?> AcquireAsync(CancellationToken patience)
-    {
-        try
-        {
-            return await WaitAndTakeAsync(patience);
-        }
-        catch (Exception cause) when (RoutedWrites.RejectsOnlyNewWrites(cause))
-        {
-            // The rejected write may have been a ticket, or the renewal of the lock that a copy has acquired.
-            if (await _attempts.FindOutcomeAsync() is not { } first)
-            {
-                throw;
-            }
-
-            return first.Outcome == WriteOutcome.Applied ? first.Revision : null;
-        }
-    }
+    public Task<ulong?> AcquireAsync(CancellationToken patience) => _attempts.RunAsync(
+        () => WaitAndTakeAsync(patience),
+        static first => first.Outcome == WriteOutcome.Applied ? first.Revision : null);
 
     private async Task<ulong?> WaitAndTakeAsync(CancellationToken patience)
     {

@@ -38,8 +38,26 @@ internal sealed class WriteAttempts(RoutedCall call, ByteString key, Mutation[] 
         return first.Outcome == WriteOutcome.Applied ? first.Revision : null;
     }
 
-    /// <summary>The outcome of a copy: "applied" or "aborted". Null = none has one yet.</summary>
-    public ValueTask<WriteResult?> FindOutcomeAsync() => call.FindOutcomeAsync(key, _once);
+    /// <summary>
+    /// Runs the request. A quota, a full disk or a mode may reject its reads and other writes, which cannot see its
+    /// outcome. Then that of a copy counts.
+    /// </summary>
+    public async Task<T> RunAsync<T>(Func<Task<T>> request, Func<WriteResult, T> ofOutcome)
+    {
+        try
+        {
+            return await request();
+        }
+        catch (Exception cause) when (RoutedWrites.RejectsOnlyNewWrites(cause))
+        {
+            if (await call.FindOutcomeAsync(key, _once) is not { } first)
+            {
+                throw;
+            }
+
+            return ofOutcome(first);
+        }
+    }
 
     private static Request RequestOf(Mutation[] mutations, bool isTentative) =>
         new() { Write = new WriteCommand { Mutations = { mutations }, IsTentative = isTentative } };

@@ -99,6 +99,12 @@ internal static class KeyRoutes
 
         var asText = new Expectation { Value = ByteString.CopyFromUtf8(conditions.ToString()) };
         var attempts = new WriteAttempts(call, write.Key, Guarded(write, asText));
+        return await attempts.RunAsync(() => TryUntilDecidedAsync(call, write, conditions, attempts), first => first);
+    }
+
+    private static async Task<WriteResult> TryUntilDecidedAsync(
+        RoutedCall call, Mutation write, Preconditions conditions, WriteAttempts attempts)
+    {
         var read = new Request { Get = new GetCommand { Key = write.Key, ExistsOnly = true } };
         while (call.LeftMs > Math.Max(1, call.TimeoutMs / 10))
         {
