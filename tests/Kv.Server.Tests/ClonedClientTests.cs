@@ -43,11 +43,26 @@ public sealed class ClonedClientTests(HttpApiTests.Store store) : IClassFixture<
         Assert.Equal(("20", "20"), (await one.GetTextAsync("b-clones"), await one.GetTextAsync("z-clones")));
     }
 
-    private KvClient Clone(SessionId session) => KvClient.Create(
+    /// <summary>The limit that the manual states, and the proof that these clients are clones.</summary>
+    [Fact]
+    public async Task Write_OfACloneWhoseKernelDrawsTheSameNumbers_PassesForARetry()
+    {
+        var session = new SessionId(3, 3);
+        await using KvClient one = Clone(session, static () => 7), other = Clone(session, static () => 7);
+
+        await one.PutAsync("same", "one");
+        await other.PutAsync("same", "other");
+
+        Assert.Equal("one", await other.GetTextAsync("same"));
+    }
+
+    private KvClient Clone(SessionId session, Func<ulong>? entropy = null) => KvClient.Create(
         new() { Seeds = [store.Server.Options.ClientAddress], OperationTimeout = TimeSpan.FromMinutes(2) },
         (options, pump) =>
         {
-            ((ClientPump)pump).Session.Begin(session);
+            WriteSession own = ((ClientPump)pump).Session;
+            own.Begin(session);
+            own.Entropy = entropy ?? own.Entropy;
             return GrpcClientTransport.Open(options, pump);
         });
 }
