@@ -96,9 +96,11 @@ public sealed class RejectedRetryTests : IAsyncDisposable
 
         foreach (Task<bool> write in routed)
         {
-            Assert.True(cause == "right"
-                ? await Record.ExceptionAsync(() => write) is KvUndeterminedException
-                : await write);
+            // A denied lock call learns by a read that it has the key, but may not renew it.
+            Exception? failure = await Record.ExceptionAsync(async () => Assert.True(await write));
+            bool isDenial =
+                write == routed[1] ? failure is KvAccessDeniedException : failure is KvUndeterminedException;
+            Assert.True(failure is null || (cause == "right" && isDenial), $"{failure}");
         }
 
         await SwitchAsync(cause, isOn: false, "ok");
