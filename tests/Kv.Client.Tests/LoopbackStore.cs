@@ -63,7 +63,7 @@ internal sealed class LoopbackStore : IAsyncDisposable
         while (await requests.ReadAsync() is { } message)
         {
             _cluster.OnMessage(message.Requests.Count);
-            var answer = new PipelineResponse();
+            var answer = new PipelineResponse { ClusterId = _cluster.ClusterId };
             foreach (Request request in message.Requests)
             {
                 if (_cluster.Answer(Id, request) is { } response)

@@ -18,7 +18,8 @@ public sealed class PartialNetworkTests
         (string address, Request forwarded) = rig.ExpectAnySoon();
         Assert.Null(direct.Unreachable);
         Assert.Equal(1UL, forwarded.Unreachable.StoreId);
-        Assert.Equal(direct.Write.Identity, forwarded.Write.Identity);
+        Assert.True(direct.Write.Identity.IsOnlyAttempt);
+        Assert.Equal(new WriteIdentity(direct.Write.Identity) { IsOnlyAttempt = false }, forwarded.Write.Identity);
         rig.ReplyWrite(RegionErrorTests.StoreOf(address), forwarded, revision: 9);
         Assert.Equal(9UL, put.Revision);
     }
