@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
@@ -80,6 +81,47 @@ public sealed class StoreTlsTests : IDisposable
 
         Assert.Equal(expected, ((RpcException?)failure)?.StatusCode ?? StatusCode.OK);
         Assert.True(failure?.Message.Contains("add its host to tls.peerHosts", StringComparison.Ordinal) ?? true);
+    }
+
+    [Fact]
+    public async Task RequestAtTheWrongPort_IsToldSo_AndBrowsersGetHttp1()
+    {
+        Issue("store.pem", "127.0.0.1", days: 5);
+        await using var server =
+            new RunningServer(_folder["data"], TestPorts.Addresses(3), [.. Settings, "--engine", "memory"]);
+        await Wait.UntilAsync(() => server.Said.Contains(": serving", StringComparison.Ordinal));
+        var files = new CertificateFiles(
+            new CertificatePaths(_folder["ca.pem"], _folder["store.pem"]), TimeProvider.System);
+        using var channel = GrpcChannel.To(
+            server.Options.HttpAddress,
+            new GrpcChannelOptions { Tls = GrpcChannelTls.From(files), ConnectTimeout = Timeout.InfiniteTimeSpan });
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            CustomTrustStore = { _ca },
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        using var http = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } });
+        http.DefaultRequestVersion = System.Net.HttpVersion.Version20;
+        using var http1 = new System.Net.Sockets.TcpClient();
+        await http1.ConnectAsync(server.Options.ListenClient, Token);
+        await using var stream = new SslStream(http1.GetStream());
+        await stream.AuthenticateAsClientAsync(
+            new SslClientAuthenticationOptions
+            {
+                TargetHost = "127.0.0.1",
+                CertificateChainPolicy = trust,
+                ApplicationProtocols = [SslApplicationProtocol.Http11],
+            },
+            Token);
+        await stream.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray(), Token);
+        using var response = new StreamReader(stream);
+
+        Assert.Contains("this is the client port", await response.ReadToEndAsync(Token), StringComparison.Ordinal);
+        RpcException call = await Assert.ThrowsAsync<RpcException>(
+            async () => await channel.CallUnaryAsync(Inspect, new InspectRequest(), cancellationToken: Token));
+        Assert.Contains("this is the HTTP port", call.Detail, StringComparison.Ordinal);
+        Assert.Equal("ok\n", await http.GetStringAsync($"https://{server.Options.HttpAddress}/healthz", Token));
     }
 
     /// <summary>Without an extended key usage, as plain openssl makes them.</summary>

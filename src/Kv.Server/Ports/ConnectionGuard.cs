@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Security;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Ports;
@@ -41,6 +43,29 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
         }
     }
 
+    /// <summary>Stands behind TLS, and responds to a caller whose handshake has offered only HTTP/1.1.</summary>
+    public async Task RejectHttp1Async(ConnectionContext connection, ConnectionDelegate next)
+    {
+        ReadOnlyMemory<byte> agreed = connection.Features.Get<ITlsApplicationProtocolFeature>()!.ApplicationProtocol;
+        if (!agreed.Span.SequenceEqual(SslApplicationProtocol.Http11.Protocol.Span))
+        {
+            await next(connection).ConfigureAwait(false);
+            return;
+        }
+
+        using CancellationTokenSource source = NewTimeout(connection, port.FirstBytesTimeout);
+        try
+        {
+            // A client discards a connection that responds before the request.
+            await LookAsync(connection.Transport.Input, source.Token).ConfigureAwait(false);
+            await AnswerAsync(connection, _http1Answer, source).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The other side is silent or gone.
+        }
+    }
+
     /// <summary>It is also cancelled when the connection or its port closes.</summary>
     public static CancellationTokenSource NewTimeout(ConnectionContext connection, TimeSpan timeout)
     {
@@ -50,6 +75,13 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
         var source = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, closing);
         source.CancelAfter(timeout);
         return source;
+    }
+
+    private static async Task AnswerAsync(ConnectionContext connection, byte[] answer, CancellationTokenSource timeout)
+    {
+        await connection.Transport.Output.WriteAsync(answer, timeout.Token).ConfigureAwait(false);
+        timeout.CancelAfter(LeaveMs);
+        await ReadToEndAsync(connection.Transport.Input, timeout.Token).ConfigureAwait(false);
     }
 
     private static byte[] Http1Answer(string text) => Encoding.ASCII.GetBytes(
@@ -72,10 +104,7 @@ internal sealed class ConnectionGuard(GrpcPort port, ILogger logger)
             reason = _isTls ? "not TLS" : "not HTTP/2";
             if (_isTls || isHttp1)
             {
-                await connection.Transport.Output.WriteAsync(_isTls ? UseTlsAnswer : _http1Answer, source.Token)
-                    .ConfigureAwait(false);
-                source.CancelAfter(LeaveMs);
-                await ReadToEndAsync(input, source.Token).ConfigureAwait(false);
+                await AnswerAsync(connection, _isTls ? UseTlsAnswer : _http1Answer, source).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)

@@ -12,6 +12,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using static System.Net.Security.SslApplicationProtocol;
 using Alpha = Grpc.Reflection.V1Alpha;
 using V1 = Grpc.Reflection.V1;
 
@@ -176,7 +177,13 @@ internal sealed class GrpcListener : IAsyncDisposable
 
         ConnectionGuard guard = new(port, log);
         listen.Use(next => connection => guard.RunAsync(connection, next));
-        port.Tls?.Apply(listen, log);
+        if (port.Tls is { } tls)
+        {
+            // HTTP/1.1 is offered only so that its callers can be told the right port.
+            tls.Apply(listen, log, port.Guide is null ? [Http2] : [Http2, Http11]);
+            listen.Use(next => connection => guard.RejectHttp1Async(connection, next));
+        }
+
         listen.Use(next => connection => framed().RunAsync(connection, next));
 
         // Only stores call a port without users.

@@ -44,11 +44,11 @@ internal sealed record PortTls
     /// <summary>Checks the caller's certificate again at each call; returns why it is rejected, or null.</summary>
     public Func<X509Certificate2, string?>? WhyNotCaller { get; init; }
 
-    /// <summary>Without <paramref name="protocols"/>, the handshake offers those that the port serves.</summary>
-    public void Apply(ListenOptions listen, ILogger log, List<SslApplicationProtocol>? protocols = null) =>
+    /// <summary>The handshake takes the first of <paramref name="protocols"/> that the caller offers.</summary>
+    public void Apply(ListenOptions listen, ILogger log, List<SslApplicationProtocol> protocols) =>
         listen.UseHttps(Handshake(log, protocols));
 
-    private TlsHandshakeCallbackOptions Handshake(ILogger log, List<SslApplicationProtocol>? protocols) => new()
+    private TlsHandshakeCallbackOptions Handshake(ILogger log, List<SslApplicationProtocol> protocols) => new()
     {
         HandshakeTimeout = TimeSpan.FromSeconds(10),
         OnConnection = context => ValueTask.FromResult(new SslServerAuthenticationOptions
