@@ -42,6 +42,8 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
 
     public bool IsGiven(CommandContext context) => context.Parsed.GetResult(_seeds) is { Implicit: false };
 
+    public bool HasTls(CommandContext context) => SettingsOf(context, seeds: []).Tls is not null;
+
     /// <exception cref="KvException">The message names the primary, and not the cluster of --seeds.</exception>
     public async ValueTask<IKvData> OpenAsync(CommandContext context, CancellationToken cancellationToken)
     {
@@ -55,13 +57,19 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
         }
     }
 
+    /// <summary>Connects to recorded addresses, with those of the primary's credentials that were given.</summary>
+    public ValueTask<IKvData> OpenAtAsync(CommandContext context, string[] seeds, CancellationToken cancellationToken) =>
+        context.Environment.OpenData(SettingsOf(context, seeds), cancellationToken);
+
     public KvAdmin OpenAdministration(CommandContext context) =>
         context.Environment.OpenAdministration(SettingsOf(context));
 
-    private ConnectionSettings SettingsOf(CommandContext context)
+    private ConnectionSettings SettingsOf(CommandContext context) =>
+        SettingsOf(context, context.Parsed.GetRequiredValue(_seeds));
+
+    private ConnectionSettings SettingsOf(CommandContext context, string[] seeds)
     {
         ParseResult parsed = context.Parsed;
-        string[] seeds = parsed.GetRequiredValue(_seeds);
         var tls = new KvTlsOptions
         {
             CaFile = parsed.GetValue(_ca),

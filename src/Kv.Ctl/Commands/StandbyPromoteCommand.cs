@@ -24,8 +24,8 @@ internal sealed class StandbyPromoteCommand
 
     private readonly Option<bool> _primaryLost = new("--primary-lost")
     {
-        Description = "Confirms that the primary is gone, so that this cluster takes its place in any case: also with "
-            + "--at, after --detach, and after an interrupted switchover.",
+        Description = "Takes the primary's place in any case: also with --at, after --detach, after an interrupted "
+            + "switchover, and if the primary responds but cannot be made read-only.",
     };
 
     private readonly Option<bool> _detach = new("--detach")
@@ -112,10 +112,11 @@ internal sealed class StandbyPromoteCommand
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
         if (context.Parsed.GetValue(_primaryLost) && await IsDetachedAsync(cluster.Standby, cancellationToken))
         {
-            const string Effect = "clients that have both sites will move to this copy; its primary stays writable "
-                + "until 'kvctl standby demote'";
+            const string Effect = "clients that have both sites will move to this copy, and its primary is made "
+                + "read-only";
             await ConfirmAsync(context, cluster.Standby, Effect, cancellationToken);
             await new Promotion(cluster.Standby, StandbyCommands.OptionsOf(context)).TakeChargeAsync(cancellationToken);
+            await new Takeover(context, cluster.Standby, _primary).DemoteAsync(cancellationToken);
             context.Print(new Report().Fact("promoted", "done", Cell.Of(true)));
             return;
         }
@@ -147,10 +148,18 @@ internal sealed class StandbyPromoteCommand
             Succession = promotion.Succession ?? state.Role.Succession,
         };
         string clients = role.TakesOver()
-            ? "Clients that have both sites will follow; for a drill, add --detach"
+            ? "Clients that have both sites will follow, and the primary is made read-only; for a drill, add --detach"
             : "No client will follow, unless you give --primary-lost";
         await ConfirmAsync(context, standby, $"{Outlook(state, plan, time is not null)}. {clients}", cancellationToken);
-        return await promotion.RunAsync(time, cancellationToken);
+        var takeover = new Takeover(context, standby, _primary);
+        if (role is { Succession: null, Phase: StandbyPhase.Following } && role.TakesOver())
+        {
+            await takeover.RequireDemotableAsync(role, cancellationToken);
+        }
+
+        DateTimeOffset moment = await promotion.RunAsync(time, cancellationToken);
+        await takeover.DemoteAsync(cancellationToken);
+        return moment;
     }
 
     private async Task<DateTimeOffset> SwitchOverAsync(
@@ -161,11 +170,8 @@ internal sealed class StandbyPromoteCommand
         IPrimary primary = await StandbyCommands.PrimaryOfAsync(standby, source, cancellationToken);
         var switchover = new Switchover(primary, standby, StandbyCommands.OptionsOf(context));
         await switchover.CheckAsync(state, cancellationToken);
-        string outlook = switchover.WhyUnfenced is { } why
-            ? $"warning: the primary stays writable, because {why}. The switchover fails if it sees a write, but "
-                + "later writes to the primary are lost"
-            : "the switchover makes the primary read-only, and gives the standby all its writes";
-        await ConfirmAsync(context, standby, outlook, cancellationToken);
+        const string Effect = "the switchover makes the primary read-only, and gives the standby all its writes";
+        await ConfirmAsync(context, standby, Effect, cancellationToken);
         return await switchover.RunAsync(cancellationToken);
     }
 

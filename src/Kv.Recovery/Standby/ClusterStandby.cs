@@ -96,6 +96,9 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
             await new ClusterPrimary(_client).OpenViewAsync(partner, static _ => { }, cancellationToken);
     }
 
+    public async Task RememberDeletesAsync(CancellationToken cancellationToken) =>
+        await new ClusterPrimary(_client).WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
+
     private static bool IsLackOfSpace(string trouble) => trouble is "full" or "crowded";
 
     private async Task<bool> TryWriteAsync(

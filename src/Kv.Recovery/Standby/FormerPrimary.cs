@@ -1,5 +1,5 @@
-// Owns what the service send does after an emergency promotion: it makes the former primary read-only when that
-// returns. A primary that was never away stays writable, since such a promotion may be a drill (Site law).
+// Owns making a former primary read-only after a failover. The promotion notes in the pairing that this is due, and the
+// first process that reaches the former primary does it: promote, send or demote (Site law).
 using Kv.Client;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -13,9 +13,6 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A site that this process has not heard for so long was away, or this process was.</summary>
-    private static readonly TimeSpan Absence = TimeSpan.FromSeconds(3);
-
     /// <summary>Whether <see cref="RunAsync"/> has its work before it, although the standby does not follow.</summary>
     public async Task<bool> IsPromotedAsync(CancellationToken cancellationToken) =>
         await ReadRoleAsync(cancellationToken) is null or { Phase: StandbyPhase.Promoting or StandbyPhase.Promoted };
@@ -23,8 +20,26 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
     /// <summary>Ends when the cluster is no standby any more, and nothing is left to do for its primary.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        bool wasAway = await AwaitPromotionAsync(cancellationToken);
-        await options.RetryAsync(() => SettleAsync(wasAway, cancellationToken), cancellationToken);
+        while (!await HasNoRoleAsync(cancellationToken))
+        {
+            await options.PauseAsync(Look, cancellationToken);
+        }
+
+        await options.RetryAsync(() => DemoteIfDueAsync(cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Whether the cluster has taken the place of a primary that may still accept writes.</summary>
+    public async Task<bool> IsDueAsync(CancellationToken cancellationToken) =>
+        await FindDueAsync(cancellationToken) is not null;
+
+    /// <summary>Makes one attempt.</summary>
+    /// <exception cref="KvException">The former primary is unreachable, or denies the change.</exception>
+    public async Task DemoteIfDueAsync(CancellationToken cancellationToken)
+    {
+        if (await FindDueAsync(cancellationToken) is { } pairing)
+        {
+            await DemoteAsync(pairing, cancellationToken);
+        }
     }
 
     /// <summary>Makes the former primary read-only now, as an operator has asked.</summary>
@@ -54,89 +69,32 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
     private Task<StandbyRole?> ReadRoleAsync(CancellationToken cancellationToken) =>
         StandbyRecords.ReadAsync<StandbyRole>(standby, StandbyKeys.Role, cancellationToken);
 
-    /// <summary>False = this process has seen both sites running from before the promotion until its end.</summary>
-    private async Task<bool> AwaitPromotionAsync(CancellationToken cancellationToken)
+    private async Task<bool> HasNoRoleAsync(CancellationToken cancellationToken)
     {
-        long? lookedAt = null;
-        bool wasAway = true;
-        while (true)
-        {
-            try
-            {
-                StandbyRole? role = await ReadRoleAsync(cancellationToken);
-                if (role is { Phase: StandbyPhase.Following } or { Switchover: not null })
-                {
-                    wasAway = false;
-                }
-                else
-                {
-                    wasAway = wasAway || options.Clock.GetElapsedTime(lookedAt!.Value) > Absence
-                        || !await RespondsAsync(cancellationToken);
-                }
-
-                if (role is null)
-                {
-                    return wasAway;
-                }
-
-                lookedAt = options.Clock.GetTimestamp();
-            }
-            catch (KvException)
-            {
-                // The sender logs the outage.
-            }
-
-            await options.PauseAsync(Look, cancellationToken);
-        }
-    }
-
-    private async Task<bool> RespondsAsync(CancellationToken cancellationToken)
-    {
-        using var late = new CancellationTokenSource(Absence, options.Clock);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            await usePrimary(grant: null, primary => primary.FindSuccessorAsync(ending.Token), ending.Token);
-            return true;
+            return await ReadRoleAsync(cancellationToken) is null;
         }
-        catch (Exception cause) when (cause is KvException or OperationCanceledException)
+        catch (KvException)
         {
-            cancellationToken.ThrowIfCancellationRequested();
+            // The sender logs the outage.
             return false;
         }
     }
 
-    private async Task SettleAsync(bool wasAway, CancellationToken cancellationToken)
+    private async Task<Pairing?> FindDueAsync(CancellationToken cancellationToken)
     {
-        Pairing? pairing;
         try
         {
-            pairing = await Pairings.FindAsync(standby, cancellationToken);
+            return await Pairings.FindAsync(standby, cancellationToken) is { Demotion: not Demotion.None } pairing
+                ? pairing
+                : null;
         }
         catch (KvAccessDeniedException)
         {
             // These are not the credentials of a standby's service.
-            return;
+            return null;
         }
-
-        if (pairing is null or { Demotion: Demotion.None })
-        {
-            return;
-        }
-
-        if (wasAway || pairing.Demotion == Demotion.Always)
-        {
-            await DemoteAsync(pairing, cancellationToken);
-        }
-        else
-        {
-            options.Log(
-                "warning: the standby was promoted while its primary was running, so both accept writes; unless this "
-                    + "is a drill, run 'kvctl standby demote'");
-        }
-
-        var done = new Pairing(pairing) { Demotion = Demotion.None, GrantToken = "" };
-        await standby.PairAsync(new PairRequest { Pairing = done, Expected = pairing }, cancellationToken);
     }
 
     /// <summary>False = the former primary still has writes of its own.</summary>
@@ -147,6 +105,8 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         await usePrimary(
             Pairings.GrantOf(pairing, own),
             async primary => mode = await DemoteAsync(primary, pairing, own, cancellationToken), cancellationToken);
+        var done = new Pairing(pairing) { Demotion = Demotion.None, GrantToken = "", Access = null };
+        await standby.PairAsync(new PairRequest { Pairing = done, Expected = pairing }, cancellationToken);
         return !WriteModes.HasOwnWrites(mode);
     }
 
@@ -161,7 +121,19 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         }
 
         var demoted = new StoredMode(WriteModeKind.Demoted, own);
-        WriteMode? mode = await primary.Modes.FindAsync(cancellationToken);
+        WriteMode? mode;
+        try
+        {
+            mode = await primary.Modes.FindAsync(cancellationToken);
+        }
+        catch (KvAccessDeniedException cause)
+        {
+            throw new KvException(
+                "the former primary may still accept writes, since the pair has no takeover grant there; run 'kvctl "
+                    + $"standby demote' with its administrator's credentials ({cause.Message})",
+                cause);
+        }
+
         if (mode is not null && NeedsDemotion(mode))
         {
             mode = await primary.Modes.ChangeAsync(

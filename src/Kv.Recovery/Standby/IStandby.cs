@@ -49,4 +49,7 @@ internal interface IStandby
 
     /// <summary>Has its regions name the other cluster as a partner, by which clients know both as one pair.</summary>
     Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken);
+
+    /// <summary>Has its regions remember their deletes from now on, as they do for a watcher that is away.</summary>
+    Task RememberDeletesAsync(CancellationToken cancellationToken);
 }

@@ -12,6 +12,7 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
 {
     private const int UsersMax = 2_000;
     private const int NamedUsersMax = 20;
+    private const int AddressesMax = 16;
 
     /// <summary>The primary's users that could not use the standby after its promotion.</summary>
     public static string[] FindLockedOut(Pairing? pairing, AccessPolicy own) =>
@@ -54,7 +55,8 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
         Pairing pairing = await Pairings.ReadAsync(standby, role, cancellationToken)
             ?? throw RecoveryException.Failure("a grant needs 0.7.0 or later on the standby's stores");
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
-        role.RequirePrimary((await primary.ClusterStatusAsync(cancellationToken)).ClusterId);
+        ClusterStatusResponse status = await primary.ClusterStatusAsync(cancellationToken);
+        role.RequirePrimary(status.ClusterId);
         AccessPolicy policy = await ReadPolicyAsync(cancellationToken);
         string token = pairing.GrantToken;
 
@@ -72,18 +74,19 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
         {
             next.IsGranted = true;
             next.GrantToken = token;
-            next.Access = Describe(policy, own, token);
+            next.Access = Describe(status, policy, own, token);
         }
     }
 
-    /// <summary>Records the primary's users at the standby.</summary>
+    /// <summary>Records the primary's users and addresses at the standby.</summary>
     public async Task ReviewAsync(StandbyRole role, CancellationToken cancellationToken)
     {
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
-        role.RequirePrimary((await primary.ClusterStatusAsync(cancellationToken)).ClusterId);
+        ClusterStatusResponse status = await primary.ClusterStatusAsync(cancellationToken);
+        role.RequirePrimary(status.ClusterId);
         AccessPolicy policy = await ReadPolicyAsync(cancellationToken);
         await Pairings.ChangeAsync(
-            standby, role, next => next.Access = Describe(policy, own, next.GrantToken), cancellationToken);
+            standby, role, next => next.Access = Describe(status, policy, own, next.GrantToken), cancellationToken);
     }
 
     private static IEnumerable<string> UsersOf(AccessPolicy policy) => policy.Users
@@ -91,8 +94,10 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
             && (user.Tokens.Count + user.Certificates.Count > 0 || user.Name == Policy.Anonymous))
         .Select(static user => user.Name);
 
-    private static PrimaryAccess Describe(AccessPolicy policy, ulong standbyId, string token) => new()
+    private static PrimaryAccess Describe(
+        ClusterStatusResponse status, AccessPolicy policy, ulong standbyId, string token) => new()
     {
+        Addresses = { status.Stores.Select(static one => one.Store.ClientAddress).Distinct().Take(AddressesMax) },
         IsClosed = policy.Mode == AccessMode.On,
         Users = { UsersOf(policy).Take(UsersMax) },
         AcceptsGrant = HasToken(policy, standbyId, token),

@@ -42,8 +42,14 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     /// <summary>Gives a detached cluster a term above its primary's, so that clients follow.</summary>
     public async Task TakeChargeAsync(CancellationToken cancellationToken)
     {
-        ulong promoted = (await Pairings.FindAsync(standby, cancellationToken))?.PromotedRevision ?? 0;
-        ulong revision = RaisedRevisions.Choose(options.Clock.GetUtcNow(), promoted);
+        Pairing? pairing = await Pairings.FindAsync(standby, cancellationToken);
+        while (pairing is { PromotedRevision: > 0, Demotion: Demotion.None })
+        {
+            var due = new Pairing(pairing) { Demotion = Demotion.Always };
+            pairing = (await standby.PairAsync(new() { Pairing = due, Expected = pairing }, cancellationToken))?.Pairing;
+        }
+
+        ulong revision = RaisedRevisions.Choose(options.Clock.GetUtcNow(), pairing?.PromotedRevision ?? 0);
 
         // The next promotion takes its term from the revisions.
         await standby.RaiseRevisionsAsync(revision, cancellationToken);
@@ -142,6 +148,10 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     {
         DateTimeOffset moment = await ApplyStepsAsync(cancellationToken);
         StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
+        if (state.Role.Switchover is null)
+        {
+            await RememberDeletesAsync(cancellationToken);
+        }
 
         // Revisions never return, so that no fencing token or expected revision of the primary matches here.
         ulong highest =
@@ -176,18 +186,31 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         pairing.PromotedRevision = revision;
         pairing.PromotedCursor = hasAllSteps && state.Sent.Cursor!.Length <= CursorCharsMax ? state.Sent.Cursor : "";
         pairing.IsLossless = role.Switchover?.PrimaryBefore is not null;
-        pairing.Access = null;
-        if (pairing.IsGranted && role.TakesOver() && role.Switchover is null)
+        pairing.IsDiverged = state.Sent.Halted is not null;
+        if (pairing.IsLossless)
         {
-            pairing.Demotion = role.Succession is null ? Demotion.OnReturn : Demotion.Always;
+            (pairing.Access, pairing.GrantToken) = (null, "");
         }
-        else
+        else if (role.TakesOver())
         {
-            pairing.GrantToken = "";
+            pairing.Demotion = Demotion.Always;
         }
     }
 
     private static KvViewRow RowOf(StandbyRole role) => StandbyKeys.Row(StandbyKeys.Role, StandbyRecords.Write(role));
+
+    /// <summary>Lets the way back tell a lost key from one that was deleted here. No promotion depends on it.</summary>
+    private async Task RememberDeletesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await standby.RememberDeletesAsync(cancellationToken);
+        }
+        catch (KvException cause)
+        {
+            options.Log($"warning: the way back may list more lost writes as conflicts: {cause.Message}");
+        }
+    }
 
     private async Task ChangeModeAsync(
         WriteSwitch modes, Func<WriteMode, StoredMode> choose, ulong epochMin, CancellationToken cancellationToken) =>

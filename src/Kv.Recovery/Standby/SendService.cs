@@ -10,7 +10,7 @@ internal sealed class SendService(
     IStandby standby, Func<CancellationToken, ValueTask<IKvData>> openPrimary, Func<KvAdmin> openPrimaryAdmin,
     StandbyOptions options)
 {
-    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs until it is cancelled.</summary>
     /// <exception cref="RecoveryException">It must not go on.</exception>

@@ -85,7 +85,7 @@ internal sealed record StoredMode(WriteModeKind Kind, ulong Primary)
     public WriteMode At(ulong epoch) => new() { Epoch = epoch, Kind = Kind, PrimaryClusterId = Primary };
 }
 
-/// <param name="PrimaryBefore">The mode that a cancel gives back; null = the switchover cannot set one.</param>
+/// <param name="PrimaryBefore">The mode that a cancel gives back; null = an older kvctl could not set one.</param>
 internal sealed record BegunSwitchover(StoredMode? PrimaryBefore);
 
 /// <summary>The longest key and value that a cluster accepts.</summary>

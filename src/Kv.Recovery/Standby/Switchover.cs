@@ -15,9 +15,6 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
 
     private readonly Promotion _promotion = new(standby, options);
 
-    /// <summary>Why the primary stays writable; null = it becomes read-only. Valid after a check.</summary>
-    public string? WhyUnfenced { get; private set; }
-
     /// <summary>Changes nothing, and returns what a switchover would record.</summary>
     /// <exception cref="RecoveryException">No switchover is possible.</exception>
     public async Task<BegunSwitchover> CheckAsync(StandbyState state, CancellationToken cancellationToken)
@@ -31,13 +28,13 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         }
 
         RequireNoLoss(state.Sent.Halted);
-        WriteMode? mode = await FindPrimaryModeAsync(state.Role, cancellationToken);
+        WriteMode mode = await ReadPrimaryModeAsync(state.Role, cancellationToken);
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
         await using PrimaryView view =
             await primary.OpenViewAsync(new StandbyView { StandbyId = own }, static _ => { }, cancellationToken);
         PrimaryHistory.RequireNoSuccessor(PrimaryView.SuccessorOf(view.Reader), own);
         RequireNoLoss(PrimaryHistory.WhyLost(state.Sent, view.Reader.Parts));
-        return new BegunSwitchover(mode is null ? null : state.Role.Switchover?.PrimaryBefore ?? StoredMode.Of(mode));
+        return new BegunSwitchover(state.Role.Switchover?.PrimaryBefore ?? StoredMode.Of(mode));
     }
 
     /// <summary>Returns the primary's last moment. After a failure it undoes itself if it can.</summary>
@@ -56,7 +53,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         try
         {
             await _promotion.NamePrimaryAsync(role, cancellationToken);
-            await (WhyUnfenced is null ? MoveWritesAsync(cancellationToken) : CopyQuietPrimaryAsync(cancellationToken));
+            await MoveWritesAsync(cancellationToken);
             return await _promotion.FinishAsync(cancellationToken);
         }
         catch (Exception cause)
@@ -87,7 +84,10 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
                 throw RecoveryException.Failure($"no switchover can be undone: {state.WhyNotFollowing()}");
             }
 
-            await FindPrimaryModeAsync(state.Role, cancellationToken);
+            if (state.Role.Switchover.PrimaryBefore is not null)
+            {
+                await ReadPrimaryModeAsync(state.Role, cancellationToken);
+            }
         }
         while (!await _promotion.TryEnterAsync(state.Role, [state.SameRole], cancellationToken));
 
@@ -111,25 +111,25 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         }
     }
 
-    /// <summary>Null = it has none, or the credentials cannot set it, as in the commands of 0.5.0.</summary>
-    private async Task<WriteMode?> FindPrimaryModeAsync(StandbyRole role, CancellationToken cancellationToken)
+    /// <exception cref="RecoveryException">The command could not change the mode.</exception>
+    private async Task<WriteMode> ReadPrimaryModeAsync(StandbyRole role, CancellationToken cancellationToken)
     {
+        const string Failure = "the switchover cannot change the primary's write mode";
         KvChanges first = await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
         role.RequirePrimary(first.Cursor.ClusterId);
-        WriteMode? mode = null;
         try
         {
-            mode = await primary.Modes.FindAsync(cancellationToken);
-            WhyUnfenced = mode is null ? $"protocol {ProtocolVersion.WriteModes} is not active there" : null;
+            return await primary.Modes.FindAsync(cancellationToken) ?? throw RecoveryException.Failure(
+                $"{Failure}, because protocol {ProtocolVersion.WriteModes} is not active there; upgrade the primary, "
+                    + "and finalize the upgrade");
         }
-        catch (KvAccessDeniedException)
+        catch (KvAccessDeniedException cause)
         {
-            WhyUnfenced = "the credentials for --primary are no administrator's, and the pair has no grant";
+            throw RecoveryException.Failure(
+                $"{Failure}, because the pair has no takeover grant; give the credentials of the primary's "
+                    + "administrator, or run 'kvctl standby grant' first",
+                cause);
         }
-
-        return mode is null && role.Switchover?.PrimaryBefore is not null
-            ? throw RecoveryException.Failure($"the switchover needs the primary's write mode, but {WhyUnfenced}")
-            : mode;
     }
 
     private async Task MoveWritesAsync(CancellationToken cancellationToken)
@@ -173,13 +173,6 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
 
             held = await locks.ReadAsync(view, cancellationToken);
         }
-    }
-
-    private async Task CopyQuietPrimaryAsync(CancellationToken cancellationToken)
-    {
-        await using var sender = new Sender(primary, standby, options, _promotion.Fence);
-        await new QuietPrimary(primary, options)
-            .RunAsync(() => CopyAsync(sender, inspect: null, cancellationToken), cancellationToken);
     }
 
     /// <summary>Sends a step, applies all that wait, and returns how long that took.</summary>

@@ -152,6 +152,9 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
         return new PairResponse { Pairing = Pairing };
     }
 
+    /// <summary>The model has no watchers.</summary>
+    public Task RememberDeletesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     public async Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken)
     {
         await TravelAsync(cancellationToken);
