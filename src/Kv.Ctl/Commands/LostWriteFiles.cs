@@ -1,28 +1,24 @@
 using System.Buffers;
-using Kv.Ctl.Data;
+using Kv.Ctl.Backup;
 using Kv.Ctl.Standby;
 using Kv.Ctl.Transfer;
+using Kv.Engine.Files;
+using Kv.Os;
 
 namespace Kv.Ctl.Commands;
 
 /// <summary>
-/// The files of --save-lost. The first has the rows to import. An import cannot delete, and must not replace the
-/// primary's newer values, so those keys go into two further files, which exist only if they have rows.
+/// The files of --save-lost, one for each kind of write. The first has the rows to import. The others exist only if
+/// they have rows.
 /// </summary>
 internal sealed class LostWriteFiles(string path) : IDisposable
 {
-    private const string ConflictsSuffix = ".conflicts";
-    private const string DeletedSuffix = ".deleted";
-
-    private readonly FileStream _rows = ExportFile.Create(path, overwrite: false);
-    private FileStream? _conflicts;
-    private FileStream? _deleted;
+    private readonly Dictionary<LostKind, FileStream> _files = new() { [LostKind.Lost] = Create(path) };
 
     /// <exception cref="CtlException">One of the files exists.</exception>
     public static void RequireNew(string path)
     {
-        string[] names = [path, path + ConflictsSuffix, path + DeletedSuffix];
-        if (names.FirstOrDefault(Path.Exists) is { } taken)
+        if (Enum.GetValues<LostKind>().Select(kind => NameOf(path, kind)).FirstOrDefault(Path.Exists) is { } taken)
         {
             throw CtlException.Failure($"{taken} exists already; name a new file for the lost writes");
         }
@@ -30,50 +26,48 @@ internal sealed class LostWriteFiles(string path) : IDisposable
 
     public void Add(LostWrite write)
     {
+        if (!_files.TryGetValue(write.Kind, out FileStream? file))
+        {
+            _files[write.Kind] = file = Create(NameOf(path, write.Kind));
+        }
+
         var line = new ArrayBufferWriter<byte>();
-        var row = new KeyValueRow(write.Row.Key, write.Row.Value ?? default) { Expires = write.Row.Expires };
-        RowJson.Write(line, row with { IsAbsent = write.Row.Value is null });
-        FileOf(write).Write(line.WrittenSpan);
+        RowJson.Write(line, write.Row);
+        file.Write(line.WrittenSpan);
     }
 
     public void Sync()
     {
-        _rows.Flush(flushToDisk: true);
-        _conflicts?.Flush(flushToDisk: true);
-        _deleted?.Flush(flushToDisk: true);
+        foreach (FileStream file in _files.Values)
+        {
+            file.Flush(flushToDisk: true);
+        }
+
+        new BackupFileSystem().SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!, SyncSites.BackupSync);
     }
 
     /// <summary>Says what to do with each file.</summary>
     public string Describe()
     {
-        string text = $"'kvctl import {_rows.Name}' writes the lost values to the primary";
-        if (_conflicts is not null)
-        {
-            text += $"; {_conflicts.Name} has those that may replace a newer value or TTL";
-        }
-
-        return _deleted is null ? text : $"{text}; {_deleted.Name} lists the deleted keys";
+        string[] others = [.. _files.Where(static one => one.Key != LostKind.Lost).Select(static one => one.Value.Name)];
+        return $"'kvctl import {_files[LostKind.Lost].Name}' at the primary brings back the writes without a conflict"
+            + (others.Length == 0 ? "" : $"; review the others in {string.Join(" and ", others)}");
     }
 
     public void Dispose()
     {
-        _rows.Dispose();
-        _conflicts?.Dispose();
-        _deleted?.Dispose();
+        foreach (FileStream file in _files.Values)
+        {
+            file.Dispose();
+        }
     }
 
-    private FileStream FileOf(LostWrite write)
+    private static string NameOf(string path, LostKind kind) => kind switch
     {
-        if (write.IsOverwritten || write.IsDoubtful)
-        {
-            return _conflicts ??= ExportFile.Create(path + ConflictsSuffix, overwrite: false);
-        }
+        LostKind.Conflict => $"{path}.conflicts",
+        LostKind.Unjudged => $"{path}.unjudged",
+        _ => path,
+    };
 
-        if (write.Row.Value is null)
-        {
-            return _deleted ??= ExportFile.Create(path + DeletedSuffix, overwrite: false);
-        }
-
-        return _rows;
-    }
+    private static FileStream Create(string path) => ThisSystem.Files.OpenPrivate(path, FileMode.CreateNew);
 }

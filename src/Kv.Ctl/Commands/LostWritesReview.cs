@@ -8,7 +8,8 @@ using Kv.Protocol.V1;
 
 namespace Kv.Ctl.Commands;
 
-/// <summary>Shows and saves the writes that a promotion has lost, before an init lets them be replaced.</summary>
+/// <summary>Keeps an init from erasing the writes that a promotion has lost, unless they are saved or discarded.
+/// </summary>
 /// <param name="context">Of the init.</param>
 /// <param name="former">The cluster that is to become a standby.</param>
 /// <param name="primary">The cluster that it is to follow.</param>
@@ -18,20 +19,29 @@ internal sealed class LostWritesReview(
 {
     public bool IsDryRun { get; init; }
 
+    /// <summary>The operator has chosen to discard the lost writes.</summary>
+    public bool DiscardsLost { get; init; }
+
+    /// <summary>The operator has chosen to discard the writes of a cluster that was promoted last.</summary>
+    public bool DiscardsNewer { get; init; }
+
     /// <summary>Returns their count; null = the primary has not taken this cluster's place, as far as is known.
     /// </summary>
+    /// <exception cref="CtlException">There are some, and the operator has not chosen what to do with them.</exception>
     public async Task<long?> RunAsync(InitPlan plan, string? path, CancellationToken cancellationToken)
     {
-        if (!plan.ReplacesOwnKeys)
+        // An empty cluster may be a former primary whose lost writes have deleted all keys.
+        bool hasKeys = plan.Raise is not null;
+        Pairing? promotion = plan.ReplacesOwnState && !(plan.IsNewer && DiscardsNewer)
+            ? await FindPromotionAsync(warns: hasKeys, cancellationToken)
+            : null;
+        if (path is not null && (!plan.ReplacesOwnState || (!hasKeys && promotion is null)))
         {
-            return path is null
-                ? null
-                : throw CtlException.Failure(
-                    "the cluster of --seeds is empty, or has begun to copy a primary: it has no lost writes to save");
+            throw CtlException.Failure(
+                "the cluster of --seeds is empty, or has begun to copy a primary: it has no lost writes to save");
         }
 
-        Pairing? promotion = await FindPromotionAsync(cancellationToken);
-        if (promotion is null && path is null)
+        if (path is null && promotion is null && !(plan.ReplacesOwnState && plan.IsOlder))
         {
             return null;
         }
@@ -47,55 +57,52 @@ internal sealed class LostWritesReview(
             return 0;
         }
 
-        if (promotion is not null && files is not null)
+        if (files is not null && (promotion is not null || plan.IsOlder))
         {
-            await StopWritesAsync(plan.Primary, cancellationToken);
+            await TryStopWritesAsync(plan.Primary, cancellationToken);
         }
 
         var lost = new LostWrites(former.Data.Client, primary.Client, promotion ?? new Pairing(), TimeProvider.System);
-        return await ReadAsync(lost, files, cancellationToken);
+        long count = await ReadAsync(lost, files, cancellationToken);
+
+        // An init that is rejected at once changes nothing.
+        return files is null && !IsDryRun && !DiscardsLost && await TryStopWritesAsync(plan.Primary, cancellationToken)
+            ? await ReadAsync(lost, files, cancellationToken)
+            : count;
     }
 
     private async Task<long> ReadAsync(LostWrites lost, LostWriteFiles? files, CancellationToken cancellationToken)
     {
-        (long count, long deleted, long overwritten) = (0, 0, 0);
-        bool isExact = lost.IsExact;
+        (long count, long conflicts, long unjudged) = (0, 0, 0);
         await foreach (LostWrite write in lost.FindAsync(cancellationToken))
         {
             count++;
-            isExact &= !write.IsDoubtful;
-            overwritten += write.IsOverwritten ? 1 : 0;
-            deleted += write.Row.Value is null ? 1 : 0;
+            conflicts += write.Kind == LostKind.Conflict ? 1 : 0;
+            unjudged += write.Kind == LostKind.Unjudged ? 1 : 0;
             files?.Add(write);
         }
 
         // The cluster's copy is about to go.
         files?.Sync();
-        if (count > 0)
+        if (count == 0)
         {
-            string keys = (isExact ? "" : "up to ") + QuantityText.Of(count, "key", "keys");
-            context.Warn(
-                $"the promotion has lost the last writes of {keys}; this cluster had deleted {deleted} of them, and "
-                    + $"the primary has written {overwritten} since. {Advise(files)}");
+            return 0;
         }
 
+        string found = $"the promotion has lost the last writes of {(unjudged > 0 ? "up to " : "")}"
+            + $"{QuantityText.Of(count, "key", "keys")} (conflicts: {conflicts}, unjudged: {unjudged})";
+        string advice = files?.Describe()
+            ?? (IsDryRun ? "Without --dry-run, --save-lost saves them"
+            : DiscardsLost ? "They are gone once 'kvctl standby apply' runs"
+            : throw CtlException.Failure(
+                $"{found}, and following the primary would erase them; with --replace --yes, add --save-lost FILE to "
+                    + "save them first, or --discard-lost"));
+        context.Warn($"{found}. {advice}");
         return count;
     }
 
-    private string Advise(LostWriteFiles? files)
-    {
-        if (files is not null)
-        {
-            return files.Describe();
-        }
-
-        return IsDryRun
-            ? "Without --dry-run, --save-lost saves them"
-            : "They are gone once 'kvctl standby apply' runs; to save them, first repeat this command with --save-lost";
-    }
-
     /// <summary>The primary's record of having taken this cluster's place; null = it has none.</summary>
-    private async Task<Pairing?> FindPromotionAsync(CancellationToken cancellationToken)
+    private async Task<Pairing?> FindPromotionAsync(bool warns, CancellationToken cancellationToken)
     {
         try
         {
@@ -105,7 +112,11 @@ internal sealed class LostWritesReview(
         }
         catch (KvAccessDeniedException cause)
         {
-            context.Warn($"writes that a promotion has lost cannot be counted at --primary: {cause.Message}");
+            if (warns)
+            {
+                context.Warn($"writes that a promotion has lost cannot be judged at --primary: {cause.Message}");
+            }
+
             return null;
         }
     }
@@ -114,13 +125,16 @@ internal sealed class LostWritesReview(
     private async Task<bool> IsDemotedAsync(CancellationToken cancellationToken) =>
         !WriteModes.HasOwnWrites(await former.Standby.Modes.FindAsync(cancellationToken));
 
-    /// <summary>A write after the file's view would be erased unseen.</summary>
-    private async Task StopWritesAsync(ulong successor, CancellationToken cancellationToken)
+    /// <summary>A write after the comparison would be erased unseen. False = the cluster accepted none.</summary>
+    private async Task<bool> TryStopWritesAsync(ulong successor, CancellationToken cancellationToken)
     {
-        if (await former.Standby.Modes.FindAsync(cancellationToken) is { Kind: WriteModeKind.Writable })
+        if (await former.Standby.Modes.FindAsync(cancellationToken) is not { Kind: WriteModeKind.Writable })
         {
-            var demoted = new StoredMode(WriteModeKind.Demoted, successor);
-            await former.Standby.Modes.ChangeAsync(_ => Task.FromResult(demoted), cancellationToken);
+            return false;
         }
+
+        var demoted = new StoredMode(WriteModeKind.Demoted, successor);
+        await former.Standby.Modes.ChangeAsync(_ => Task.FromResult(demoted), cancellationToken);
+        return true;
     }
 }

@@ -30,6 +30,11 @@ internal sealed class StandbyInitCommand
         HelpName = "file",
     };
 
+    private readonly Option<bool> _discardLost = new("--discard-lost")
+    {
+        Description = "With --replace: discards the writes that the primary's promotion has lost.",
+    };
+
     private readonly Option<bool> _dryRun =
         CommandArguments.DryRun("Checks both clusters and counts the lost writes, without changing either.");
 
@@ -55,7 +60,8 @@ internal sealed class StandbyInitCommand
         var own = new StandbyInitCommand();
         var command = new Command("init", "Makes the cluster of --seeds a standby of the primary.")
         {
-            own._replace, own._discardNewer, own._saveLost, own._dryRun, own._yes, own._allowOpen, own._advance,
+            own._replace, own._discardNewer, own._saveLost, own._discardLost, own._dryRun, own._yes, own._allowOpen,
+            own._advance,
         };
         own._primary.AddTo(command);
         runner.Attach(command, async (context, cancellationToken) =>
@@ -91,9 +97,15 @@ internal sealed class StandbyInitCommand
                     + "--dry-run first");
         }
 
-        if (parsed.GetValue(_saveLost) is not null && !parsed.GetValue(_replace))
+        string? path = parsed.GetValue(_saveLost);
+        if ((path is not null || parsed.GetValue(_discardLost)) && !parsed.GetValue(_replace))
         {
-            throw CtlException.Usage("--save-lost needs --replace");
+            throw CtlException.Usage($"{(path is null ? _discardLost.Name : _saveLost.Name)} needs --replace");
+        }
+
+        if (path is not null && parsed.GetValue(_discardLost))
+        {
+            throw CtlException.Usage("--save-lost keeps the lost writes, and --discard-lost does not; give one of them");
         }
 
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);
@@ -106,11 +118,13 @@ internal sealed class StandbyInitCommand
             AllowsOpen = parsed.GetValue(_allowOpen),
             SequenceAdvance = parsed.GetValue(_advance),
         };
-        var review = new LostWritesReview(context, cluster, source, sourceAdmin) { IsDryRun = isDryRun };
-        long? lostCount = isDryRun || setup.Replaces
-            ? await review.RunAsync(
-                await setup.CheckAsync(cancellationToken), parsed.GetValue(_saveLost), cancellationToken)
-            : null;
+        var review = new LostWritesReview(context, cluster, source, sourceAdmin)
+        {
+            IsDryRun = isDryRun,
+            DiscardsLost = parsed.GetValue(_discardLost),
+            DiscardsNewer = setup.DiscardsNewer,
+        };
+        long? lostCount = await review.RunAsync(await setup.CheckAsync(cancellationToken), path, cancellationToken);
         Report report = isDryRun
             ? new Report().Fact("initialized", "done", Cell.Of(false))
             : await InitAsync(context, setup, cluster, sourceAdmin, cancellationToken);

@@ -7,6 +7,7 @@ namespace Kv.Ctl.Transfer;
 internal sealed class ImportMessages(ImportOptions options, TextWriter output)
 {
     private readonly Lock _lock = new();
+    private long _conflictCount;
 
     /// <summary>Begins with those of the checkpoint.</summary>
     public long BadCount { get; set; }
@@ -19,17 +20,31 @@ internal sealed class ImportMessages(ImportOptions options, TextWriter output)
         }
     }
 
+    /// <summary>A conflict is a bad line that is always printed, since no dry run finds it.</summary>
+    public void AddConflict(ImportLine line, string change)
+    {
+        lock (_lock)
+        {
+            BadCount++;
+            _conflictCount++;
+            output.WriteLine(MessageText.OneLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{options.InputName}:{line.Line}: conflict: the key {ByteText.Format(line.Row.Key.Span)} {change} "
+                    + $"since this line was saved, so it stays as it is")));
+        }
+    }
+
     public void AddBadLine(long line, string reason)
     {
         lock (_lock)
         {
             BadCount++;
-            if (BadCount <= options.BadLinesShown)
+            if (BadCount - _conflictCount <= options.BadLinesShown)
             {
                 output.WriteLine(string.Create(
                     CultureInfo.InvariantCulture, $"{options.InputName}:{line}: {MessageText.OneLine(reason)}"));
             }
-            else if (BadCount == options.BadLinesShown + 1)
+            else if (BadCount - _conflictCount == options.BadLinesShown + 1)
             {
                 output.WriteLine($"{options.InputName}: further bad lines are counted only");
             }

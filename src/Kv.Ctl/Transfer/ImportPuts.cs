@@ -31,9 +31,16 @@ internal sealed class ImportPuts(
 
         try
         {
-            await (lines is [ImportLine only]
-                ? PutRowAsync(only.Row)
-                : data.PutManyAsync(lines.Select(static line => line.Row), stop.Token));
+            if (lines is not [ImportLine only])
+            {
+                await data.PutManyAsync(lines.Select(static line => line.Row), stop.Token);
+            }
+            else if (await PutRowAsync(only.Row) is { } change)
+            {
+                messages.AddConflict(only, change);
+                return 1;
+            }
+
             counters.AddRows(lines.Length, lines.Sum(static line => line.Bytes));
             return 0;
         }
@@ -70,14 +77,23 @@ internal sealed class ImportPuts(
         }
     }
 
-    private async ValueTask PutRowAsync(KeyValueRow row)
+    /// <summary>Returns what has happened to the key, if the row's condition does not hold.</summary>
+    private async ValueTask<string?> PutRowAsync(KeyValueRow row)
     {
         for (int attempt = 1; ; attempt++)
         {
             long importedBefore = counters.Rows;
             try
             {
-                await PutValueAsync(row);
+                if (row.Condition is not { } condition)
+                {
+                    await PutValueAsync(row);
+                }
+                else if (await new ConditionalRows(data.Client, clock).WriteAsync(row, condition, stop.Token) is { } why)
+                {
+                    return why;
+                }
+
                 if (row.Sequence is { } next
                     && next - await data.GetSequenceAsync(row.Key, stop.Token) is > 0 and var missing)
                 {
@@ -85,7 +101,7 @@ internal sealed class ImportPuts(
                     await data.NextSequenceAsync(row.Key, missing, stop.Token);
                 }
 
-                return;
+                return null;
             }
             catch (KvUndeterminedException) when (attempt < AttemptsMax && !stop.IsCancellationRequested)
             {

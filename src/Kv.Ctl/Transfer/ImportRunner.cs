@@ -188,7 +188,7 @@ internal sealed class ImportRunner : IDisposable
         {
             Skip(line, reason);
         }
-        else if (timeLeft <= TimeSpan.Zero && row.Sequence is null)
+        else if (timeLeft <= TimeSpan.Zero && row is { Sequence: null, Condition: null })
         {
             _expiredCount++;
             _run.Skip();
@@ -200,7 +200,7 @@ internal sealed class ImportRunner : IDisposable
         }
         else
         {
-            // A sequence outlives its key's value.
+            // A sequence outlives its key's value. With a condition, the older value goes too.
             KeyValueRow live = timeLeft <= TimeSpan.Zero ? row with { Value = default, IsAbsent = true } : row;
             _run.Add(new ImportLine(line.Line, live));
         }

@@ -36,6 +36,9 @@ internal static partial class RowJson
     /// <summary>The next number of the key's sequence.</summary>
     private const string SequenceName = "sequence";
 
+    /// <summary>A missing value alone never deletes a key.</summary>
+    private const string DeleteName = "delete";
+
     private static readonly JsonWriterOptions WriterOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -61,6 +64,16 @@ internal static partial class RowJson
             if (row.Sequence is { } next)
             {
                 json.WriteNumber(SequenceName, next);
+            }
+
+            if (row is { IsAbsent: true, Condition: not null })
+            {
+                json.WriteBoolean(DeleteName, true);
+            }
+
+            if (row.Condition is { } condition)
+            {
+                ConditionJson.Write(json, condition);
             }
 
             json.WriteEndObject();
@@ -150,6 +163,8 @@ internal static partial class RowJson
         string? valueEncoding = null;
         string? expires = null;
         long? sequence = null;
+        RowCondition? condition = null;
+        bool deletes = false;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             string name = reader.GetString()!;
@@ -162,19 +177,9 @@ internal static partial class RowJson
                 continue;
             }
 
-            if (name == SequenceName)
+            if (name == DeleteName && reader.TokenType == JsonTokenType.True)
             {
-                if (ReadWholeNumber(ref reader) is not (>= 0 and long next))
-                {
-                    return $"\"{SequenceName}\" is not a non-negative integer";
-                }
-
-                if (sequence is not null)
-                {
-                    return $"it has \"{SequenceName}\" twice";
-                }
-
-                sequence = next;
+                deletes = true;
                 continue;
             }
 
@@ -185,6 +190,8 @@ internal static partial class RowJson
                 "key" + EncodingSuffix => Take(ref reader, name, ref keyEncoding),
                 "value" + EncodingSuffix => Take(ref reader, name, ref valueEncoding),
                 "expires" => Take(ref reader, name, ref expires),
+                SequenceName => TakeSequence(ref reader, ref sequence),
+                ConditionJson.Name => TakeCondition(ref reader, ref condition),
                 _ => $"it has a property '{name}'; only \"key\" and \"value\" are known, "
                     + $"with their encodings and \"expires\"; {RowFields.Advice}",
             };
@@ -199,17 +206,50 @@ internal static partial class RowJson
         {
         }
 
-        if (key is null || (value is null && sequence is null))
+        if (key is null || (value is null && !deletes && (sequence is null || condition is not null)))
         {
             return key is null ? "\"key\" is missing" : "\"value\" is missing";
+        }
+
+        if (deletes && (value is not null || condition is null))
+        {
+            return $"\"{DeleteName}\" needs \"{ConditionJson.Name}\", and no \"value\"";
         }
 
         row = new RowText(new(key, keyEncoding), new(value ?? "", valueEncoding))
         {
             Sequence = sequence,
             IsAbsent = value is null,
+            Condition = condition,
         };
         return expires is null ? null : ReadExpiry(expires, ref row);
+    }
+
+    private static string? TakeSequence(ref Utf8JsonReader reader, ref long? sequence)
+    {
+        if (ReadWholeNumber(ref reader) is not (>= 0 and long next))
+        {
+            return $"\"{SequenceName}\" is not a non-negative integer";
+        }
+
+        if (sequence is not null)
+        {
+            return $"it has \"{SequenceName}\" twice";
+        }
+
+        sequence = next;
+        return null;
+    }
+
+    private static string? TakeCondition(ref Utf8JsonReader reader, ref RowCondition? condition)
+    {
+        if (condition is not null)
+        {
+            return $"it has \"{ConditionJson.Name}\" twice";
+        }
+
+        condition = ConditionJson.Read(ref reader);
+        return condition is null ? ConditionJson.Malformed : null;
     }
 
     private static long? ReadWholeNumber(ref Utf8JsonReader reader) => reader.TokenType switch

@@ -16,6 +16,9 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
     /// <inheritdoc cref="KeyValueRow.IsAbsent"/>
     public bool IsAbsent { get; init; }
 
+    /// <inheritdoc cref="KeyValueRow.Condition"/>
+    public RowCondition? Condition { get; init; }
+
     /// <summary>How the row was read, if its author may have meant something else.</summary>
     public string? Warning { get; init; }
 
@@ -38,8 +41,13 @@ internal readonly record struct RowText(StringWithEncoding Key, StringWithEncodi
                     $"the value has {value.Length} bytes, more than {Limits.ValueBytesCeiling}",
                 _ => null,
             };
-            return error is not null ? null
-                : new KeyValueRow(key, value) { Expires = Expires, Sequence = Sequence, IsAbsent = IsAbsent };
+            return error is not null ? null : new KeyValueRow(key, value)
+            {
+                Expires = Expires,
+                Sequence = Sequence,
+                IsAbsent = IsAbsent,
+                Condition = Condition,
+            };
         }
         catch (FormatException cause)
         {

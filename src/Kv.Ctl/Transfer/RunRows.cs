@@ -8,6 +8,9 @@ namespace Kv.Ctl.Transfer;
 internal sealed unsafe class RunRows : IDisposable
 {
     private readonly List<Entry> _entries = [];
+
+    /// <summary>By the index of their rows, since few rows have one.</summary>
+    private readonly Dictionary<int, RowCondition> _conditions = [];
     private byte* _start;
     private int _capacityBytes;
     private int _usedBytes;
@@ -19,6 +22,7 @@ internal sealed unsafe class RunRows : IDisposable
     public void Clear()
     {
         _entries.Clear();
+        _conditions.Clear();
         _usedBytes = 0;
     }
 
@@ -33,6 +37,11 @@ internal sealed unsafe class RunRows : IDisposable
         }
 
         KeyValueRow row = line.Row;
+        if (row.Condition is { } condition)
+        {
+            _conditions[Count] = condition;
+        }
+
         row.Key.Span.CopyTo(Bytes[_usedBytes..]);
         row.Value.Span.CopyTo(Bytes[(_usedBytes + row.Key.Length)..]);
         _entries.Add(new Entry(
@@ -51,8 +60,9 @@ internal sealed unsafe class RunRows : IDisposable
     /// <summary>Of its key and value.</summary>
     public int BytesAt(int index) => At(index).KeyBytes + Math.Max(0, At(index).ValueBytes);
 
-    /// <summary>A sequence takes calls of its own.</summary>
-    public bool FitsBatch(int index) => At(index) is { ValueBytes: not Entry.None, Sequence: Entry.None };
+    /// <summary>A sequence or a condition takes calls of its own.</summary>
+    public bool FitsBatch(int index) =>
+        At(index) is { ValueBytes: not Entry.None, Sequence: Entry.None } && !_conditions.ContainsKey(index);
 
     /// <summary>The line, with its key and value copied to the start of <paramref name="memory"/>.</summary>
     public ImportLine CopyLine(int index, Memory<byte> memory)
@@ -65,6 +75,7 @@ internal sealed unsafe class RunRows : IDisposable
             IsAbsent = entry.ValueBytes == Entry.None,
             Expires = entry.ExpiresTicks == Entry.None ? null : new DateTimeOffset(entry.ExpiresTicks, TimeSpan.Zero),
             Sequence = entry.Sequence == Entry.None ? null : entry.Sequence,
+            Condition = _conditions.GetValueOrDefault(index),
         });
     }
 

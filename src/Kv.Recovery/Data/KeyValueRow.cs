@@ -9,6 +9,9 @@ internal readonly record struct KeyValueRow(ReadOnlyMemory<byte> Key, ReadOnlyMe
     /// <summary>The next number of the key's sequence; null = it has none, or nobody asked.</summary>
     public long? Sequence { get; init; }
 
-    /// <summary>Whether the key has only a sequence, and no value.</summary>
+    /// <summary>Whether the key has no value. The row has a sequence then, or a condition for a delete.</summary>
     public bool IsAbsent { get; init; }
+
+    /// <summary>Null = the row replaces whatever the key has.</summary>
+    public RowCondition? Condition { get; init; }
 }

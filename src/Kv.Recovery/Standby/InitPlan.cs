@@ -11,6 +11,12 @@ internal sealed record InitPlan(ulong Primary, StandbyState? Before)
     /// <summary>Null = the cluster has no keys to replace.</summary>
     public InitRaise? Raise { get; init; }
 
-    /// <summary>Whether keys are going to be replaced that the cluster had as an ordinary cluster.</summary>
-    public bool ReplacesOwnKeys => Raise is not null && Before is null or { IsUntouched: true };
+    /// <summary>The cluster was promoted or restored after the primary.</summary>
+    public bool IsNewer { get; init; }
+
+    /// <summary>The cluster has keys, and the primary was promoted or restored after it.</summary>
+    public bool IsOlder { get; init; }
+
+    /// <summary>Whether the state is going to be replaced that the cluster had as an ordinary cluster.</summary>
+    public bool ReplacesOwnState => Revision is not null && Before is null or { IsUntouched: true };
 }

@@ -72,9 +72,15 @@ internal sealed class StandbySetup(
 
         ulong before = await InitRaise.LeaveOutAsync(standbyData.Client, HighestOf(own), cancellationToken);
         ulong other = await InitRaise.LeaveOutAsync(primaryData.Client, HighestOf(primary), cancellationToken);
-        RequireReplaceable(
-            state, row, isPrimaryEmpty: primaryRow is null, RaisedRevisions.IsRaisedLater(before, other));
-        return plan with { Revision = raised, Raise = new InitRaise(before, Math.Max(raised, HighestOf(own))) };
+        bool isNewer = RaisedRevisions.IsRaisedLater(before, other);
+        RequireReplaceable(state, row, isPrimaryEmpty: primaryRow is null, isNewer);
+        return plan with
+        {
+            Revision = raised,
+            Raise = new InitRaise(before, Math.Max(raised, HighestOf(own))),
+            IsNewer = isNewer,
+            IsOlder = RaisedRevisions.IsRaisedLater(other, before),
+        };
     }
 
     /// <summary>Returns the state of the standby. One that follows this primary already is left as it is.</summary>

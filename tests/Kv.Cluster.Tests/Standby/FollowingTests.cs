@@ -156,73 +156,33 @@ public sealed class FollowingTests
             "-o", "json",
         ];
         KvctlResult dryRun = (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--dry-run"])).Succeeded();
-        Assert.Matches("3 keys; this cluster had deleted 1 of them, and the primary has written 1 since", dryRun.Error);
+        Assert.Contains("3 keys (conflicts: 1, unjudged: 0)", dryRun.Error);
         Assert.Null(await sites.Writer.GetAsync(Ctl.Standby.StandbyKeys.Role));
         Assert.Empty(Directory.GetFiles(folder.Path));
         KvctlResult init = await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--yes"]);
         Assert.Contains("\"lost_writes\": 3", init.Succeeded().Output);
-        Assert.Equal("{\"key\":\"deleted\"}", File.ReadAllText(folder["lost.deleted"]).Trim());
-        Assert.Equal("{\"key\":\"both\",\"value\":\"2\"}", File.ReadAllText(folder["lost.conflicts"]).Trim());
+        Assert.StartsWith("{\"key\":\"both\",\"value\":\"2\",", File.ReadAllText(folder["lost.conflicts"]));
         (await Kvctl.RunAsync(sites.Standby.Seeds, "import", folder["lost"])).Succeeded();
-        Assert.Equal(
-            ["both=3", "deleted=1", "kept=1", "lost=2", "mark=", "new=3"], await Sites.RowsAsync(kv.ScanAsync()));
-    }
-
-    [Long]
-    [Fact]
-    public async Task LostWrites_OfKeysWithATtl_AreSaved_AndOnlyCertainOnesForAnImport()
-    {
-        await using Sites sites = await Sites.StartAsync();
-        using var folder = new TemporaryFolder();
-        var hour = new PutOptions { TimeToLive = TimeSpan.FromHours(1) };
-        var day = TimeSpan.FromDays(1);
-        await sites.Writer.PutAsync("added", "v");
-        foreach (string key in new[] { "changed", "deleted", "kept", "longer", "removed", "touched", "touched later" })
-        {
-            await sites.Writer.PutAsync(key, "v", hour);
-        }
-
-        Process send = await sites.FollowAsync();
-        send.Kill();
-        await send.WaitForExitAsync();
-        await sites.Writer.PutAsync("added", "v", hour);
-        await sites.Writer.PutAsync("longer", "v", new PutOptions { TimeToLive = day });
-        await sites.Writer.BatchAsync(new WriteBatch().Put("removed", "v").Put("changed", "w").Delete("deleted"));
-        await sites.Writer.TouchAsync("touched", KvExpectation.Value("v"), day);
-        await sites.Primary.KillAsync(0);
-        (await sites.RunAsync("promote", "--yes")).Succeeded();
-        await sites.Reader.TouchAsync("touched later", KvExpectation.Value("v"), day);
-        sites.Primary.Start(0);
-        await sites.Primary.WaitReadyAsync();
-
-        KvctlResult init = await KvctlProcess.RunAsync(
-            sites.Primary.Seeds, "standby", "init", "--primary", sites.Standby.Seeds[0], "--replace", "--yes",
-            "--save-lost", folder["lost"]);
-
-        Assert.Contains("up to 6 keys", init.Succeeded().Error);
-        Assert.Equal(["added", "changed"], KeysIn("lost"));
-        Assert.Equal(["deleted", "longer", "removed", "touched"], KeysIn("lost.conflicts"));
-
-        IEnumerable<string> KeysIn(string file) => File.ReadLines(folder[file]).Select(line => line.Split('"')[3]);
+        Assert.Equal(["both=3", "kept=1", "lost=2", "mark=", "new=3"], await Sites.RowsAsync(kv.ScanAsync()));
     }
 
     [Long]
     [Theory]
-    [InlineData("--yes", true, true)]
-    [InlineData("--detach", true, false)]
-    [InlineData("--primary-lost", false, true)]
-    public async Task PromotionBesideARunningPrimary_DemotesItOnlyIfTold(string option, bool staysWritable, bool moves)
+    [InlineData("--yes", true)]
+    [InlineData("--detach", false)]
+    [InlineData("--primary-lost", true)]
+    public async Task PromotionBesideARunningPrimary_DemotesItWithoutSend_UnlessItDetaches(string option, bool moves)
     {
         await using Sites sites = await Sites.StartAsync();
         Process send = await sites.FollowAsync();
+        send.Kill();
         await using KvClient kv = await KvClient.ConnectAsync(sites.BothSeeds);
 
         (await sites.RunAsync([.. new[] { "promote", "--yes", option }.Distinct()])).Succeeded();
-        await KvctlProcess.RunAsync(sites.Primary.Seeds, "put", "wakes", "the sender");
-        await KvctlProcess.WaitAsync(send);
-        await KvctlProcess.WaitAsync(sites.StartSend());
 
-        Assert.Equal(staysWritable, (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "site", "old")).ExitCode == 0);
+        Assert.Equal(!moves, (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "site", "old")).ExitCode == 0);
+        await KvctlProcess.WaitAsync(sites.StartSend());
+        Assert.Equal(!moves, (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "site", "old")).ExitCode == 0);
         await sites.Reader.PutAsync("site", "new");
         await Wait.UntilAsync(async () => await kv.GetTextAsync("site") == (moves ? "new" : "old") ? null : "stays");
         KvctlResult fresh = await Kvctl.RunAsync(sites.BothSeeds.Split(','), "get", "site", "--timeout", "3s");
@@ -268,6 +228,8 @@ public sealed class FollowingTests
         await sites.Primary.WaitReadyAsync();
         string[] swapped = ["standby", "demote", "--primary", sites.Standby.Seeds[0]];
         Assert.Contains("--seeds names the new primary", (await Kvctl.RunAsync(sites.Primary.Seeds, swapped)).Error);
+        await KvctlProcess.WaitAsync(sites.StartSend());
+        await Assert.ThrowsAsync<KvReadOnlyException>(() => sites.Writer.PutAsync("stray", "").AsTask());
         (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Succeeded();
 
         Assert.Equal([HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK], await ProbeAsync(sites));

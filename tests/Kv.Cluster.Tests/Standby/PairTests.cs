@@ -30,7 +30,8 @@ public sealed class PairTests
         await Wait.UntilAsync(async () => await StatusAsync() is var status
             && status.Contains("\"following\"") && status.Contains("credentials here: monitor\"") ? null : status);
         Assert.Contains("no grant", await StatusAsync());
-        Assert.Contains("stays writable", (await sites.RunAsync(["promote", .. asBackup, .. own])).Error);
+        (await sites.RunAsync(["promote", .. asBackup, .. own, "--yes"])).FailedWith(1, "no takeover grant");
+        (await sites.RunAsync(["promote", .. own, "--yes"])).FailedWith(1, "still responds", "no takeover grant");
         (await sites.RunAsync(["grant", .. asBackup, .. own])).FailedWith(1, "access denied");
 
         (await sites.RunAsync(["grant", .. asAdmin, .. own])).Succeeded();
@@ -45,6 +46,35 @@ public sealed class PairTests
         (await sites.RunAsync(["promote", .. asBackup, .. own, "--yes"])).Succeeded();
         (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "a", "1", "--token-file", folder["a-admin"]))
             .FailedWith(1, "switchover");
+    }
+
+    [Fact]
+    public async Task Failover_BesideAPrimaryThatOnlySendCanUse_NeedsSend_WhichDemotesIt()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        using var folder = new TemporaryFolder();
+        await CloseAsync(sites.Primary, folder, "a");
+        KvctlResult user = await Kvctl.RunAsync(
+            sites.Primary.Seeds, "user", "add", "send", "--role", "backup", "--role", "monitor", "--token-file",
+            folder["a-admin"]);
+        await File.WriteAllTextAsync(folder["a-send"], user.Succeeded().Output);
+        string[] primary = ["--primary", sites.PrimarySeeds, "--primary-token-file"];
+        string[] put = ["put", "a", "1", "--token-file", folder["a-admin"]];
+        (await sites.RunAsync(["init", .. primary, folder["a-admin"], "--allow-open"])).Succeeded();
+        Process send = sites.Start(sites.Standby.Seeds, ["send", .. primary, folder["a-send"]]);
+        sites.StartApply();
+        await Wait.UntilAsync(async () =>
+            (await sites.StatusAsync()).GetProperty("state").GetString() is "following" ? null : "copying");
+        send.Kill();
+        await send.WaitForExitAsync();
+
+        (await KvctlProcess.RunAsync(sites.Standby.Seeds, "standby", "promote", "--yes"))
+            .FailedWith(1, "still responds", "does not run", "--primary-lost");
+        (await Kvctl.RunAsync(sites.Primary.Seeds, put)).Succeeded();
+        sites.Start(sites.Standby.Seeds, ["send", .. primary, folder["a-send"]]);
+        (await sites.RunAsync("promote", "--yes")).Succeeded();
+
+        (await Kvctl.RunAsync(sites.Primary.Seeds, put)).FailedWith(1, "failover");
     }
 
     [Fact]

@@ -61,7 +61,7 @@ public sealed class PromotionTests(ITestOutputHelper output)
                 }
 
                 await Task.Delay(random.Next(1_500));
-                (await sites.RunAsync("promote", "--yes")).Succeeded();
+                (await sites.RunAsync("promote", "--detach", "--yes")).Succeeded();
                 output.WriteLine(
                     $"promotion {round}: {await JudgeAsync(sites.Reader)} of {_journal.Count} transactions");
                 Array.ForEach(services, service => service.Kill());

@@ -55,8 +55,9 @@ public sealed class StandbyTests
         (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. lift, "--force"])).Succeeded();
         await first.PutAsync("stray", "at the old site");
         string[] back = ["--primary", sites.Standby.Seeds[0]];
-        (await KvctlProcess.RunAsync(
-            sites.Primary.Seeds, ["standby", "init", .. back, "--allow-open", "--replace", "--yes"])).Succeeded();
+        string[] init = ["standby", "init", .. back, "--allow-open", "--replace", "--yes"];
+        (await KvctlProcess.RunAsync(sites.Primary.Seeds, init)).FailedWith(1, "--save-lost", "--discard-lost");
+        (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. init, "--discard-lost"])).Succeeded();
         sites.Start(sites.Primary.Seeds, ["send", .. back]);
         sites.Start(sites.Primary.Seeds, "apply");
         await sites.WaitEqualAsync();
@@ -197,7 +198,10 @@ public sealed class StandbyTests
         (await sites.RunAsync("cancel")).FailedWith(1, "cannot be undone");
         Assert.DoesNotContain("kvctl/", (await KvctlProcess.RunAsync(sites.Standby.Seeds, "export", "-")).Output);
         Array.ForEach(services, service => service.Kill());
+        await sites.Primary.KillAsync(0);
         (await sites.RunAsync("promote", "--yes")).Succeeded();
+        sites.Primary.Start(0);
+        await sites.Primary.WaitReadyAsync();
         await sites.Reader.PutAsync("order", "new");
 
         (await sites.RunAsync([.. init, sites.PrimarySeeds, "--replace", "--yes"])).FailedWith(1, "the newer data");
@@ -209,7 +213,7 @@ public sealed class StandbyTests
         Assert.Equal([StandbyKeys.Raise, "order"], left);
         Assert.Equal("new", await sites.Reader.GetTextAsync("order"));
 
-        string[] back = ["standby", .. init, sites.Standby.Seeds[0], "--replace", "--yes"];
+        string[] back = ["standby", .. init, sites.Standby.Seeds[0], "--replace", "--yes", "--discard-lost"];
         for (int round = 0; round < 2; round++)
         {
             (await KvctlProcess.RunAsync(sites.Primary.Seeds, back)).Succeeded();
@@ -263,25 +267,13 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public async Task SwitchoverFrom050_FailsWhileKeysAreDeleted_AndLosesNothingAfterAnInterruptedReturnInTime()
+    public async Task Switchover_LosesNothingAfterAnInterruptedReturnInTime()
     {
-        TestCluster old = TestCluster.PrepareWith(Release.Program("0.5.0", "kvserver"), 1, []);
-        await old.FoundAsync(regions: 4);
-        await using Sites sites = await Sites.ConnectAsync(old, await TestCluster.StartAsync(1, 2));
-        await Task.WhenAll(Enumerable.Range(0, 6_000).Select(i => sites.Writer.PutAsync($"key/{i}", "").AsTask()));
+        await using Sites sites = await Sites.StartAsync();
         await sites.InitAsync();
         sites.StartSend();
         await sites.WaitReceivedAsync();
         string[] switchover = ["promote", "--primary", sites.PrimarySeeds, "--yes"];
-        Task<KvctlResult> rejected = sites.RunAsync(switchover);
-        for (int i = 0; !rejected.IsCompleted; i++)
-        {
-            await sites.Writer.DeleteAsync($"key/{i}");
-            await Task.Delay(100, TestContext.Current.CancellationToken);
-        }
-
-        Assert.Equal(1, (await rejected).ExitCode);
-        Assert.Matches("(?s)warning: the primary stays writable.*still receives writes", (await rejected).Error);
         StandbyRole role = StandbyRecords.Parse<StandbyRole>("", await sites.Reader.GetAsync(StandbyKeys.Role))!;
         StandbyRole interrupted = role with { Phase = StandbyPhase.Promoting, At = DateTimeOffset.UtcNow };
         await sites.Writer.PutAsync("last", "write");

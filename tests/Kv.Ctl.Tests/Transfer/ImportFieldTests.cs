@@ -79,6 +79,23 @@ public sealed class ImportFieldTests
         Assert.Equal($"next\t{expected}\n", (await _ctl.RunAsync("sequence", "get", "s")).Output);
     }
 
+    [Theory]
+    [InlineData("""{"key":"a","if":{"revision":"7"}}""", "\"value\" is missing")]
+    [InlineData("""{"key":"a","sequence":1,"if":{"revision":"7"}}""", "\"value\" is missing")]
+    [InlineData("""{"key":"a","delete":true}""", "needs \"if\"")]
+    [InlineData("""{"key":"a","value":"","delete":true,"if":{"revision":"7"}}""", "no \"value\"")]
+    [InlineData("""{"key":"a","value":"","if":{"revision":7}}""", "is neither")]
+    [InlineData("""{"key":"a","value":"","if":{}}""", "is neither")]
+    [InlineData("""{"key":"a","value":"","if":{"revision":"7","absent_since":"7"}}""", "is neither")]
+    public async Task RowWithAnUnclearConditionOrDelete_IsBad(string text, string reason)
+    {
+        CtlResult result = await ImportAsync(text);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(reason, result.Error, StringComparison.Ordinal);
+        Assert.Empty(Rows());
+    }
+
     private Task<CtlResult> ImportAsync(string text, params string[] more)
     {
         _ctl.Input = Encoding.UTF8.GetBytes(text);
