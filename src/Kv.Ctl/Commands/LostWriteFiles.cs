@@ -49,7 +49,8 @@ internal sealed class LostWriteFiles(string path) : IDisposable
     /// <summary>Says what to do with each file.</summary>
     public string Describe()
     {
-        string[] others = [.. _files.Where(static one => one.Key != LostKind.Lost).Select(static one => one.Value.Name)];
+        string[] others =
+            [.. _files.Where(static one => one.Key != LostKind.Lost).Select(static one => one.Value.Name)];
         return $"'kvctl import {_files[LostKind.Lost].Name}' at the primary brings back the writes without a conflict"
             + (others.Length == 0 ? "" : $"; review the others in {string.Join(" and ", others)}");
     }

@@ -58,7 +58,8 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
     }
 
     /// <summary>Connects to recorded addresses, with those of the primary's credentials that were given.</summary>
-    public ValueTask<IKvData> OpenAtAsync(CommandContext context, string[] seeds, CancellationToken cancellationToken) =>
+    public ValueTask<IKvData> OpenAtAsync(
+        CommandContext context, string[] seeds, CancellationToken cancellationToken) =>
         context.Environment.OpenData(SettingsOf(context, seeds), cancellationToken);
 
     public KvAdmin OpenAdministration(CommandContext context) =>

@@ -105,7 +105,7 @@ internal sealed class StandbyInitCommand
 
         if (path is not null && parsed.GetValue(_discardLost))
         {
-            throw CtlException.Usage("--save-lost keeps the lost writes, and --discard-lost does not; give one of them");
+            throw CtlException.Usage("--save-lost and --discard-lost exclude each other; give one of them");
         }
 
         await using StandbyConnection cluster = await StandbyConnection.OpenAsync(context, cancellationToken);

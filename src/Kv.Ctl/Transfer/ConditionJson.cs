@@ -51,9 +51,9 @@ internal static class ConditionJson
             }
 
             if (name is RevisionName or AbsentName && condition is null
-                && ulong.TryParse(reader.GetString(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
+                && ulong.TryParse(reader.GetString(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong at))
             {
-                condition = new RowCondition(number, IsAbsent: name == AbsentName);
+                condition = new RowCondition(at, IsAbsent: name == AbsentName);
             }
             else if (name == ExpiresName && expires is null && reader.TryGetDateTimeOffset(out DateTimeOffset end))
             {

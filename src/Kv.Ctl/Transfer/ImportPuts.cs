@@ -17,6 +17,7 @@ internal sealed class ImportPuts(
     private const int AttemptsMax = 5;
 
     private readonly Lock _lock = new();
+    private readonly ConditionalRows _conditional = new(data.Client, clock);
 
     /// <summary>The first failure; null = there is none.</summary>
     public (Exception Cause, long Line)? Failure { get; private set; }
@@ -89,7 +90,7 @@ internal sealed class ImportPuts(
                 {
                     await PutValueAsync(row);
                 }
-                else if (await new ConditionalRows(data.Client, clock).WriteAsync(row, condition, stop.Token) is { } why)
+                else if (await _conditional.WriteAsync(row, condition, stop.Token) is { } why)
                 {
                     return why;
                 }

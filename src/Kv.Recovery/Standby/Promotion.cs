@@ -45,8 +45,8 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         Pairing? pairing = await Pairings.FindAsync(standby, cancellationToken);
         while (pairing is { PromotedRevision: > 0, Demotion: Demotion.None })
         {
-            var due = new Pairing(pairing) { Demotion = Demotion.Always };
-            pairing = (await standby.PairAsync(new() { Pairing = due, Expected = pairing }, cancellationToken))?.Pairing;
+            var due = new PairRequest { Pairing = new(pairing) { Demotion = Demotion.Always }, Expected = pairing };
+            pairing = (await standby.PairAsync(due, cancellationToken))?.Pairing;
         }
 
         ulong revision = RaisedRevisions.Choose(options.Clock.GetUtcNow(), pairing?.PromotedRevision ?? 0);

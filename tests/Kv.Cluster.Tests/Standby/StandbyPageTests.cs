@@ -83,6 +83,13 @@ public sealed class StandbyPageTests
     {
         string page = File.ReadAllText($"{Programs.RepositoryRoot}/docs/operate/standby.md");
         string section = page.Split($"\n## {title}\n")[1].Split("\n## ")[0];
-        return string.Concat(Regex.Matches(section, "(?s)```bash\n(.*?)```").Select(block => block.Groups[1].Value));
+        List<string> blocks = [.. Regex.Matches(section, "(?s)```bash\n(.*?)```").Select(one => one.Groups[1].Value)];
+        if (title == "The way back")
+        {
+            // Its first step refers to that section.
+            blocks.Insert(1, Blocks("Lost writes"));
+        }
+
+        return string.Concat(blocks);
     }
 }
