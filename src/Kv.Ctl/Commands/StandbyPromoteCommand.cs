@@ -154,7 +154,7 @@ internal sealed class StandbyPromoteCommand
         var takeover = new Takeover(context, standby, _primary);
         if (role is { Succession: null, Phase: StandbyPhase.Following } && role.TakesOver())
         {
-            await takeover.RequireDemotableAsync(role, cancellationToken);
+            await takeover.RequireDemotableAsync(state, cancellationToken);
         }
 
         DateTimeOffset moment = await promotion.RunAsync(time, cancellationToken);

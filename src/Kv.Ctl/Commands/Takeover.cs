@@ -33,8 +33,15 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
 
     /// <summary>Comes before the promotion's first change.</summary>
     /// <exception cref="CtlException">Both sites would accept writes.</exception>
-    public async Task RequireDemotableAsync(StandbyRole role, CancellationToken cancellationToken)
+    public async Task RequireDemotableAsync(StandbyState state, CancellationToken cancellationToken)
     {
+        if (state.WhyLeftBehind() is { } behind)
+        {
+            throw CtlException.Failure(
+                $"the standby was not promoted: {behind}. If that cluster is lost, add --primary-lost");
+        }
+
+        StandbyRole role = state.Role;
         _reach = await TryPrimaryAsync(await Pairings.ReadAsync(standby, role, cancellationToken), cancellationToken);
         if (_reach == Reach.Denied && await WhySendCannotDemoteAsync(role, cancellationToken) is { } why)
         {

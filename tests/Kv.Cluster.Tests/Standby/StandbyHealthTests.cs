@@ -81,6 +81,7 @@ public sealed class StandbyHealthTests
         await Wait.UntilAsync(async () =>
             (await sites.RunAsync("status", "--lag-max", "1h")).Error.Contains(Reason) ? null : "no problem");
         (await sites.RunAsync("promote")).FailedWith(2, Reason);
+        (await sites.RunAsync("promote", "--yes")).FailedWith(1, Reason, "--primary-lost");
         string[] init = ["init", "--primary", next.Seeds[0], "--replace", "--yes"];
         (await sites.RunAsync(init)).FailedWith(1, "--discard-newer");
         (await sites.RunAsync([.. init, "--discard-newer"])).Succeeded();
