@@ -150,13 +150,14 @@ internal sealed class StandbyPromoteCommand
         string clients = role.TakesOver()
             ? "Clients that have both sites will follow, and the primary is made read-only; for a drill, add --detach"
             : "No client will follow, unless you give --primary-lost";
-        await ConfirmAsync(context, standby, $"{Outlook(state, plan, time is not null)}. {clients}", cancellationToken);
         var takeover = new Takeover(context, standby, _primary);
-        if (role is { Succession: null, Phase: StandbyPhase.Following } && role.TakesOver())
+        if (context.Parsed.GetValue(_yes) && role is { Succession: null, Phase: StandbyPhase.Following }
+            && role.TakesOver())
         {
             await takeover.RequireDemotableAsync(state, cancellationToken);
         }
 
+        await ConfirmAsync(context, standby, $"{Outlook(state, plan, time is not null)}. {clients}", cancellationToken);
         DateTimeOffset moment = await promotion.RunAsync(time, cancellationToken);
         await takeover.DemoteAsync(cancellationToken);
         return moment;

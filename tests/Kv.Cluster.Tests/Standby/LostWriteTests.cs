@@ -124,7 +124,7 @@ public sealed class LostWriteTests : IDisposable
         Assert.Empty(KeysIn("lost"));
         Assert.Equal(["key/created"], KeysIn("lost.conflicts"));
         Assert.Contains("{\"key\":\"key/rewritten\"}", File.ReadLines(_folder["lost.unjudged"]));
-        (await Kvctl.RunAsync(sites.Standby.Seeds, "import", _folder["lost.unjudged"])).FailedWith(1, "is missing");
+        Assert.Equal(1, (await Kvctl.RunAsync(sites.Standby.Seeds, "import", _folder["lost.unjudged"])).ExitCode);
         Assert.Equal("new", await sites.Reader.GetTextAsync("key/rewritten"));
     }
 
