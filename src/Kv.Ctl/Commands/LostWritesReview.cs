@@ -41,7 +41,7 @@ internal sealed class LostWritesReview(
                 "the cluster of --seeds is empty, or has begun to copy a primary: it has no lost writes to save");
         }
 
-        if (path is null && promotion is null && !(plan.ReplacesOwnState && plan.IsOlder))
+        if (path is null && promotion is null && !plan.IsOlder)
         {
             return null;
         }

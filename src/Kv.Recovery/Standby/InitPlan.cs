@@ -14,7 +14,7 @@ internal sealed record InitPlan(ulong Primary, StandbyState? Before)
     /// <summary>The cluster was promoted or restored after the primary.</summary>
     public bool IsNewer { get; init; }
 
-    /// <summary>The cluster has keys, and the primary was promoted or restored after it.</summary>
+    /// <summary>The cluster has keys and is no standby, and the primary was promoted or restored after it.</summary>
     public bool IsOlder { get; init; }
 
     /// <summary>Whether the state is going to be replaced that the cluster had as an ordinary cluster.</summary>

@@ -79,7 +79,7 @@ internal sealed class StandbySetup(
             Revision = raised,
             Raise = new InitRaise(before, Math.Max(raised, HighestOf(own))),
             IsNewer = isNewer,
-            IsOlder = RaisedRevisions.IsRaisedLater(other, before),
+            IsOlder = state is null && RaisedRevisions.IsRaisedLater(other, before),
         };
     }
 
