@@ -1,4 +1,4 @@
-// Owns writing a row only over the state that its condition names (Lost write law).
+// Owns writing a row only over the state that its condition names (Failback law).
 using Kv.Client;
 using Kv.Ctl.Backup;
 using Kv.Ctl.Data;

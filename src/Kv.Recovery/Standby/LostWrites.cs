@@ -1,5 +1,5 @@
 // Owns finding the writes that a former primary has and its successor lacks, before the way back erases them.
-// Invariant: a key that differs is left out only if the former primary has certainly not changed it (Lost write law).
+// Invariant: a key that differs is left out only if the former primary has certainly not changed it (Failback law).
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Kv.Client;
