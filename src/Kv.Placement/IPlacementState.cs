@@ -26,6 +26,9 @@ public interface IPlacementState
     /// </summary>
     bool IsLost(StoreId store);
 
+    /// <summary>How often an unsafe recovery has recovered the system region. From any thread.</summary>
+    ulong RecoveryCount => 0;
+
     /// <summary>The protocol version in force, as this store knows it. From any thread.</summary>
     uint ProtocolInForce { get; }
 

@@ -41,6 +41,11 @@ public interface IEnvelopeReceiver
     {
     }
 
+    /// <summary>A store of this cluster has called, and was not admitted. A lost one is told so (Lost law).</summary>
+    void OnCallRejected(StoreInfo caller)
+    {
+    }
+
     /// <summary>What is remembered here of another store's last life (Life law); null = nothing.</summary>
     StoreMark? Remembered(StoreId store) => null;
 }

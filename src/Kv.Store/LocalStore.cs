@@ -231,10 +231,23 @@ public sealed class LocalStore : IEnvelopeReceiver, IDisposable
 
     public void OnAppendBytes(StoreId from) => Parts.Links.OnAppendBytes(from);
 
+    public void OnCallRejected(StoreInfo caller)
+    {
+        var id = new StoreId(caller.Id);
+        if (_stores.IsLost(id))
+        {
+            OnEnvelope(id, default, new StoreEnvelope { Heartbeat = new StoreHeartbeat { Info = caller } });
+        }
+    }
+
     public StoreMark? Remembered(StoreId store) => _marks.Find(store);
 
     /// <summary>Whether the store was removed, or given up by unsafe recovery, as far as this one has heard.</summary>
     public bool IsLost(StoreId store) => _stores.IsLost(store);
+
+    /// <summary>How often an unsafe recovery has recovered region 1; 0 if this store has no peer of it.</summary>
+    public ulong SystemRecoveryCount =>
+        (_table.Find(RegionId.System)?.Descriptor.Epoch.ConfVersion ?? 0) / Epoch.RecoveryStep;
 
     /// <summary>Tells of another store, from a seed or from founding.</summary>
     public void LearnStore(StoreInfo store) => _stores.Learn(store);

@@ -40,7 +40,7 @@ public sealed class UnsafeRecovery
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The plan.</returns>
     /// <exception cref="KvException">
-    /// A lost store is unknown or may be running, or a remaining store is unreachable.
+    /// A lost store is unknown or may be running, a remaining store is unreachable, or the seeds are of two clusters.
     /// </exception>
     public async Task<UnsafeRecoveryPlan> PlanAsync(
         IEnumerable<string> seeds,
@@ -116,7 +116,9 @@ public sealed class UnsafeRecovery
         var surveys = new SortedDictionary<ulong, UnsafeSurveyResponse>();
         var failures = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var asked = new HashSet<string>(StringComparer.Ordinal);
-        var waiting = new Queue<string>(seeds);
+        string[] named = [.. seeds];
+        string? twoClusters = null;
+        var waiting = new Queue<string>(named);
         while (waiting.TryDequeue(out string? address))
         {
             if (!asked.Add(address))
@@ -127,6 +129,14 @@ public sealed class UnsafeRecovery
             try
             {
                 UnsafeSurveyResponse survey = await AskAsync(address, cancellationToken).ConfigureAwait(false);
+                if (surveys.Values.FirstOrDefault(known => !AreOfOneCluster(known, survey)) is { } first)
+                {
+                    // Store and region ids repeat in every cluster, so its replicas would pass for the missing ones.
+                    failures[address] = $"{address} responds as a store of another cluster than store {first.Store.Id}";
+                    twoClusters ??= named.Contains(address) ? failures[address] : null;
+                    continue;
+                }
+
                 surveys[survey.Store.Id] = survey;
                 foreach (StoreInfo other in survey.KnownStores.Where(other => !lost.Contains(other.Id)))
                 {
@@ -139,8 +149,14 @@ public sealed class UnsafeRecovery
             }
         }
 
-        return ([.. surveys.Values], [.. failures.Values]);
+        return twoClusters is null
+            ? ([.. surveys.Values], [.. failures.Values])
+            : throw new KvException($"the seed {twoClusters}: name only stores of the cluster to recover");
     }
+
+    /// <summary>A store of an early release does not name its cluster.</summary>
+    private static bool AreOfOneCluster(UnsafeSurveyResponse one, UnsafeSurveyResponse other) =>
+        one.ClusterId == other.ClusterId || one.ClusterId == 0 || other.ClusterId == 0;
 
     private async Task<UnsafeSurveyResponse> AskAsync(string address, CancellationToken cancellationToken)
     {
@@ -178,7 +194,7 @@ public sealed class UnsafeRecovery
             try
             {
                 UnsafeSurveyResponse there = await AskAsync(address, cancellationToken).ConfigureAwait(false);
-                if (there.Store.Id == id)
+                if (there.Store.Id == id && AreOfOneCluster(there, surveys[0]))
                 {
                     return $"{named} it responds at {address}, and its data would be lost";
                 }

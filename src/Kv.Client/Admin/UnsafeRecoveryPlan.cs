@@ -39,8 +39,9 @@ public sealed record UnsafeRecoveryPlan(
                 Newest: copies.Where(copy => copy.Lives || !copies.Any(static other => other.Lives))
                     .Select(static copy => copy.Peer.Region)
                     .MaxBy(static region => (region.Epoch.Version, region.Epoch.ConfVersion))!,
-                Best: copies.MaxBy(static copy =>
-                    (copy.Lives, !copy.Peer.Corrupt, copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
+                Best: copies.MaxBy(static copy => (
+                    copy.Lives, !copy.Peer.Corrupt, !copy.Peer.Leaving,
+                    copy.Peer.LastTerm, copy.Peer.LastIndex, copy.Peer.Applied)),
                 IsLed: copies.Any(static copy => copy.Peer.Led)))
             .OrderByDescending(static region => region.Newest.Epoch.Version)
             .ThenBy(static region => region.Newest.Id);

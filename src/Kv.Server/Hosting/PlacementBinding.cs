@@ -31,6 +31,8 @@ internal sealed class PlacementBinding : IPlacementState, IPlacementOutbox, ISys
 
     public bool IsLost(StoreId store) => _store!.IsLost(store);
 
+    public ulong RecoveryCount => _store!.SystemRecoveryCount;
+
     public uint ProtocolInForce => _store!.Protocol.Current;
 
     public AccessPolicy Policy

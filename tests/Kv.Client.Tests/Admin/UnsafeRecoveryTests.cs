@@ -116,6 +116,26 @@ public sealed class UnsafeRecoveryTests
         Assert.StartsWith("region 7 still has a leader", await RefusedAsync(seed, [2, 3]), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Plan_AnotherClusterAtTheAddressOfAStore_IsNotTakenForThatStore()
+    {
+        await using AdminStore foreign = await AnsweringAsync(
+            new UnsafeSurveyResponse { Store = Store(2), ClusterId = 22, SilentStores = { 3 } });
+        UnsafeSurveyResponse survey = Survey(1, silent: [2, 3], Store(2, foreign.Address), Store(3, Nobody));
+        survey.ClusterId = 11;
+        survey.Peers.Add(OneOfThree());
+        await using AdminStore seed = await AnsweringAsync(survey);
+
+        Assert.Equal(1UL, Assert.Single((await PlanAsync(seed, [2, 3])).Steps).StoreId);
+        Assert.Equal(
+            "store 2 is unreachable: restart it, or name it as lost too; "
+                + $"{foreign.Address} responds as a store of another cluster than store 1",
+            await RefusedAsync(seed, [3]));
+        KvException twoClusters = await Assert.ThrowsAsync<KvException>(() => new UnsafeRecovery(Patience).PlanAsync(
+            [seed.Address, foreign.Address], new HashSet<ulong> { 2, 3 }, surelyOff: false, Token));
+        Assert.Contains("name only stores of the cluster", twoClusters.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Store 1's peer of region 7, which holds all keys and has voters on stores 1 to 3.</summary>
     private static UnsafePeer OneOfThree() => new()
     {

@@ -74,10 +74,17 @@ internal sealed class Recoveries(LoopParts loop)
                 WriteMode = peer.Handle.WriteMode,
                 WriteModeMs = Sites.WriteModeMs(peer.Handle, loop.RegionClock),
                 Corrupt = peer.Handle.Damage is not null,
+                Leaving = peer.Membership.Removal != LogIndex.Zero,
                 CorruptKeys = DataDamage.KeysWithoutCopy(corruptTables, peer.Handle.Descriptor),
             });
         }
 
+        AddStopped(survey);
+        return survey;
+    }
+
+    private void AddStopped(UnsafeSurveyResponse survey)
+    {
         survey.StoppedPeers.AddRange(loop.Stopped.All.Values.Select(static stopped => stopped.Id.Value));
         foreach (StoppedPeer stopped in loop.Stopped.All.Values.Where(static stopped => !stopped.IsGoing))
         {
@@ -92,8 +99,6 @@ internal sealed class Recoveries(LoopParts loop)
                 Applied = applied.Index.Value,
             });
         }
-
-        return survey;
     }
 
     /// <summary>
@@ -233,6 +238,7 @@ internal sealed class Recoveries(LoopParts loop)
     public void Reopen(RegionApplier applier)
     {
         StorePeer peer = loop.Factory.Create(applier.Record, applier, firstLeader: default);
+        peer.Membership.NoteRemoval(applier.Removal);
         loop.Life.Add(peer, applier.Record);
         if (loop.Table.Find(applier.Handle.Id) is null)
         {
