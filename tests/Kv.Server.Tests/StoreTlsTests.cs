@@ -1,12 +1,16 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Kv.Protocol.Placement.V1;
+using Kv.Protocol.Raft.V1;
+using Kv.Protocol.V1;
 using Kv.Rpc;
 using Kv.Rpc.Client;
 using Kv.Rpc.Tls;
 using Kv.Server.Options;
+using Kv.Server.Peer;
 using Kv.Server.Ports;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -103,7 +107,7 @@ public sealed class StoreTlsTests : IDisposable
         };
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } });
         http.DefaultRequestVersion = System.Net.HttpVersion.Version20;
-        using var http1 = new System.Net.Sockets.TcpClient();
+        using var http1 = new TcpClient();
         await http1.ConnectAsync(server.Options.ListenClient, Token);
         await using var stream = new SslStream(http1.GetStream());
         await stream.AuthenticateAsClientAsync(
@@ -122,6 +126,60 @@ public sealed class StoreTlsTests : IDisposable
             async () => await channel.CallUnaryAsync(Inspect, new InspectRequest(), cancellationToken: Token));
         Assert.Contains("this is the HTTP port", call.Detail, StringComparison.Ordinal);
         Assert.Equal("ok\n", await http.GetStringAsync($"https://{server.Options.HttpAddress}/healthz", Token));
+    }
+
+    /// <summary>Only that call can tell the lost store that it is lost.</summary>
+    [Fact]
+    public async Task PeerPort_RejectsTheCertificateOfALostStore_AndCallsThatStore()
+    {
+        Issue("store.pem", "127.0.0.1", days: 5);
+        Issue("lost.pem", "localhost", days: 5);
+        using var lostPort = new TcpListener(System.Net.IPAddress.Loopback, 0);
+        lostPort.Start();
+        Task<Socket> called = lostPort.AcceptSocketAsync(Token).AsTask();
+        await using var server = new RunningServer(
+            _folder["data"], TestPorts.Addresses(3), [.. Settings, "--engine", "memory"]);
+        await Wait.UntilAsync(() => server.Said.Contains(": serving", StringComparison.Ordinal));
+        using GrpcChannel witness = Connect("store.pem");
+        using GrpcChannel lost = Connect("lost.pem");
+        ulong cluster = (await witness.CallUnaryAsync(Inspect, new(), cancellationToken: Token)).ClusterId;
+        var self = new StoreInfo { Id = 7, Incarnation = 1 };
+        var gone = new StoreInfo
+        {
+            Id = 9,
+            Incarnation = ulong.MaxValue,
+            PeerAddress = $"localhost:{((System.Net.IPEndPoint)lostPort.LocalEndpoint).Port}",
+        };
+        var hello = new Hello
+        {
+            ClusterId = cluster,
+            FromStoreId = 7,
+            FromIncarnation = 1,
+            ToStoreId = 1,
+            ProtocolVersion = Protocol.ProtocolVersion.Newest,
+        };
+        using IDuplexCall<StoreEnvelope, Welcome> call =
+            await witness.OpenStreamAsync(PeerMethods.Exchange, false, Token);
+        await call.WriteAsync(new StoreEnvelope { Hello = hello });
+        await call.ReadAsync();
+        await call.WriteAsync(new() { Life = 1, Heartbeat = new() { Info = self, KnownStores = { gone } } });
+
+        await server.UntilAsync(async () =>
+        {
+            RpcException rejection = await Assert.ThrowsAsync<RpcException>(
+                async () => await lost.CallUnaryAsync(Inspect, new(), cancellationToken: Token));
+            Assert.Equal(StatusCode.PermissionDenied, rejection.StatusCode);
+            return called.IsCompleted ? null : "the lost store is not called";
+        });
+
+        (await called).Dispose();
+
+        GrpcChannel Connect(string certificate) => GrpcChannel.To(server.Options.PeerAddress, new GrpcChannelOptions
+        {
+            Tls = GrpcChannelTls.From(
+                new CertificateFiles(new(_folder["ca.pem"], _folder[certificate]), TimeProvider.System)),
+            ConnectTimeout = Timeout.InfiniteTimeSpan,
+        });
     }
 
     /// <summary>Without an extended key usage, as plain openssl makes them.</summary>

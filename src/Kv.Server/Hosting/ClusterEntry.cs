@@ -1,14 +1,12 @@
 // Owns how a store comes to its cluster: by its data directory, by a bootstrap, or by joining.
 using Google.Protobuf;
 using Kv.Base;
-using Kv.Os;
 using Kv.Placement.Founding;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.Raft.V1;
 using Kv.Protocol.V1;
 using Kv.Server.Folder;
 using Kv.Server.Options;
-using Kv.Server.Peer;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Hosting;
@@ -21,14 +19,13 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     private const int DoubtMs = 60_000;
 
     private readonly ServerOptions _options;
-    private readonly DataFolder _folder;
+    private readonly FolderMeta _meta;
+    private readonly string _directory;
     private readonly StoreInfo _self;
-    private readonly FoundingCalls _calls;
+    private readonly EntryHost _host;
     private readonly Action<string> _onWaiting;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
-    private readonly PumpGroup _foundingLoop;
-    private readonly PumpGroup _joinLoop;
 
     private readonly TaskCompletionSource<IReadOnlyList<StoreInfo>> _mayServe =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,24 +33,25 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     private readonly TaskCompletionSource<StartException> _failed =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // When this process founded a cluster of its own, in ticks of the environment; 0 = it has not.
+    // When this process founded a cluster of its own, by NowMs; 0 = it has not.
     private long _foundedAlone;
     private volatile bool _isInTheWay;
     private string? _whyWaiting;
+    private Action? _stopFounding;
+    private Action? _stopJoin;
 
     public ClusterEntry(
-        ServerOptions options, DataFolder folder, StoreInfo self, FoundingCalls calls, Action<string> onWaiting,
-        Action<Pump, Exception> onFailure, ILoggerFactory loggers)
+        ServerOptions options, FolderMeta meta, string directory, StoreInfo self, EntryHost host,
+        Action<string> onWaiting, ILoggerFactory loggers)
     {
         _options = options;
-        _folder = folder;
+        _meta = meta;
+        _directory = directory;
         _self = self;
-        _calls = calls;
+        _host = host;
         _onWaiting = onWaiting;
         _loggers = loggers;
         _log = loggers.CreateLogger("server");
-        _foundingLoop = new PumpGroup(BootTimeProvider.Instance, onFailure) { BeforeTurn = options.BeforeTurn };
-        _joinLoop = new PumpGroup(BootTimeProvider.Instance, onFailure) { BeforeTurn = options.BeforeTurn };
         Founding = NewFounding();
     }
 
@@ -68,11 +66,13 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     /// <summary>An empty store with these settings never bootstraps.</summary>
     private bool OnlyJoins => _options.Seeds.Count > 0 && !Founders.Include(_options);
 
+    private long NowMs => Instant.Now(_host.Clock).MsSince(Instant.Zero);
+
     /// <summary>Decides by what the directory holds, and then by the settings.</summary>
     public void Start()
     {
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
-        FoundingRecord founding = _folder.Meta.Load();
+        IdentityRecord identity = _meta.LoadIdentity();
+        FoundingRecord founding = _meta.Load();
         if (identity.RefusedAt == _options.PeerAddress)
         {
             _failed.TrySetResult(new StartException(ExitCode.Refused, identity.Refusal));
@@ -103,15 +103,14 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             _ = FoundAloneAsync();
         }
 
-        _foundingLoop.Add(Founding);
-        _foundingLoop.Start();
+        _stopFounding = _host.Run(Founding);
     }
 
     /// <summary>The founding loop stops first, since it may start the other.</summary>
     public void Stop()
     {
-        _foundingLoop.Stop();
-        _joinLoop.Stop();
+        _stopFounding?.Invoke();
+        _stopJoin?.Invoke();
     }
 
     /// <summary>Marks a directory that has bootstrapped a second cluster, so that a restart rejects it too.</summary>
@@ -121,10 +120,10 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         {
             // The bootstrap must not write the identity at the same time.
             Stop();
-            IdentityRecord identity = _folder.Meta.LoadIdentity();
+            IdentityRecord identity = _meta.LoadIdentity();
             identity.RefusedAt = _options.PeerAddress;
             identity.Refusal = end.Message;
-            _folder.Meta.SaveIdentity(identity);
+            _meta.SaveIdentity(identity);
         }
     }
 
@@ -139,22 +138,21 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
 
     public void OnClusterFound(IReadOnlyList<string> seeds)
     {
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        IdentityRecord identity = _meta.LoadIdentity();
         if (identity.JoinAttempt == 0)
         {
-            identity.JoinAttempt = RandomSeed.Next();
-            _folder.Meta.SaveIdentity(identity);
+            identity.JoinAttempt = _host.NextRandom();
+            _meta.SaveIdentity(identity);
         }
 
         string why = OnlyJoins && _options.Join.Count == 0 ? $", since {_options.PeerAddress} is no founder" : "";
         OnWaiting($"joining through {string.Join(", ", seeds)}{why}; this needs a cluster with a quorum");
-        _joinLoop.Add(new JoinPump(
-            _self, identity.JoinAttempt, seeds, _calls, BootTimeProvider.Instance, OnJoined,
+        _stopJoin = _host.Run(new JoinPump(
+            _self, identity.JoinAttempt, seeds, _host.Joins, _host.Clock, OnJoined,
             _loggers.CreateLogger("join"))
         {
             OnFailure = OnJoinFailed,
         });
-        _joinLoop.Start();
     }
 
     /// <summary>
@@ -163,7 +161,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     public void OnStranger(Hello hello)
     {
         long foundedAlone = Volatile.Read(ref _foundedAlone);
-        bool isInDoubt = foundedAlone != 0 && Environment.TickCount64 - foundedAlone < DoubtMs;
+        bool isInDoubt = foundedAlone != 0 && NowMs - foundedAlone < DoubtMs;
         if (_options.Seeds.Count > 0 && !isInDoubt)
         {
             // Placement may have told the others of this store before it has heard its own id. A founder joins instead.
@@ -189,7 +187,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
                 _failed.TrySetResult(new StartException(
                     ExitCode.Refused,
                     $"cluster {new ClusterId(hello.ClusterId)} expects its store {hello.ToStoreId} at "
-                        + $"{_options.PeerAddress}, but {_folder.Display} {(isInDoubt ? "was" : "is")} empty: bring "
+                        + $"{_options.PeerAddress}, but {_directory} {(isInDoubt ? "was" : "is")} empty: bring "
                         + "the directory back, or start with --join and an empty one to take its place as a new "
                         + "store"));
             }
@@ -201,14 +199,14 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
 
     private FoundingPump NewFounding()
     {
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
-        FoundingRecord founding = _folder.Meta.Load();
+        IdentityRecord identity = _meta.LoadIdentity();
+        FoundingRecord founding = _meta.Load();
         bool joined = identity.ClusterId != 0 && founding.Step == FoundingStep.None;
         bool bootstraps = Founders.Include(_options) && !HasCluster(identity, founding);
         var options = new FoundingOptions
         {
             Self = _self,
-            Instance = RandomSeed.Next(),
+            Instance = _host.NextRandom(),
             LeaseMs = (ulong)_options.Store.LeaseMs,
             LeaseDriftMs = (ulong)_options.Store.LeaseDriftMs,
             Joining = identity.ClusterId == 0 && OnlyJoins,
@@ -219,10 +217,10 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         };
         return new FoundingPump(
             options,
-            _folder.Meta,
-            _calls,
-            BootTimeProvider.Instance,
-            new DeterministicRandom(RandomSeed.Next()),
+            _meta,
+            _host.Founders,
+            _host.Clock,
+            new DeterministicRandom(_host.NextRandom()),
             OnBootstrapped,
             _loggers.CreateLogger("founding"),
             this);
@@ -233,7 +231,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
         // A sole founder has no other founder that could tell it of an existing cluster.
         if (_options.Founders.Count == 1)
         {
-            Volatile.Write(ref _foundedAlone, Environment.TickCount64);
+            Volatile.Write(ref _foundedAlone, NowMs);
         }
 
         _mayServe.TrySetResult([.. record.Founders]);
@@ -257,7 +255,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
     {
         if (again || _options.Engine != EngineKind.Memory)
         {
-            await Task.WhenAny(Task.Delay(_options.ListenFirstMs), _failed.Task);
+            await Task.Delay(TimeSpan.FromMilliseconds(_options.ListenFirstMs), _host.Clock);
         }
 
         if (_failed.Task.IsCompleted || _mayServe.Task.IsCompleted)
@@ -265,7 +263,7 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             return;
         }
 
-        Volatile.Write(ref _foundedAlone, Environment.TickCount64);
+        Volatile.Write(ref _foundedAlone, NowMs);
         var request = new InitRequest();
         request.Founders.Add(_options.PeerAddress);
         request.InitialSplitKeys.AddRange(
@@ -303,12 +301,12 @@ internal sealed class ClusterEntry : ISelfBootstrapListener
             return;
         }
 
-        IdentityRecord identity = _folder.Meta.LoadIdentity();
+        IdentityRecord identity = _meta.LoadIdentity();
         identity.ClusterId = joined.ClusterId;
         identity.StoreId = joined.StoreId;
         identity.LeaseMs = joined.LeaseMs;
         identity.LeaseDriftMs = joined.LeaseDriftMs;
-        _folder.Meta.SaveJoined(identity, joined.ProtocolVersion, joined.Policy);
+        _meta.SaveJoined(identity, joined.ProtocolVersion, joined.Policy);
         Founding.OnJoined(joined);
         _mayServe.TrySetResult([.. joined.Stores]);
     }

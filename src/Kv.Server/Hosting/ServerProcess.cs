@@ -81,7 +81,8 @@ internal sealed class ServerProcess : IDisposable
         };
         _self.Labels.Add(options.Labels.ToDictionary(static pair => pair.Key, static pair => pair.Value));
         _upkeep = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed) { BeforeTurn = options.BeforeTurn };
-        _entry = new ClusterEntry(options, folder, _self, _calls, Wait, OnPumpFailed, loggers);
+        var host = new EntryHost(BootTimeProvider.Instance, RandomSeed.Next, _calls, _calls, StartLoop);
+        _entry = new ClusterEntry(options, folder.Meta, folder.Display, _self, host, Wait, loggers);
         _exchange = new ExchangeService(_entry.OnStranger, loggers.CreateLogger("peers"));
         options.Reload?.Received += Reload;
     }
@@ -245,7 +246,7 @@ internal sealed class ServerProcess : IDisposable
         var endpoints = new HttpEndpoints(
             _options, _readiness, () => _serving?.Store.Site, diagnostics, dashboard, _admissions.Http(callers),
             new(_options, router));
-        var foundingService = new FoundingService(_entry.Founding, () => _serving, _calls);
+        var foundingService = new FoundingService(_entry.Founding, new(_entry.Founding, _calls, () => _serving?.Parts));
         await listeners.ListenPeerAsync(
             _options, [_exchange.Bind(), foundingService.Bind()], WhyNotStore, _admissions.Peer, _loggers);
         var kv = new KvService(_door, _options, router, observer, () => _serving?.Placement);
@@ -276,8 +277,24 @@ internal sealed class ServerProcess : IDisposable
     }
 
     /// <summary>A store that does not serve yet knows no other store, and gives no data to a caller.</summary>
-    private string? WhyNotStore(X509Certificate2 caller) =>
-        _serving is null ? null : StoreTls.WhyNotStore(caller, StoreNames());
+    private string? WhyNotStore(X509Certificate2 caller)
+    {
+        if (_serving?.Store is not { } store || StoreTls.WhyNotStore(caller, StoreNames()) is not { } why)
+        {
+            return null;
+        }
+
+        // The host of a lost store is not trusted, but that store has to learn that it is lost (Lost law).
+        foreach (StoreInfo other in store.OtherStores())
+        {
+            if (StoreTls.WhyNotStore(caller, [StoreTls.HostOf(other.PeerAddress)]) is null)
+            {
+                store.OnCallRejected(other);
+            }
+        }
+
+        return why;
+    }
 
     private IEnumerable<string> StoreNames() => (_serving?.Store.OtherStores() ?? [])
         .Where(store => !_serving!.Store.IsLost(new StoreId(store.Id)))
@@ -332,6 +349,14 @@ internal sealed class ServerProcess : IDisposable
         _upkeep.Start();
     }
 
+    private Action StartLoop(Pump pump)
+    {
+        var loop = new PumpGroup(BootTimeProvider.Instance, OnPumpFailed) { BeforeTurn = _options.BeforeTurn };
+        loop.Add(pump);
+        loop.Start();
+        return () => loop.Stop();
+    }
+
     private void Wait(string whyNot)
     {
         _readiness.Set(whyNot);
@@ -359,7 +384,7 @@ internal sealed class ServerProcess : IDisposable
 
         _serving = store;
         _exchange.Open(store.Identity, store.Store, store.OnCalledBy);
-        if (await Task.WhenAny(store.Checked, _failed.Task) != store.Checked)
+        if (await Task.WhenAny(store.Parts.Checked, _failed.Task) != store.Parts.Checked)
         {
             return;
         }

@@ -4,9 +4,7 @@ using Kv.Base;
 using Kv.Engine.Log;
 using Kv.Engine.RocksDb;
 using Kv.Os;
-using Kv.Placement;
 using Kv.Placement.Driver;
-using Kv.Placement.Founding;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
 using Kv.Server.Client;
@@ -36,33 +34,23 @@ internal sealed class ServingStore
     private readonly ILogger _logger;
 
     private ServingStore(
-        StoreIdentity identity,
-        DataFolder folder,
-        ISharedLog log,
-        GrpcTransport transport,
-        LocalStore store,
-        PlacementDriver placement,
-        PumpGroup pumps,
-        ILogger logger)
+        StoreParts parts, DataFolder folder, ISharedLog log, GrpcTransport transport, PumpGroup pumps, ILogger logger)
     {
-        Identity = identity;
+        Parts = parts;
         _folder = folder;
         _log = log;
         _transport = transport;
-        Store = store;
-        Placement = placement;
         _pumps = pumps;
         _logger = logger;
     }
 
-    public StoreIdentity Identity { get; }
+    public StoreParts Parts { get; }
 
-    /// <summary>Completes when the <see cref="StartCheck"/> lets the store serve clients.</summary>
-    public required Task Checked { get; init; }
+    public StoreIdentity Identity => Parts.Identity;
 
-    public LocalStore Store { get; }
+    public LocalStore Store => Parts.Store;
 
-    public PlacementDriver Placement { get; }
+    public PlacementDriver Placement => Parts.Placement;
 
     public Engine.IEngine Engine => _folder.Engine;
 
@@ -92,17 +80,14 @@ internal sealed class ServingStore
         ProtocolInForce protocol = folder.Meta.LoadProtocol();
         (folder.Engine as RocksDbEngine)?.AllowBlobFiles(() => protocol.Current >= Protocol.ProtocolVersion.BlobFiles);
         ISharedLog log = folder.OpenLog(record, loggers.CreateLogger("store"));
-        record.Incarnation = LocalStore.NextIncarnation(record.Incarnation, folder.Engine, log, DateTimeOffset.UtcNow);
-        folder.Meta.SaveIdentity(record);
-        StoreInfo info = self.Clone();
-        info.Id = record.StoreId;
-        info.Incarnation = record.Incarnation;
-        var identity = new StoreIdentity(new ClusterId(record.ClusterId), info, protocol);
+        StoreIdentity identity = StoreParts.BeginIncarnation(
+            folder.Meta, record, self, protocol,
+            LocalStore.NextIncarnation(record.Incarnation, folder.Engine, log, DateTimeOffset.UtcNow));
+        StoreInfo info = identity.Self;
         GrpcTransport transport = NewTransport(options, identity, tls, loggers);
-        var binding = new PlacementBinding();
         StoreOptions storeOptions = OptionsOf(options, record);
         WarnOfRareHeartbeats(storeOptions, loggers);
-        LocalStore store = LocalStore.Open(new StoreContext
+        var context = new StoreContext
         {
             Cluster = identity.Cluster,
             Self = info,
@@ -118,41 +103,17 @@ internal sealed class ServingStore
             Clock = BootTimeProvider.Instance,
             Seed = RandomSeed.Next(),
             Logger = loggers.CreateLogger("store"),
-            SystemListener = binding,
             TransactionLeft = client.End,
             OnReadiness = readiness.SetBehind,
             WaitsForPlacement = true,
             OnTracedAppend = (trace, received) => Requests.StoreSpans.OnAppend(
                 trace, info.Id, Instant.Now(BootTimeProvider.Instance).Nanoseconds - received.Nanoseconds),
             FreeBytes = folder.IsOnDisk ? () => options.Switch is { IsDiskFull: true } ? 0 : folder.FreeBytes() : null,
-        });
-        PlacementDriver driver = NewDriver(options, folder, binding, loggers);
-        binding.Connect(store, driver);
-        transport.Receiver = store;
-        IntroduceStores(known, store, transport);
-
-        // Placement first: when it stops, the loops behind it still answer.
-        var seeds = new SeedPump(
-            identity.Cluster, options.Seeds, calls.Inspect, BootTimeProvider.Instance, store.LearnStore);
-        StartCheck check = NewStartCheck(options, folder, identity, store, calls, out Task asked);
-        Pump[] checks = check.NextDue == Instant.Never ? [] : [check];
-        PumpGroup pumps = StartPumps([driver, .. store.Pumps, seeds, .. checks], options, onFailure);
-        return new ServingStore(identity, folder, log, transport, store, driver, pumps, loggers.CreateLogger("server"))
-        {
-            Checked = asked,
         };
-    }
-
-    private static StartCheck NewStartCheck(
-        ServerOptions options, DataFolder folder, StoreIdentity identity, LocalStore store, FoundingCalls calls,
-        out Task asked)
-    {
-        var source = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        asked = source.Task;
-        IReadOnlyList<string> join = folder.Meta.Load().Founders.Count == 1 ? options.Join : [];
-        return new StartCheck(
-            identity.Cluster, identity.Self, join, store.OtherStores, calls.Inspect, BootTimeProvider.Instance,
-            source.SetResult);
+        var parts = new StoreParts(context, options, folder.Meta, known, calls, loggers);
+        transport.Receiver = parts.Store;
+        PumpGroup pumps = StartPumps(parts.Pumps, options, onFailure);
+        return new ServingStore(parts, folder, log, transport, pumps, loggers.CreateLogger("server"));
     }
 
     private static PumpGroup StartPumps(Pump[] pumps, ServerOptions options, Action<Pump, Exception> onFailure)
@@ -170,15 +131,6 @@ internal sealed class ServingStore
         return group;
     }
 
-    private static void IntroduceStores(IReadOnlyList<StoreInfo> known, LocalStore store, GrpcTransport transport)
-    {
-        foreach (StoreInfo other in known)
-        {
-            store.LearnStore(other);
-            transport.SetStore(other);
-        }
-    }
-
     /// <summary>The lease is the cluster's, whatever this store was started with.</summary>
     private static StoreOptions OptionsOf(ServerOptions options, IdentityRecord record) => options.Store with
     {
@@ -186,15 +138,6 @@ internal sealed class ServingStore
         LeaseDriftMs = (long)record.LeaseDriftMs,
         WatchRingBytes = Math.Min(options.Store.WatchRingBytes, options.Memory.Bytes / 32),
     };
-
-    private static PlacementDriver NewDriver(
-        ServerOptions options, DataFolder folder, PlacementBinding binding, ILoggerFactory loggers) => new(
-        options.Placement with { BootstrapsAloneBy = Founders.BootstrapsAloneBy(options) },
-        BootTimeProvider.Instance,
-        binding,
-        binding,
-        SeedOf(folder.Meta.Load()),
-        loggers.CreateLogger("placement"));
 
     private static GrpcTransport NewTransport(
         ServerOptions options, StoreIdentity identity, StoreTls? tls, ILoggerFactory loggers) =>
@@ -302,14 +245,4 @@ internal sealed class ServingStore
                 options.LeaseMs);
         }
     }
-
-    private static PlacementSeed? SeedOf(FoundingRecord founding) => founding.Step != FoundingStep.Committed
-        ? null
-        : new PlacementSeed(
-            new ClusterId(founding.Plan.ClusterId),
-            founding.Founders,
-            founding.Plan.NextId,
-            founding.Plan.LeaseMs,
-            founding.Plan.LeaseDriftMs,
-            founding.Plan.ProtocolVersion);
 }

@@ -128,7 +128,8 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
         }
     }
 
-    private (StoreIdentity Identity, IEnvelopeReceiver Receiver) Admit(Hello hello)
+    /// <exception cref="RpcException">The caller is rejected.</exception>
+    public (StoreIdentity Identity, IEnvelopeReceiver Receiver) Admit(Hello hello)
     {
         StoreIdentity? identity;
         IEnvelopeReceiver? receiver;
@@ -147,6 +148,12 @@ internal sealed class ExchangeService(Action<Hello> onStranger, ILogger log) : P
 
         if (identity is not null && identity.Check(hello) is string refusal)
         {
+            if (hello.ClusterId == identity.Cluster.Value && hello.From is { } caller)
+            {
+                // A lost store may know no other address than this one, of a store that was replaced since.
+                receiver?.OnCallRejected(caller);
+            }
+
             SayOnce(refusal);
             throw Refusal.Of(StatusCode.FailedPrecondition, refusal);
         }

@@ -1,0 +1,74 @@
+using Kv.Base;
+using Kv.Placement;
+using Kv.Placement.Driver;
+using Kv.Placement.Founding;
+using Kv.Protocol.Placement.V1;
+using Kv.Protocol.V1;
+using Kv.Server.Hosting;
+
+namespace Kv.Server.Peer;
+
+/// <summary>Responds to stores that look for a cluster, or ask to join this one.</summary>
+internal sealed class JoinDoor(FoundingPump founding, IFoundingPeer peers, Func<StoreParts?> serving)
+{
+    public void Inspect(Action<FoundingReply<InspectResponse>> done) => founding.OnInspect(reply =>
+    {
+        reply.Value?.Store = serving()?.Identity.Self ?? reply.Value.Store;
+        done(reply);
+    });
+
+    public void Join(JoinRequest request, Action<FoundingReply<JoinResponse>> done)
+    {
+        if (serving()?.Placement is not { } driver)
+        {
+            done(FoundingReply<JoinResponse>.Failed("this store belongs to no cluster yet, or it is just starting"));
+        }
+        else if (request.Store is { } newcomer && PeerAddress.Normalise(newcomer.PeerAddress) is { } address)
+        {
+            peers.Inspect(address, reply =>
+            {
+                if (CheckAddress(newcomer, address, reply) is { } rejection)
+                {
+                    done(rejection);
+                    return;
+                }
+
+                Ask(driver, request, done);
+            });
+        }
+        else
+        {
+            Ask(driver, request, done);
+        }
+    }
+
+    private static void Ask(PlacementDriver driver, JoinRequest request, Action<FoundingReply<JoinResponse>> done) =>
+        driver.Join(request, answer => done(
+            answer.Response is { } response ? response
+            : answer.Refusal is { } refusal ? FoundingReply<JoinResponse>.Refused(refusal)
+            : FoundingReply<JoinResponse>.Failed(answer.NotReady ?? "not ready")));
+
+    /// <summary>
+    /// A new store must be where it says: others will call it there, and placement takes it for proof that no other
+    /// store is there any more.
+    /// </summary>
+    private static FoundingReply<JoinResponse>? CheckAddress(
+        StoreInfo newcomer, string address, FoundingReply<InspectResponse> reply)
+    {
+        if (reply.Value is not { } there)
+        {
+            return FoundingReply<JoinResponse>.Failed(
+                $"the new store does not respond at its address {address}: {reply.Failure ?? reply.Refusal}");
+        }
+
+        if (there.ClusterId != 0 || !there.Joining || !newcomer.Equals(there.Store))
+        {
+            string who = there.ClusterId == 0 ? "another store"
+                : $"store {there.StoreId} of cluster {new ClusterId(there.ClusterId)}";
+            return FoundingReply<JoinResponse>.Refused(
+                $"{who} responds at {address}: give the new store an address of its own (advertise.peer)");
+        }
+
+        return default(FoundingReply<JoinResponse>?);
+    }
+}
