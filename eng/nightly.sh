@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Simulates clusters for a given time and writes what was seen:
 #
-#   eng/nightly.sh [MINUTES] [FIRST_SEED]   the long tier, eng/platforms.sh and bench/Kv.Micro, then 480 minutes from a
-#                                           seed made of today's date
+#   eng/nightly.sh [MINUTES] [FIRST_SEED]   the long tier, eng/platforms.sh, bench/Kv.Micro and 20,000 operators'
+#                                           histories, then 480 minutes from a seed made of today's date
 #   eng/nightly.sh seeds N [FIRST_SEED]     so many seeds, however long they take
+#   eng/nightly.sh operators N [FIRST_SEED] so many operators' histories
 #   eng/nightly.sh hashes N [FIRST_SEED]    each seed twice in Release and twice in Debug: all four alike
 #   eng/nightly.sh placement [STORES] [REGIONS] [OPTION...]
 #                                           the placement driver over virtual stores (default: 1000 and 1000000)
@@ -21,7 +22,7 @@ program() { printf '%s/bin/%s/net10.0/Kv.Simulation' "$project" "$1"; }
 
 usage() {
   stop "usage: eng/nightly.sh [MINUTES] [FIRST_SEED] | seeds N [FIRST_SEED] | hashes N [FIRST_SEED] |
-  placement [STORES] [REGIONS] [OPTION...]"
+  operators N [FIRST_SEED] | placement [STORES] [REGIONS] [OPTION...]"
 }
 
 check_number() {
@@ -67,6 +68,11 @@ case "${1:-}" in
     check_number "${3:-1}"
     run "$2 seeds" --seed "${3:-1}" --count "$2"
     ;;
+  operators)
+    check_number "${2:-}"
+    check_number "${3:-1}"
+    run "$2 operators' histories" --operators --seed "${3:-1}" --count "$2"
+    ;;
   hashes)
     count=${2:-}
     first=${3:-1}
@@ -99,6 +105,8 @@ case "${1:-}" in
     eng/platforms.sh
     dotnet run -c Release --project bench/Kv.Micro -- --filter '*' --inProcess --artifacts "$folder/micro" ||
       stop "a benchmark of bench/Kv.Micro failed"
+    "$(program Release)" --operators --seed "$first" --count 20000 | tee "$folder/operators.txt" ||
+      stop "an operators' history failed (whole output: $folder/operators.txt)"
     run "$minutes minutes" --seed "$first" --minutes "$minutes"
     ;;
 esac

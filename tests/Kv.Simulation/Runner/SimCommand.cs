@@ -20,6 +20,7 @@ public static class SimCommand
           --outage        every world ends with a region without a quorum (default: some do)
           --standby       every world has a standby (default: none has)
           --switchover    every world switches over to a standby while its clients write
+          --operators     runs operators' histories instead: joins, wipes, copies, recoveries and restarts
           --twice         runs every seed twice and compares the trace hashes
           --hashes        prints the trace hash of every seed
           --no-shrink     prints a failing seed as it is
@@ -46,7 +47,9 @@ public static class SimCommand
             return 2;
         }
 
-        return settings.ShowUsage ? ShowUsage() : new SeedRunner(settings, Console.Out).Run();
+        return settings.ShowUsage ? ShowUsage()
+            : settings.Operators ? new Operators.HistoryRunner(settings, Console.Out).Run()
+            : new SeedRunner(settings, Console.Out).Run();
     }
 
     private static int ShowUsage()
@@ -80,6 +83,7 @@ public static class SimCommand
                 "--outage" => settings with { Outage = true },
                 "--switchover" => settings with { Switchover = true },
                 "--standby" => settings with { Standby = true },
+                "--operators" => settings with { Operators = true },
                 "--twice" => settings with { Twice = true },
                 "--hashes" => settings with { PrintHashes = true },
                 "--no-shrink" => settings with { Shrink = false },
@@ -132,6 +136,8 @@ public sealed record RunSettings
     public bool Switchover { get; init; }
 
     public bool Standby { get; init; }
+
+    public bool Operators { get; init; }
 
     public bool Twice { get; init; }
 

@@ -190,6 +190,15 @@ public sealed class SimEngineDisk : MemoryEngineDisk
         }
     }
 
+    /// <summary>A disk of its own, with all that was written to this one.</summary>
+    public SimEngineDisk CopyOn(IFileSystem files)
+    {
+        lock (_lock)
+        {
+            return new SimEngineDisk(files, _written, _damage.Copy());
+        }
+    }
+
     internal override MemoryState Attach(MemoryEngine engine)
     {
         lock (_lock)
