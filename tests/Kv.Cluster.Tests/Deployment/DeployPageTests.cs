@@ -172,7 +172,7 @@ public sealed class DeployPageTests
             done
             ssh root@10.0.0.1 systemctl enable --now kvstandby-send &
             ssh root@10.0.0.4 systemctl enable --now kvstandby-apply &
-            eventually kvctl get greeting 2>/dev/null
+            eventually kvctl get greeting --any-site 2>/dev/null
             """);
     }
 

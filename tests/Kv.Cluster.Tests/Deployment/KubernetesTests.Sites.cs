@@ -32,7 +32,7 @@ public sealed partial class KubernetesTests
         await StartServiceAsync("b", at: 4);
         await _lab.RunAsync("""
             eventually at b standby status --lag-max 1m &>/dev/null
-            eventually at b get early 2>/dev/null
+            eventually at b get early --any-site 2>/dev/null
             # The script around apply passes the signal on.
             kill $!; wait $!
             at a put late 2

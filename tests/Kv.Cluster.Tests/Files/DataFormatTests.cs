@@ -149,7 +149,7 @@ public sealed partial class DataFormatTests : IDisposable
         foreach ((string seed, string reason) in new[] { (first.Client, "maintenance"), (second.Client, "standby") })
         {
             await Wait.UntilAsync(async () =>
-                await Kvctl.RunAsync([seed], "scan") is { ExitCode: not 0 } failed ? failed.Error : null);
+                await Kvctl.RunAsync([seed], "scan", "--any-site") is { ExitCode: not 0 } failed ? failed.Error : null);
             (await Kvctl.RunAsync([seed], "put", "a", "1")).FailedWith(1, "read-only", reason);
         }
 
