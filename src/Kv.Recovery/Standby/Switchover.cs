@@ -13,6 +13,12 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
     /// <summary>The pause of writes takes about as long as the last round of the catch-up.</summary>
     private static readonly TimeSpan ShortRound = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// Both sites are read-only for at least so long. A caller's clock may be ahead by that much, and the new primary
+    /// still recognizes a write that was first sent to the old one (Site law).
+    /// </summary>
+    private static readonly TimeSpan ClockErrorMax = TimeSpan.FromMilliseconds(100);
+
     private readonly Promotion _promotion = new(standby, options);
 
     /// <summary>Changes nothing, and returns what a switchover would record.</summary>
@@ -146,6 +152,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
         options.Log("the standby has caught up; making the primary read-only");
         await _promotion.ChangeModeAsync(primary.Modes, Demote, cancellationToken);
+        long demotedAt = options.Clock.GetTimestamp();
         List<KvViewRow> held = [];
         await CopyAsync(sender, ReadLocksAsync, cancellationToken);
 
@@ -156,6 +163,11 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
             options.Log(
                 $"locks that stay taken until their TTL has passed: {held.Count}; the last is "
                     + $"{ByteText.Format(longest.Key.Span)}, for {longest.Lease!.Value.TotalSeconds:0.#} s");
+        }
+
+        if (ClockErrorMax - options.Clock.GetElapsedTime(demotedAt) is { Ticks: > 0 } left)
+        {
+            await options.PauseAsync(left, cancellationToken);
         }
 
         StoredMode Demote(WriteMode current)

@@ -55,7 +55,7 @@ public sealed class LockCommandTests(ThreeStores stores) : IClassFixture<ThreeSt
     [Sweep]
     public async Task Lock_ThatExpiresWhileTheMachineSleeps_TakesAllProcessesWithIt()
     {
-        OptionalTool.Require((await ShortProgram.RunAsync("gcc", "-v")).ExitCode == 0, "gcc is not installed");
+        OptionalTool.Require((await Faults.ShortProgram.RunAsync("gcc", "-v")).ExitCode == 0, "gcc is not installed");
         string source = Path.Combine(Programs.RepositoryRoot, "tests/Kv.Cluster.Tests/Locks/asleep.c");
 
         Assert.Equal("running\nended\n", await ShellAsync($$"""

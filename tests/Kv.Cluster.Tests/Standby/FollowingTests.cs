@@ -48,7 +48,7 @@ public sealed class FollowingTests
         await Wait.UntilAsync(() => registration.IsRegistered);
         Assert.Equal([HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK], await ProbeAsync(sites));
 
-        // A client with only the old seeds reads on, and says what it reads.
+        // A client that asks for any site reads on.
         Assert.Equal("1", await sites.Writer.GetTextAsync("order/1"));
         await Assert.ThrowsAsync<KvReadOnlyException>(() => sites.Writer.PutAsync("order/1", "3").AsTask());
         HealthReportEntry health = await HealthOfAsync(leftBehind);
@@ -61,7 +61,7 @@ public sealed class FollowingTests
 
     [Long]
     [Fact]
-    public async Task SeedsOfBothSites_ReachThePrimaryOrFail_AndThoseOfTheStandbyStillReadIt()
+    public async Task SeedsOfBothSites_ReachThePrimaryOrFail_AndThoseOfTheStandbyReadItAsAnySite()
     {
         await using Sites sites = await Sites.StartAsync();
         await sites.Writer.PutAsync("stock", "100");
@@ -70,12 +70,12 @@ public sealed class FollowingTests
         string[] both = sites.BothSeeds.Split(',');
         string python = $$"""
             import kvstore
-            def read(seeds):
+            def read(seeds, any_site=False):
                 try:
-                    return kvstore.Client(seeds, timeout=2).get("stock").decode()
+                    return kvstore.Client(seeds, timeout=2, any_site=any_site).get("stock").decode()
                 except kvstore.UnavailableError as error:
                     return "is a standby" in str(error)
-            print({read("{{sites.BothSeeds}}") for _ in range(6)}, read("{{both[0]}}"))
+            print({read("{{sites.BothSeeds}}") for _ in range(6)}, read("{{both[0]}}", any_site=True))
             """;
         await sites.Reader.PutAsync("stock", "100");
         await using KvClient running = await KvClient.ConnectAsync(
@@ -97,12 +97,12 @@ public sealed class FollowingTests
         }
 
         Assert.Equal("{True} 100", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
-        Assert.Equal("100", (await Kvctl.RunAsync(sites.Standby.Seeds, "get", "stock")).Succeeded().Output.Trim());
+        Assert.Equal("100", (await Kvctl.RunAsync(sites.Standby.Seeds, "get", "stock", "--any-site")).Output.Trim());
     }
 
     [Long]
     [Fact]
-    public async Task SeedsOfTheStandbyUnderOtherNames_ReadIt_WhileOneIsDown()
+    public async Task SeedsOfTheStandbyUnderOtherNames_ReadItAsAnySite_WhileOneIsDown()
     {
         await using Sites sites = await Sites.ConnectAsync(
             await TestCluster.StartAsync(1, 2), await TestCluster.StartAsync(3, 2));
@@ -114,14 +114,14 @@ public sealed class FollowingTests
         await sites.Standby.KillAsync(0);
         string python = $"""
             import kvstore
-            print(kvstore.Client("{string.Join(',', seeds)}", timeout=20).get("stock").decode())
+            print(kvstore.Client("{string.Join(',', seeds)}", timeout=20, any_site=True).get("stock").decode())
             """;
 
         await using KvClient kv = await KvClient.ConnectAsync(
-            new KvClientOptions { Seeds = seeds, OperationTimeout = TimeSpan.FromSeconds(20) });
+            new KvClientOptions { Seeds = seeds, OperationTimeout = TimeSpan.FromSeconds(20), AnySite = true });
 
         Assert.Equal("100", await kv.GetTextAsync("stock"));
-        Assert.Equal("100", (await Kvctl.RunAsync(seeds, "get", "stock")).Succeeded().Output.Trim());
+        Assert.Equal("100", (await Kvctl.RunAsync(seeds, "get", "stock", "--any-site")).Succeeded().Output.Trim());
         Assert.Equal("100", (await Examples.RunAsync("python", python, sites.Primary.Stores)).Trim());
     }
 
@@ -217,10 +217,10 @@ public sealed class FollowingTests
             try:
                 kvstore.Client("{sites.BothSeeds}", timeout=5).get("site")
             except kvstore.UnavailableError as error:
-                print("detached" in str(error), kvstore.Client(kvstore.Site("{sites.BothSeeds}")).get("site"))
+                print("detached" in str(error), kvstore.Client("{sites.BothSeeds}", any_site=True).get("site"))
             """;
         Assert.Equal("True b'copy'", (await Examples.RunAsync("python", python, sites.Standby.Stores)).Trim());
-        await using var oneSite = new KvClient(new KvClientOptions { Sites = { new() { Seeds = both } } });
+        await using var oneSite = new KvClient(new KvClientOptions { Seeds = both, AnySite = true });
         Assert.Equal("copy", await oneSite.GetTextAsync("site"));
 
         (await sites.RunAsync("promote", "--primary-lost", "--yes")).Succeeded();

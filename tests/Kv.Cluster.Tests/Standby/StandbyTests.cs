@@ -196,7 +196,8 @@ public sealed class StandbyTests
         (await sites.RunAsync([.. init, replaced.Seeds[0], "--replace", "--yes"])).FailedWith(1, "the only copy");
         (await sites.RunAsync([.. init, sites.PrimarySeeds, "--replace", "--yes"])).FailedWith(1, "the only copy");
         (await sites.RunAsync("cancel")).FailedWith(1, "cannot be undone");
-        Assert.DoesNotContain("kvctl/", (await KvctlProcess.RunAsync(sites.Standby.Seeds, "export", "-")).Output);
+        KvctlResult export = await KvctlProcess.RunAsync(sites.Standby.Seeds, "export", "-", "--any-site");
+        Assert.DoesNotContain("kvctl/", export.Succeeded().Output);
         Array.ForEach(services, service => service.Kill());
         await sites.Primary.KillAsync(0);
         (await sites.RunAsync("promote", "--yes")).Succeeded();
@@ -337,7 +338,9 @@ public sealed class StandbyTests
             .FailedWith(1, "is a standby itself");
         (await ReversedAsync("send", "--primary", sites.Standby.Seeds[0])).FailedWith(2, "--seeds names the standby");
         (await sites.RunAsync("send", "--primary", empty.Seeds[0])).FailedWith(1, "the standby follows cluster");
-        (await KvctlProcess.RunAsync(sites.Standby.Seeds, "backup", folder["b"])).FailedWith(1, "back up its primary");
+        (await KvctlProcess.RunAsync(sites.Standby.Seeds, "backup", folder["b"])).FailedWith(1, "is a standby");
+        (await KvctlProcess.RunAsync(sites.Standby.Seeds, "backup", folder["b"], "--any-site"))
+            .FailedWith(1, "back up its primary");
         Assert.Equal(before.Select(row =>
             row.Revision), await sites.Reader.ScanAsync().Select(row => row.Revision).ToListAsync());
         Assert.Equal("a", (await sites.Writer.ScanAsync().SingleAsync()).KeyText);

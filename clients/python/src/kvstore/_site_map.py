@@ -112,10 +112,9 @@ class SiteMap:
     def choose(self) -> Report | None:
         """None = no site can be used now, or the present one stays as it is."""
         own = self.current
-        if own is None:
-            chosen = self._find_first()
-        else:
-            chosen = own if self.any_site else self._find_primary_after(own)
+        if own is not None and self.any_site:
+            return own
+        chosen = self._find_first() if own is None else self._find_primary_after(own)
         if chosen is not None:
             self.current = chosen
             self._term = max(self._term, chosen.term) if chosen.is_primary else self._term
