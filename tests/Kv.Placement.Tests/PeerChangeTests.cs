@@ -68,6 +68,24 @@ public class PeerChangeTests
         Assert.Empty(world.TakePeerChanges());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Change_OutlastsAPauseOfPlacement_ButNotTheSilenceOfItsStore(bool isPause)
+    {
+        DriverWorld world = World("1V 2v 3v");
+        ChangePeersResult? result = null;
+        world.Driver.ChangePeers(new RegionId(10), Changes("add 4"), dryRun: false, r => result = r);
+        world.Run();
+
+        Action<long> pass = isPause ? world.Clock.AdvanceMs : world.AdvanceMs;
+        pass(12_000);
+        world.Report(1, full: true, stopping: false, Region("1V 2v 3v", confVersion: 1, term: 5));
+        world.AdvanceMs(6_000);
+
+        Assert.Equal(isPause, result is null);
+    }
+
     [Fact]
     public void AddVoter_IsALearnerFirst_AndIsPromotedWhenTheStoreAgrees()
     {

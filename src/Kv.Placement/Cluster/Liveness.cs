@@ -20,6 +20,7 @@ internal sealed class Liveness(Leadership lead)
     private readonly Dictionary<PeerId, string> _stoppedPeers = [];
 
     private bool _isComplete;
+    private Instant? _lastTurn;
 
     /// <summary>How long a store that has not reported yet has left to do so.</summary>
     public long LeaseMsLeft => lead.Options.StoreLeaseMs - lead.Now.MsSince(lead.TookOver);
@@ -27,6 +28,22 @@ internal sealed class Liveness(Leadership lead)
     /// <summary>Regions without a leader on a store that is up.</summary>
     public int LeaderlessCount => lead.Regions.LeaderlessCount
         + lead.Stores.All.Where(store => !Runs(store)).Sum(store => lead.Regions.HoldingOf(store.Id).Led.Count);
+
+    /// <summary>Begins a turn. The time for which this process did not run says nothing about other stores.</summary>
+    public void ForgiveOwnPause()
+    {
+        long pausedMs = lead.Now.MsSince(_lastTurn ?? lead.Now);
+        _lastTurn = lead.Now;
+        if (pausedMs < StallReportMsMax)
+        {
+            return;
+        }
+
+        foreach (StoreEntry store in lead.Stores.All)
+        {
+            store.LastSign = LastSign(store).PlusMs(pausedMs);
+        }
+    }
 
     /// <summary>Whether the store is up, or only out of placement's reach. For what administrators are shown.</summary>
     public bool Runs(StoreEntry store) => IsUp(store) || lead.Links.IsCutFromPlacement(store);

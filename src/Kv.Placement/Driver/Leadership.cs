@@ -220,6 +220,7 @@ internal sealed class Leadership
             return _loader.MaybeRetry();
         }
 
+        Liveness.ForgiveOwnPause();
         bool worked = Reports.Take(reports);
         worked |= !Reports.IsBehind && Rounds.MaybeRun();
         Routes.PushChanges();
