@@ -1,6 +1,7 @@
 // Owns a run: founds a cluster of the shipped stores, placement and clients, lets faults happen, heals a
 // majority, and checks that everything open ends, every region is led, and everything told was true.
 using Kv.Base;
+using Kv.Client;
 using Kv.Placement;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -248,8 +249,10 @@ public sealed partial class SimCluster
         List<string> seeds = founders.ConvertAll(founder => founder.ClientAddress);
         for (int i = 0; i < _options.Load.Clients; i++)
         {
+            // The standby's services share the first client's event loop.
+            var client = new KvClientOptions { Seeds = seeds, Clock = _clock, AnySite = i == 0 && _options.HasStandby };
             _clients.Add(new SimClient(
-                i, seeds, _options.Load, _keys, _clock, _events, _random.Fork(), _network, _book,
+                i, client, _options.Load, _keys, _clock, _events, _random.Fork(), _network, _book,
                 _growth, _locks, _ledger, _ranges));
         }
     }

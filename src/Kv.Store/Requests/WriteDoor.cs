@@ -45,12 +45,9 @@ internal sealed class WriteDoor(
 
         NoteLoad(region!.Load, keys[0], write.Mutations);
         RegionDescriptor descriptor = region.Descriptor;
-        foreach (byte[] key in keys)
+        if (FindOutside(keys, descriptor) is { } outside)
         {
-            if (!descriptor.Contains(key))
-            {
-                return Errors.KeyNotInRegion(region, key);
-            }
+            return Errors.KeyNotInRegion(region, outside);
         }
 
         byte[]?[]? ends = hasRange ? EndsOf(write.Mutations, descriptor) : null;
@@ -265,6 +262,19 @@ internal sealed class WriteDoor(
         }
 
         return ends;
+    }
+
+    private static byte[]? FindOutside(List<byte[]> keys, RegionDescriptor region)
+    {
+        foreach (byte[] key in keys)
+        {
+            if (!region.Contains(key))
+            {
+                return key;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>A key of a step, or the end of one of its ranges, that the region does not have.</summary>

@@ -33,7 +33,7 @@ public sealed partial class SimClient : IClientTransport
     private bool _stopped;
 
     public SimClient(
-        int number, IReadOnlyList<string> seeds, LoadOptions load, KeySet keys, SimClock clock, EventQueue events,
+        int number, KvClientOptions options, LoadOptions load, KeySet keys, SimClock clock, EventQueue events,
         DeterministicRandom random, SimNetwork network, HistoryBook book, GrowthBook growth,
         LockBook locks, Ledger ledger, RangeBook ranges)
     {
@@ -49,7 +49,7 @@ public sealed partial class SimClient : IClientTransport
         _keys = keys;
         _nextName = $"c{number} next";
         Session = new SessionId(random.NextUInt64(), random.NextUInt64());
-        _pump = new ClientPump(new KvClientOptions { Seeds = seeds, Clock = clock }, random.Fork(), Session);
+        _pump = new ClientPump(options, random.Fork(), Session);
         _pump.SetTransport(this);
         _ranges = ranges;
         _scanner = new SimScanner(

@@ -181,12 +181,8 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
             case RegionError.KindOneofCase.StampTooOld:
                 OnStampTooOld(call, error.StampTooOld);
                 break;
-            case RegionError.KindOneofCase.Undetermined when hasLeftSession && call.Wanted && !call.MaybeExecuted:
-                call.ForgetIdentity();
-                Hop(call, BackoffKind.RegionMiss);
-                break;
             case RegionError.KindOneofCase.Undetermined:
-                OnUndetermined(call, error);
+                OnUndetermined(call, error, hasLeftSession);
                 break;
             case RegionError.KindOneofCase.InvalidRequest:
                 OnInvalidRequest(call, error);
@@ -348,8 +344,15 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         }
     }
 
-    private void OnUndetermined(RegionCall call, RegionError error)
+    private void OnUndetermined(RegionCall call, RegionError error, bool hasLeftSession)
     {
+        if (hasLeftSession && call.Wanted && !call.MaybeExecuted)
+        {
+            call.ForgetIdentity();
+            Hop(call, BackoffKind.RegionMiss);
+            return;
+        }
+
         if (!call.Operation.IsWrite || error.MaybeApplied)
         {
             // A read may always be asked again; a write may with the same identity, for the region remembers it.

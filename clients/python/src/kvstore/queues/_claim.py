@@ -35,6 +35,7 @@ _RETRIES_PER_TTL = 30
 async def _timeout_at(deadline: float) -> AsyncIterator[None]:
     """The loop's clock does not count a sleep. It is read first, so a pause cannot make the timeout late."""
     loop = asyncio.get_running_loop()
+    timer: asyncio.Handle
 
     def look() -> None:
         nonlocal timer
@@ -45,7 +46,7 @@ async def _timeout_at(deadline: float) -> AsyncIterator[None]:
             timeout.reschedule(now)
 
     async with asyncio.timeout(None) as timeout:
-        timer: asyncio.Handle = loop.call_soon(look)
+        timer = loop.call_soon(look)
         try:
             yield
         finally:
