@@ -254,7 +254,7 @@ internal sealed class OperatorSteps(OperatorWorld world)
     private bool TryStart()
     {
         Machine[] stopped = world.Shuffle(world.Machines.Where(static one => one.Directory.Owner is not null));
-        return world.Random.Chance(0.5) ? stopped.Any(TryStart) : stopped.Count(TryStart) > 0;
+        return world.Random.Chance(0.5) ? stopped.Any(TryStart) : TryStartAll(stopped);
     }
 
     private bool TryRestart()
@@ -267,7 +267,14 @@ internal sealed class OperatorSteps(OperatorWorld world)
             machine.Stop(losesPower);
         }
 
-        return machines.Count(TryStart) > 0;
+        return TryStartAll(machines);
+    }
+
+    /// <summary>Returns whether any has started.</summary>
+    private bool TryStartAll(IEnumerable<Machine> machines)
+    {
+        int startedCount = machines.Count(TryStart);
+        return startedCount > 0;
     }
 
     private bool TryPartition()

@@ -1,7 +1,6 @@
 // Owns the applications of a history. They write new keys at every store that leads a region, so that a second cluster
 // gets writes as well as the first.
 using Google.Protobuf;
-using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Store.Regions;
