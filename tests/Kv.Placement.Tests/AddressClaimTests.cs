@@ -41,6 +41,22 @@ public class AddressClaimTests
     }
 
     [Fact]
+    public void Restart_OfAReplacedStore_IsRejectedWhileItsSuccessorRuns()
+    {
+        Join();
+        _world.AdvanceMs(_world.Options.StoreLeaseMs);
+        ulong successor = Join().Response!.StoreId;
+
+        for (int round = 0; round < 2; round++)
+        {
+            Report(successor, Third);
+            Report(3, Third);
+        }
+
+        Assert.Equal([3UL], Rejected);
+    }
+
+    [Fact]
     public void Restart_IsRejectedOnceTheHolderReports_AlsoByTheNextDriver()
     {
         Report(2, Third);

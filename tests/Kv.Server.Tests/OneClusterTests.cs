@@ -50,8 +50,13 @@ public sealed class OneClusterTests : IDisposable
         Assert.Contains(setting, (await again.Channel.CallUnaryAsync(Survey, new())).BootstrapsAloneBy);
     }
 
-    [Fact]
-    public async Task Join_OfAStoreThatIsAClusterOfItsOwn_IsAnError_AndChangesNothing()
+    [Theory]
+    [InlineData("cluster.join", 1, "start with an empty directory")]
+    [InlineData("cluster.founders", 1, "start with an empty directory")]
+    [InlineData("cluster.join", 0, "wrong port")]
+    [Sweep(QuickRows = 1)]
+    public async Task Join_OfAStoreThatIsAClusterOfItsOwn_IsAnError_AndChangesNothing(
+        string setting, int port, string words)
     {
         await using RunningServer other = Start(0);
         await using (RunningServer alone = Start(1))
@@ -60,13 +65,38 @@ public sealed class OneClusterTests : IDisposable
         }
 
         await other.PutAsync("a", "other");
-        await using (RunningServer joining = Start(1, "--join", PeerOf(0)))
+        string own = setting == "cluster.founders" ? $",{PeerOf(1)},{PeerOf(2)}" : "";
+        await using (RunningServer joining = Start(1, $"--set={setting}={_stores[0][port]}{own}"))
         {
-            await ExitsAsync(joining, $"cluster.join names {PeerOf(0)}", "start with an empty directory");
+            await ExitsAsync(joining, setting, $"names {_stores[0][port]}", words);
         }
 
         await using RunningServer unanswered = Start(1, "--join", PeerOf(2));
         Assert.Equal("1", await unanswered.GetAsync("a"));
+        await SaysAsync(unanswered, $"cannot tell whether {PeerOf(2)} belongs to another");
+    }
+
+    [Fact]
+    [Sweep]
+    public async Task Join_OfACopyOfTheOnlyStore_IsAnError()
+    {
+        await using (RunningServer stopped = Start(0))
+        {
+            await stopped.PutAsync("a", "1");
+        }
+
+        foreach (string file in Directory.GetFiles(_folder["store0"], "*", SearchOption.AllDirectories))
+        {
+            string copied = file.Replace(_folder["store0"], _folder["store1"], StringComparison.Ordinal);
+            Directory.CreateDirectory(Path.GetDirectoryName(copied)!);
+            File.Copy(file, copied);
+        }
+
+        await using RunningServer original = Start(0);
+        await original.PutAsync("a", "2");
+        await using RunningServer copy = Start(1, "--join", PeerOf(0));
+
+        await ExitsAsync(copy, "this directory is a copy");
     }
 
     [Fact]

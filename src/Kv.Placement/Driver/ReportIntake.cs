@@ -70,8 +70,16 @@ internal sealed class ReportIntake(Leadership lead)
             return;
         }
 
-        if (store.IsOutdated(report) || (store.Record.Replaced && !lead.GivenUp.TryTakeBack(store, report)))
+        if (store.IsOutdated(report))
         {
+            return;
+        }
+
+        if (store.Record.Replaced && !lead.GivenUp.TryTakeBack(store, report))
+        {
+            // It may still lead regions, whose clients would reach its successor instead.
+            StoreInfo returned = report.Info ?? store.Info;
+            MaybeReject(returned, report.Incarnation, lead.Stores.Sharing(returned));
             return;
         }
 
@@ -126,14 +134,24 @@ internal sealed class ReportIntake(Leadership lead)
     private bool ClaimsTakenAddress(StoreEntry store)
     {
         StoreEntry[] holders = lead.Addresses.HoldersOfNewAddresses(store);
-        if (holders.Length > 0 && lead.Addresses.WhyRejected(store.Info, store.Incarnation, holders) is { } why)
+        if (holders.Length > 0)
         {
-            lead.Log($"store {store.Id} is rejected: {why}");
-            var rejection = new StoreRejection { Incarnation = store.Incarnation, Reason = why };
-            lead.Driver.Outbox.Send(store.Id, new PlacementOrders { PlacementTerm = lead.Term, Rejection = rejection });
+            MaybeReject(store.Info, store.Incarnation, holders);
         }
 
         return holders.Length > 0;
+    }
+
+    /// <summary>Ends this start of the claimant once a holder of its address is known to run.</summary>
+    private void MaybeReject(StoreInfo claimant, ulong incarnation, IEnumerable<StoreEntry> holders)
+    {
+        if (lead.Addresses.WhyRejected(claimant, incarnation, holders) is { } why)
+        {
+            lead.Log($"store {claimant.Id} is rejected: {why}");
+            var rejection = new StoreRejection { Incarnation = incarnation, Reason = why };
+            lead.Driver.Outbox.Send(
+                new StoreId(claimant.Id), new PlacementOrders { PlacementTerm = lead.Term, Rejection = rejection });
+        }
     }
 
     /// <summary>

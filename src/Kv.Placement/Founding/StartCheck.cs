@@ -4,15 +4,17 @@ using Kv.Base;
 using Kv.Protocol;
 using Kv.Protocol.Placement.V1;
 using Kv.Protocol.V1;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Placement.Founding;
 
 /// <summary>
-/// Throws <see cref="MisplacedStoreException"/> from its turn if the store is a cluster of its own and is configured to
-/// join another, or if another store runs at its peer address.
+/// Throws <see cref="MisplacedStoreException"/> from its turn if the store is a cluster of its own and its settings
+/// name another cluster, a wrong port or a copy of this store, or if another store runs at its peer address.
 /// </summary>
 public sealed class StartCheck : Pump
 {
+    private const string Settings = "cluster.join or cluster.founders";
     private const int PauseMsMin = 500;
     private const int PauseMsMax = 30_000;
 
@@ -21,6 +23,7 @@ public sealed class StartCheck : Pump
     private readonly Func<IReadOnlyList<StoreInfo>> _others;
     private readonly Action<string, Action<FoundingReply<InspectResponse>>> _inspect;
     private readonly TimeProvider _clock;
+    private readonly ILogger _log;
     private readonly Action _onAsked;
     private readonly Mailbox<Action> _mailbox;
 
@@ -34,19 +37,21 @@ public sealed class StartCheck : Pump
 
     /// <param name="cluster">The cluster that the directory holds.</param>
     /// <param name="self">This store, with its id.</param>
-    /// <param name="join">The addresses of cluster.join, if this store has bootstrapped its cluster; else none.</param>
+    /// <param name="seeds">Those of cluster.join and cluster.founders, if the store has bootstrapped alone.</param>
     /// <param name="others">The other stores that this one knows, also removed and lost ones.</param>
     /// <param name="inspect">Asks who is at an address; the callback is called once, from any thread.</param>
     /// <param name="clock">The clock seam.</param>
+    /// <param name="log">Gets a warning about each seed that does not respond.</param>
     /// <param name="onAsked">Called once, when each address has responded or failed: the store may serve
     /// clients.</param>
     public StartCheck(
         ClusterId cluster,
         StoreInfo self,
-        IReadOnlyList<string> join,
+        IReadOnlyList<string> seeds,
         Func<IReadOnlyList<StoreInfo>> others,
         Action<string, Action<FoundingReply<InspectResponse>>> inspect,
         TimeProvider clock,
+        ILogger log,
         Action onAsked)
     {
         _cluster = cluster;
@@ -54,9 +59,10 @@ public sealed class StartCheck : Pump
         _others = others;
         _inspect = inspect;
         _clock = clock;
+        _log = log;
         _onAsked = onAsked;
         _mailbox = new Mailbox<Action>(this, 64);
-        _unasked = others().Count == 0 ? [.. join] : [];
+        _unasked = others().Count == 0 ? [.. seeds.Where(seed => !PeerAddress.AreSame(seed, self.PeerAddress))] : [];
         _open = others().Any(self.HasAddressOf) ? [self.PeerAddress] : [.. _unasked];
         if (_unasked.Count == 0)
         {
@@ -86,21 +92,38 @@ public sealed class StartCheck : Pump
         _pauseMs = Math.Min(2 * _pauseMs, PauseMsMax);
         foreach (string address in _open)
         {
-            _inspect(address, reply => _mailbox.Post(() => OnReply(address, reply.Value)));
+            _inspect(address, reply => _mailbox.Post(() => OnReply(address, reply)));
         }
 
         return true;
     }
 
-    private void OnReply(string address, InspectResponse? there)
+    private void OnReply(string address, FoundingReply<InspectResponse> reply)
     {
-        if (there is { ClusterId: not 0, Undecided: false } && _open.Remove(address)
+        if (reply.Refusal is { } wrongPort && _others().Count == 0)
+        {
+            throw new MisplacedStoreException($"{Settings} names {wrongPort}");
+        }
+
+        if (reply.Value is { ClusterId: not 0, Undecided: false } there && _open.Remove(address)
             && WhyMisplaced(address, there) is { } why)
         {
             throw new MisplacedStoreException(why);
         }
 
-        if (_unasked.Remove(address) && _unasked.Count == 0)
+        if (!_unasked.Remove(address))
+        {
+            return;
+        }
+
+        if (reply.Failure is { } failure)
+        {
+            _log.LogWarning(
+                "this store serves its own single-store cluster, and cannot tell whether {Address} belongs to another: "
+                    + "{Why}", address, failure);
+        }
+
+        if (_unasked.Count == 0)
         {
             _onAsked();
         }
@@ -108,16 +131,24 @@ public sealed class StartCheck : Pump
 
     private string? WhyMisplaced(string address, InspectResponse there)
     {
+        const string Advice = "to join, start with an empty directory; to keep this cluster and its data, remove that "
+            + "address";
         if (there.ClusterId != _cluster.Value)
         {
             return _others().Count > 0 ? null
-                : $"cluster.join names {address}, a store of cluster {new ClusterId(there.ClusterId)}, but this "
-                    + $"directory holds the single-store cluster {_cluster}: to join, start with an empty directory; "
-                    + "to keep this cluster and its data, remove cluster.join";
+                : $"{Settings} names {address}, a store of cluster {new ClusterId(there.ClusterId)}, but this "
+                    + $"directory holds the single-store cluster {_cluster}: {Advice}";
+        }
+
+        bool hasOwnAddress = PeerAddress.AreSame(there.Store?.PeerAddress ?? "", _self.PeerAddress);
+        if (there.StoreId == _self.Id && !hasOwnAddress && _others().Count == 0)
+        {
+            return $"{Settings} names {address}, where store {_self.Id} runs, and this directory is a copy of that "
+                + $"store's: {Advice}";
         }
 
         // A stale DNS record can lead to another store too, but that one advertises another name.
-        return there.StoreId != _self.Id && PeerAddress.AreSame(there.Store?.PeerAddress ?? "", _self.PeerAddress)
+        return there.StoreId != _self.Id && hasOwnAddress
             ? $"store {there.StoreId} runs at {address}, which this store advertises too: give this store an address "
                 + "of its own (advertise.peer)"
             : null;

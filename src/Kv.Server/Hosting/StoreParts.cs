@@ -39,8 +39,8 @@ internal sealed class StoreParts
 
         var seeds = new SeedPump(context.Cluster, options.Seeds, peers.Inspect, context.Clock, Store.LearnStore);
         var check = new StartCheck(
-            context.Cluster, context.Self, founding.Founders.Count == 1 ? options.Join : [], Store.OtherStores,
-            peers.Inspect, context.Clock, _checked.SetResult);
+            context.Cluster, context.Self, founding.Founders.Count == 1 ? options.Seeds : [], Store.OtherStores,
+            peers.Inspect, context.Clock, loggers.CreateLogger("server"), _checked.SetResult);
         Pump[] checks = check.NextDue == Instant.Never ? [] : [check];
         Pumps = [Placement, .. Store.Pumps, seeds, .. checks];
     }
