@@ -52,23 +52,26 @@ internal sealed class LostWritesReview(
         }
 
         using LostWriteFiles? files = path is null || IsDryRun ? null : new LostWriteFiles(path);
-        if (promotion is { IsLossless: true } && await IsDemotedAsync(cancellationToken))
+        if (promotion is not null && await IsAsSwitchedOverAsync(promotion, cancellationToken))
         {
             return 0;
         }
 
         if (files is not null && (promotion is not null || plan.IsOlder))
         {
-            await TryStopWritesAsync(plan.Primary, cancellationToken);
+            await StopWritesAsync(plan.Primary, cancellationToken);
         }
 
         var lost = new LostWrites(former.Data.Client, primary.Client, promotion ?? new Pairing(), TimeProvider.System);
         long count = await ReadAsync(lost, files, cancellationToken);
+        if (files is not null || IsDryRun || DiscardsLost)
+        {
+            return count;
+        }
 
-        // An init that is rejected at once changes nothing.
-        return files is null && !IsDryRun && !DiscardsLost && await TryStopWritesAsync(plan.Primary, cancellationToken)
-            ? await ReadAsync(lost, files, cancellationToken)
-            : count;
+        // Only now, so that an init that is rejected at once changes nothing.
+        await StopWritesAsync(plan.Primary, cancellationToken);
+        return await ReadAsync(lost, files, cancellationToken);
     }
 
     private async Task<long> ReadAsync(LostWrites lost, LostWriteFiles? files, CancellationToken cancellationToken)
@@ -121,20 +124,23 @@ internal sealed class LostWritesReview(
         }
     }
 
-    /// <summary>False = it was made writable again after its switchover.</summary>
-    private async Task<bool> IsDemotedAsync(CancellationToken cancellationToken) =>
-        !WriteModes.HasOwnWrites(await former.Standby.Modes.FindAsync(cancellationToken));
+    /// <summary>Whether the cluster still has the mode in which a switchover has copied all its writes.</summary>
+    private async Task<bool> IsAsSwitchedOverAsync(Pairing promotion, CancellationToken cancellationToken) =>
+        promotion.DemotedEpoch != 0
+        && (await former.Standby.Modes.FindAsync(cancellationToken))?.Epoch == promotion.DemotedEpoch;
 
-    /// <summary>A write after the comparison would be erased unseen. False = the cluster accepted none.</summary>
-    private async Task<bool> TryStopWritesAsync(ulong successor, CancellationToken cancellationToken)
+    /// <summary>
+    /// A write after the comparison would be erased unseen. An interrupted demotion may have left regions writable.
+    /// </summary>
+    private async Task StopWritesAsync(ulong successor, CancellationToken cancellationToken)
     {
-        if (await former.Standby.Modes.FindAsync(cancellationToken) is not { Kind: WriteModeKind.Writable })
+        if (await former.Standby.Modes.FindAsync(cancellationToken) is null)
         {
-            return false;
+            return;
         }
 
         var demoted = new StoredMode(WriteModeKind.Demoted, successor);
-        await former.Standby.Modes.ChangeAsync(_ => Task.FromResult(demoted), cancellationToken);
-        return true;
+        await former.Standby.Modes.ChangeAsync(
+            mode => Task.FromResult(WriteModes.HasOwnWrites(mode) ? demoted : StoredMode.Of(mode)), cancellationToken);
     }
 }

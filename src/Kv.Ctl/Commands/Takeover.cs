@@ -19,6 +19,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
     /// <summary>Null = it has not been tried yet.</summary>
     private Reach? _reach;
 
+    /// <summary>Another cluster that the primary has given its writes to; 0 = none is known.</summary>
+    private ulong _successor;
+
     private enum Reach
     {
         /// <summary>The primary is unreachable, or serves no requests.</summary>
@@ -43,6 +46,13 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
 
         StandbyRole role = state.Role;
         _reach = await TryPrimaryAsync(await Pairings.ReadAsync(standby, role, cancellationToken), cancellationToken);
+        if (_successor != 0)
+        {
+            throw CtlException.Failure(
+                "the standby was not promoted: its primary has given its writes to cluster "
+                    + $"{new Base.ClusterId(_successor)}. If that cluster is lost, add --primary-lost");
+        }
+
         if (_reach == Reach.Denied && await WhySendCannotDemoteAsync(role, cancellationToken) is { } why)
         {
             throw CtlException.Failure(
@@ -101,9 +111,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
         }
 
         Reach reach = Reach.None;
+        ulong own = await standby.GetClusterIdAsync(cancellationToken);
         try
         {
-            ulong own = await standby.GetClusterIdAsync(cancellationToken);
             await UseAsync(pairing, Pairings.GrantOf(pairing, own), TryAsync, cancellationToken);
             return reach;
         }
@@ -120,7 +130,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
             KvChanges first = await site.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
             if (first.Cursor.ClusterId == pairing.PrimaryClusterId)
             {
-                reach = await site.Modes.FindAsync(cancellationToken) is null ? Reach.Denied : Reach.Direct;
+                WriteMode? mode = await site.Modes.FindAsync(cancellationToken);
+                reach = mode is null ? Reach.Denied : Reach.Direct;
+                _successor = mode is null || mode.PrimaryClusterId == own ? 0 : mode.PrimaryClusterId;
             }
         }
     }

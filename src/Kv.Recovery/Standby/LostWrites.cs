@@ -60,6 +60,10 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
             {
                 yield return new LostWrite(RowOf(pair, kind, now.Cursor), kind);
             }
+            else if (!differs && canJudge && IsWrittenAtBoth(pair))
+            {
+                yield return new LostWrite(RowOf(pair, LostKind.Conflict, now.Cursor), LostKind.Conflict);
+            }
 
             if (pair.Old.Sequence > (pair.New.Sequence ?? 0))
             {
@@ -92,6 +96,10 @@ internal sealed class LostWrites(IKvClient former, IKvClient current, Pairing pr
             Condition = pair.Old.Value is null && kind == LostKind.Unjudged ? null : condition,
         };
     }
+
+    /// <summary>Equal values can hide a lost write, as when each site has sold the last item.</summary>
+    private bool IsWrittenAtBoth(RowPair pair) => pair.New.Revision > promotion.PromotedRevision
+        && pair.Old.Revision > _kept?.Revisions[ByteString.CopyFrom(pair.Key.Span)];
 
     /// <summary>For a key that differs. Null = only the new primary has changed it.</summary>
     private LostKind? Judge(RowPair pair, RememberedDeletes oldDeletes, RememberedDeletes newDeletes)

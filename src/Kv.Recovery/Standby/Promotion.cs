@@ -26,7 +26,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     {
         StandbyRole role = await FenceOutServicesAsync(at, cancellationToken);
         await NamePrimaryAsync(role, cancellationToken);
-        return await FinishAsync(cancellationToken);
+        return await FinishAsync(demotedEpoch: 0, cancellationToken);
     }
 
     /// <exception cref="RecoveryException">The primary may still be writable, and have later writes.</exception>
@@ -144,7 +144,9 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     }
 
     /// <summary>All that follows the fencing of the services.</summary>
-    public async Task<DateTimeOffset> FinishAsync(CancellationToken cancellationToken)
+    /// <param name="demotedEpoch">See <see cref="Pairing.DemotedEpoch"/>.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public async Task<DateTimeOffset> FinishAsync(ulong demotedEpoch, CancellationToken cancellationToken)
     {
         DateTimeOffset moment = await ApplyStepsAsync(cancellationToken);
         StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
@@ -165,7 +167,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
 
         await Fence.CommitAsync([StandbyKeys.Row(StandbyKeys.Raise, value: null)], cancellationToken);
         await Pairings.ChangeAsync(
-            standby, state.Role, pairing => NotePromotion(pairing, state, raised), cancellationToken);
+            standby, state.Role, pairing => NotePromotion(pairing, state, raised, demotedEpoch), cancellationToken);
         await EndRoleAsync(
             StoredMode.Writable,
             mode => state.Role.TakesOver() ? WriteModes.FirstEpochAt(raised) : WriteModes.DetachedEpochOf(mode),
@@ -174,7 +176,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
     }
 
     /// <summary>An earlier run may have made the cluster writable already, so its record stays.</summary>
-    private static void NotePromotion(Pairing pairing, StandbyState state, ulong revision)
+    private static void NotePromotion(Pairing pairing, StandbyState state, ulong revision, ulong demotedEpoch)
     {
         if (pairing.PromotedRevision != 0)
         {
@@ -185,9 +187,9 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         bool hasAllSteps = state.Applied.Number == state.Sent.Number;
         pairing.PromotedRevision = revision;
         pairing.PromotedCursor = hasAllSteps && state.Sent.Cursor!.Length <= CursorCharsMax ? state.Sent.Cursor : "";
-        pairing.IsLossless = role.Switchover?.PrimaryBefore is not null;
+        pairing.DemotedEpoch = demotedEpoch;
         pairing.IsDiverged = state.Sent.Halted is not null;
-        if (pairing.IsLossless)
+        if (role.Switchover?.PrimaryBefore is not null)
         {
             (pairing.Access, pairing.GrantToken) = (null, "");
         }

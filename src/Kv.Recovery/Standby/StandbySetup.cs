@@ -174,6 +174,13 @@ internal sealed class StandbySetup(
 
         PrimaryHistory.RequireNoSuccessor(
             await new ClusterPrimary(primaryData.Client).FindSuccessorAsync(cancellationToken));
+        if (WriteModes.IsDetached((await ClusterDescription.FindSiteAsync(primaryData, cancellationToken))?.Mode))
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --primary is a detached copy; --seeds names the standby, and --primary the cluster "
+                    + "that the applications use. 'kvctl standby promote --primary-lost' puts the copy in charge");
+        }
+
         if (status.ProtocolVersion < ProtocolVersion.Standby)
         {
             throw TooOld("standby");

@@ -59,8 +59,8 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         try
         {
             await _promotion.NamePrimaryAsync(role, cancellationToken);
-            await MoveWritesAsync(cancellationToken);
-            return await _promotion.FinishAsync(cancellationToken);
+            ulong demotedEpoch = await MoveWritesAsync(cancellationToken);
+            return await _promotion.FinishAsync(demotedEpoch, cancellationToken);
         }
         catch (Exception cause)
             when (cause is KvException or RecoveryException && !cancellationToken.IsCancellationRequested)
@@ -138,7 +138,8 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         }
     }
 
-    private async Task MoveWritesAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the epoch of the primary's read-only mode.</summary>
+    private async Task<ulong> MoveWritesAsync(CancellationToken cancellationToken)
     {
         var locks = new HeldLocks();
         await using var sender = new Sender(primary, standby, options, _promotion.Fence) { OnRow = locks.Note };
@@ -153,6 +154,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
         options.Log("the standby has caught up; making the primary read-only");
         await _promotion.ChangeModeAsync(primary.Modes, Demote, cancellationToken);
         long demotedAt = options.Clock.GetTimestamp();
+        ulong demotedEpoch = 0;
         List<KvViewRow> held = [];
         await CopyAsync(sender, ReadLocksAsync, cancellationToken);
 
@@ -170,6 +172,8 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
             await options.PauseAsync(left, cancellationToken);
         }
 
+        return demotedEpoch;
+
         StoredMode Demote(WriteMode current)
         {
             PrimaryHistory.RequireNoSuccessor(current.PrimaryClusterId, own);
@@ -183,6 +187,7 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
                 throw RecoveryException.Failure("another command has made the primary writable again");
             }
 
+            demotedEpoch = view.Parts.Min(static part => part.Opened.WriteMode.Epoch);
             held = await locks.ReadAsync(view, cancellationToken);
         }
     }

@@ -147,6 +147,46 @@ public sealed class LostWriteTests : IDisposable
         Assert.Null(await sites.Reader.GetAsync("mark"));
     }
 
+    [Fact]
+    public async Task SameValue_WrittenAtBothSites_IsAConflict()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.Writer.PutAsync("stock", "1");
+        await FailOverAsync(sites, lost => lost.AddAsync("stock", -1).AsTask());
+        await sites.Reader.AddAsync("stock", -1);
+
+        (await InitAsync(sites, "--save-lost", _folder["lost"])).Succeeded();
+
+        Assert.Equal(["stock"], KeysIn("lost.conflicts"));
+    }
+
+    [Fact]
+    public async Task Write_AtAFormerPrimaryThatWasWritableAfterItsSwitchover_IsSaved()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.FollowAsync();
+        (await sites.RunAsync("promote", "--primary", sites.PrimarySeeds, "--yes")).Succeeded();
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "cluster", "read-only", "off", "--force")).Succeeded();
+        await sites.Writer.PutAsync("order", "77");
+        (await sites.RunAsync("demote", "--primary", sites.PrimarySeeds)).Succeeded();
+
+        (await InitAsync(sites, "--save-lost", _folder["lost"])).Succeeded();
+
+        Assert.Equal(["order"], KeysIn("lost"));
+    }
+
+    [Fact]
+    public async Task Init_WithADetachedCopyAsThePrimary_IsRejected()
+    {
+        await using Sites sites = await Sites.StartAsync();
+        await sites.FollowAsync();
+        (await sites.RunAsync("promote", "--detach", "--yes")).Succeeded();
+
+        (await InitAsync(sites, "--discard-newer")).FailedWith(1, "detached copy");
+
+        (await Kvctl.RunAsync(sites.Primary.Seeds, "put", "still", "the primary")).Succeeded();
+    }
+
     /// <summary>The old primary runs again afterwards, without its recent changes in memory.</summary>
     private static async Task FailOverAsync(Sites sites, Func<KvClient, Task> lose)
     {

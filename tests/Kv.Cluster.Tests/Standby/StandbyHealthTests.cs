@@ -77,6 +77,7 @@ public sealed class StandbyHealthTests
         (await sites.RunAsync(["promote", .. old, "--yes"])).FailedWith(1, Reason);
         (await sites.RunAsync(["cancel", .. old])).FailedWith(1, Reason);
         (await sites.RunAsync(["init", .. old])).FailedWith(1, Reason);
+        (await sites.RunAsync("promote", "--yes")).FailedWith(1, Reason, "--primary-lost");
         sites.StartSend();
         await Wait.UntilAsync(async () =>
             (await sites.RunAsync("status", "--lag-max", "1h")).Error.Contains(Reason) ? null : "no problem");

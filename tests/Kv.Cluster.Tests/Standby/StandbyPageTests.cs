@@ -26,6 +26,7 @@ public sealed class StandbyPageTests
             ["B"] = second.Seeds[0],
             ["PATH"] = $"{Path.GetDirectoryName(Programs.KvCtl)}:{Environment.GetEnvironmentVariable("PATH")}",
         });
+        string anySite = titles is ["Go back to 14:07:31"] ? "--any-site" : "";
         await File.WriteAllTextAsync(folder["commands"], $$"""
             for name in A B; do
               admin="--seeds ${!name} --ca $name/ca.crt --cert $name/admin.crt --key $name/admin.key"
@@ -45,8 +46,8 @@ public sealed class StandbyPageTests
             time=$(date -u +%FT%T.%3NZ)
             send after
             {{string.Concat(titles.Select(Blocks)).Replace("2027-01-05T14:07:31Z", "$time")}}
-            kvctl put next order $(site {{writable}} admin)
-            kvctl get order $(site {{writable}} admin) >value
+            kvctl put next order $(site {{writable}} admin) {{anySite}}
+            kvctl get order $(site {{writable}} admin) {{anySite}} >value
             kill $(jobs -p) || true
             wait
 

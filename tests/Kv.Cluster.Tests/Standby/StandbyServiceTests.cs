@@ -100,7 +100,7 @@ public sealed class StandbyServiceTests : IAsyncLifetime
     private async Task WaitForCopyAsync(string value)
     {
         await RunAsync("primary", $"put key {value}");
-        await Wait.UntilAsync(async () => (await RunAsync("standby", "scan --prefix key")).Contains(value)
+        await Wait.UntilAsync(async () => (await RunAsync("standby", "scan --prefix key --any-site")).Contains(value)
             ? null
             : $"the standby lacks '{value}'");
     }
