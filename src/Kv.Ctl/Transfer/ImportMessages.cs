@@ -30,7 +30,8 @@ internal sealed class ImportMessages(ImportOptions options, TextWriter output)
             output.WriteLine(MessageText.OneLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{options.InputName}:{line.Line}: conflict: the key {ByteText.Format(line.Row.Key.Span)} {change} "
-                    + $"since this line was saved, so it stays as it is; to replace it, import the line without \"if\"")));
+                    + $"since this line was saved, so it stays as it is; to replace it, import the line without "
+                    + $"its field \"if\"")));
         }
     }
 

@@ -95,13 +95,14 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
         .Select(static user => user.Name);
 
     private static PrimaryAccess Describe(
-        ClusterStatusResponse status, AccessPolicy policy, ulong standbyId, string token) => new()
-    {
-        Addresses = { status.Stores.Select(static one => one.Store.ClientAddress).Distinct().Take(AddressesMax) },
-        IsClosed = policy.Mode == AccessMode.On,
-        Users = { UsersOf(policy).Take(UsersMax) },
-        AcceptsGrant = HasToken(policy, standbyId, token),
-    };
+        ClusterStatusResponse status, AccessPolicy policy, ulong standbyId, string token) =>
+        new()
+        {
+            Addresses = { status.Stores.Select(static one => one.Store.ClientAddress).Distinct().Take(AddressesMax) },
+            IsClosed = policy.Mode == AccessMode.On,
+            Users = { UsersOf(policy).Take(UsersMax) },
+            AcceptsGrant = HasToken(policy, standbyId, token),
+        };
 
     private static bool HasToken(AccessPolicy policy, ulong standbyId, string token) => policy.Users
         .Where(user => user.Name == DemotionGrants.UserOf(standbyId))

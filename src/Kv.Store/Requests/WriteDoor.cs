@@ -78,9 +78,7 @@ internal sealed class WriteDoor(
         OutcomeOptions options = OptionsOf(identity.Session);
         if (write.IsTentative && options == OutcomeOptions.None)
         {
-            return identity.Session == IdempotencyKeys.SessionId
-                ? Errors.Busy($"protocol {ProtocolVersion.KeyedOutcomes} is not active on this store yet", 50)
-                : Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
+            return WhyNotTentative(identity);
         }
 
         ArraySegment<byte> command =
@@ -88,13 +86,9 @@ internal sealed class WriteDoor(
         options |= ShortenedOutcome(write.Identity, write.Mutations);
         EntryCodec.AddOptions(command, write.IsTentative ? options | OutcomeOptions.Tentative : options);
         MarkSites(request, command);
-        proposal = proposal with
-        {
-            Command = command,
-            LacksIdentity = write.Identity is null,
-            IsOutOfSpace = MayHaveOtherAttempts(write.Identity) ? SpaceCheckOf(region, request) : null,
-        };
-        return proposer.Submit(proposal, write.Mutations, keys);
+        Func<bool>? isOutOfSpace = MayHaveOtherAttempts(write.Identity) ? SpaceCheckOf(region, request) : null;
+        proposal = proposal with { Command = command, LacksIdentity = write.Identity is null };
+        return proposer.Submit(proposal with { IsOutOfSpace = isOutOfSpace }, write.Mutations, keys);
     }
 
     public RegionError? Step(Request request, IResponseSink sink)
@@ -263,6 +257,11 @@ internal sealed class WriteDoor(
 
         return ends;
     }
+
+    private static RegionError WhyNotTentative(CommandIdentity identity) =>
+        identity.Session == IdempotencyKeys.SessionId
+            ? Errors.Busy($"protocol {ProtocolVersion.KeyedOutcomes} is not active on this store yet", 50)
+            : Errors.Invalid("is_tentative", "it needs an identity from an idempotency key");
 
     private static byte[]? FindOutside(List<byte[]> keys, RegionDescriptor region)
     {

@@ -158,6 +158,40 @@ public sealed partial class DataFormatTests : IDisposable
         await CheckRestoredRowsAsync([second.Client]);
     }
 
+    /// <summary>
+    /// Three killed stores: a former primary, its successor with commands that need a primary in its log, and that
+    /// one's standby.
+    /// </summary>
+    [Long]
+    [Fact]
+    public async Task PairOfProtocol11_KeepsItsKeys_TheTimeOfItsPromotion_AndItsPairings()
+    {
+        const ulong PromotedAt = 1799168677435881;
+        await ExtractAsync("pair-protocol-11.tar.gz");
+        LocalStoreAddresses[] sites = [.. Enumerable.Range(0, 3).Select(_ => KvServerRun.FreeAddresses())];
+        await using KvServerRun former = KvServerRun.Start(KvServerRun.Arguments(_folder["former"], sites[0]));
+        await using KvServerRun primary = KvServerRun.Start(KvServerRun.Arguments(_folder["primary"], sites[1]));
+        await using KvServerRun standby = KvServerRun.Start(KvServerRun.Arguments(_folder["standby"], sites[2]));
+        foreach (LocalStoreAddresses site in sites)
+        {
+            await Wait.UntilAsync(async () =>
+                await Kvctl.RunAsync([site.Client], "scan", "--any-site") is { ExitCode: not 0 } no ? no.Error : null);
+        }
+
+        await CheckRestoredRowsAsync([sites[1].Client]);
+        (await Kvctl.RunAsync([sites[0].Client], "scan")).FailedWith(1, "switchover");
+        using var channel = Rpc.Client.GrpcChannel.To(sites[1].Client, new Rpc.Client.GrpcChannelOptions());
+        var early = new WriteIdentity { Session = Protocol.Commands.IdempotencyKeys.Session, Sequence = 1, Stamp = 1 };
+        WriteResponse rejected = await channel.CallUnaryAsync(
+            Races.Connections.Method<PutRequest, WriteResponse>("Kv", "Put"),
+            new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("x"), Identity = early }, null, Token);
+        Assert.Equal(PromotedAt, rejected.RegionError.StampTooOld.Floor);
+        await using var promoted = new KvAdmin([sites[1].Client], TimeSpan.FromMinutes(1));
+        await using var following = new KvAdmin([sites[2].Client], TimeSpan.FromMinutes(1));
+        Assert.NotEqual(0UL, (await promoted.PairAsync(new PairRequest(), Token)).Pairing.DemotedEpoch);
+        Assert.Single((await following.PairAsync(new PairRequest(), Token)).Pairing.Access.Addresses);
+    }
+
     /// <summary>A killed store with two storage quotas, of which one is reached.</summary>
     [Long]
     [Fact]

@@ -156,7 +156,7 @@ public sealed class SelfBootstrapTests
     [Fact]
     public async Task SoleFounder_ThatHasBootstrappedASecondCluster_ExitsWhenTheFirstCalls()
     {
-        await using var cluster = TestCluster.Prepare(stores: 3);
+        await using var cluster = TestCluster.Prepare(stores: 3, "--set", "cluster.founding=auto");
         await BootstrapAsync(cluster);
         await Task.WhenAll(Enumerable.Range(0, 3).Select(cluster.KillAsync));
         LocalStoreProcess wiped = cluster.Stores[0];
