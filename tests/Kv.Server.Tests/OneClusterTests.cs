@@ -96,7 +96,7 @@ public sealed class OneClusterTests : IDisposable
         await original.PutAsync("a", "2");
         await using RunningServer copy = Start(1, "--join", PeerOf(0));
 
-        await ExitsAsync(copy, "this directory is a copy");
+        await ExitsAsync(copy, "directories is a copy");
     }
 
     [Fact]

@@ -131,8 +131,8 @@ public sealed class StartCheck : Pump
 
     private string? WhyMisplaced(string address, InspectResponse there)
     {
-        const string Advice = "to join, start with an empty directory; to keep this cluster and its data, remove that "
-            + "address";
+        const string Advice = "find out which of the two has your data. If this one has, remove that address from its "
+            + "settings; otherwise start with an empty directory";
         if (there.ClusterId != _cluster.Value)
         {
             return _others().Count > 0 ? null
@@ -143,8 +143,8 @@ public sealed class StartCheck : Pump
         bool hasOwnAddress = PeerAddress.AreSame(there.Store?.PeerAddress ?? "", _self.PeerAddress);
         if (there.StoreId == _self.Id && !hasOwnAddress && _others().Count == 0)
         {
-            return $"{Settings} names {address}, where store {_self.Id} runs, and this directory is a copy of that "
-                + $"store's: {Advice}";
+            return $"{Settings} names {address}, where store {_self.Id} runs too, so one of the two "
+                + $"directories is a copy: {Advice}";
         }
 
         // A stale DNS record can lead to another store too, but that one advertises another name.

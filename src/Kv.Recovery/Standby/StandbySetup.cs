@@ -140,7 +140,7 @@ internal sealed class StandbySetup(
         {
             throw RecoveryException.Failure(
                 $"the cluster of --seeds is a standby of cluster {new ClusterId(state.Role.Primary)} already, and may "
-                    + "have the only copy of some writes; to start again, run 'kvctl standby promote' first");
+                    + "have the only copy of some writes; to start again, run 'kvctl standby promote --detach' first");
         }
     }
 

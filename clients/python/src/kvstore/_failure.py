@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 import grpc
 
-from ._errors import AccessDeniedError, InvalidRequestError, KvError, ReadOnlyError, WrongValueError
+from ._errors import AccessDeniedError, InvalidRequestError, KvError, ReadOnlyError, UnavailableError, WrongValueError
 
 _FINAL: dict[str, type[KvError]] = {
     "invalid": InvalidRequestError,
@@ -12,6 +12,7 @@ _FINAL: dict[str, type[KvError]] = {
     "denied": AccessDeniedError,
     "read_only": ReadOnlyError,
     "wrong_value": WrongValueError,
+    "replaced": UnavailableError,
     "corrupt": KvError,
     "disk_full": KvError,
 }
@@ -19,7 +20,7 @@ _FINAL: dict[str, type[KvError]] = {
 
 @dataclass(frozen=True)
 class Failure:
-    """One failed attempt. `kind` is one of the gateway's, "not_primary", or "unreachable" if nothing was sent."""
+    """One failed attempt. `kind` is the gateway's, "not_primary", "replaced", or "unreachable" if it was not sent."""
 
     kind: str
     reason: str

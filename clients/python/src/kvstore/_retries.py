@@ -75,6 +75,9 @@ class Retries:
             return failure
         if "kv-not-primary" in failure.trailers and self._sites.may_move:
             failure = replace(failure, kind="not_primary")
+        elif "kv-cluster" in failure.trailers and self._sites.is_replaced:
+            reason = f"the cluster at {seed} was replaced: {failure.reason}; create a new client"
+            failure = replace(failure, kind="replaced", reason=reason)
         self._failures[str(seed)] = failure
         self._sites.on_failure(failure)
         if failure.kind == "not_primary":

@@ -101,6 +101,14 @@ class SiteMap:
             return False
         return self.has_several_sites or not own.is_alone or len(self._family_of(own)) > 1
 
+    @property
+    def is_replaced(self) -> bool:
+        """Whether every seed leads to a cluster that is unrelated to the chosen one."""
+        reached = self._reached()
+        if self.current is None or any(report in reached for report in self._family_of(self.current)):
+            return False
+        return all(self._reports_of(seed) or any(seed in one.stores for one in reached) for seed in self._seeds)
+
     def add(self, machine: Machine, routes: pb.RoutesResponse) -> None:
         is_new = routes.cluster_id not in self.reports
         report = self.reports.setdefault(routes.cluster_id, Report(routes.cluster_id))

@@ -69,6 +69,12 @@ class Sites:
             return self._map.may_move
 
     @property
+    def is_replaced(self) -> bool:
+        """Whether a new cluster has taken the addresses of the client's."""
+        with self._lock():
+            return self._map.is_replaced
+
+    @property
     def _may_be_known_elsewhere(self) -> bool:
         """A seed has denied the client, whose user may exist only at the site of another seed."""
         return self._is_denied and len(self._sites[0].addresses) > 1 and not self._map.is_surveyed
