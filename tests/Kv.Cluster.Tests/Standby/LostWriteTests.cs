@@ -172,7 +172,8 @@ public sealed class LostWriteTests : IDisposable
 
         (await InitAsync(sites, "--save-lost", _folder["lost"])).Succeeded();
 
-        Assert.Equal(["order"], KeysIn("lost"));
+        // After a switchover, the new primary does not know whether it has deleted the key.
+        Assert.Equal(["order"], KeysIn("lost.conflicts"));
     }
 
     [Fact]
