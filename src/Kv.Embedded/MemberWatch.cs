@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace Kv.Embedded;
 
 /// <summary>
-/// Asks the other members until each is known to be in this store's cluster. Members that once ran alone have clusters
-/// of their own, and each of those is ready.
+/// Asks the other members until each is known to be in this store's cluster. Only a store that has always been alone
+/// checks that itself.
 /// </summary>
 internal sealed class MemberWatch(HostedStore store, IOptions<KvClientOptions> options, ILoggerFactory loggers)
     : BackgroundService

@@ -521,7 +521,8 @@ public class PlacementDriverTests
         Assert.True(snapshot.Complete);
         Assert.Equal([1u, 2u, 0u], snapshot.Stores.Select(static s => s.LeaderCount));
         Assert.All(snapshot.Stores, static s => Assert.Equal((3u, StoreState.Up), (s.PeerCount, s.State)));
-        world.Clock.AdvanceMs(10_001);
+        world.AdvanceMs(10_000);
+        world.Clock.AdvanceMs(1);
         world.Report(1, full: false, stopping: false);
         snapshot = world.Status();
         Assert.Equal([StoreState.Up, StoreState.Silent, StoreState.Silent],

@@ -202,11 +202,7 @@ public sealed record SimOptions
             world = world with { FairLockCallers = 4 };
         }
 
-        if (seed % 12 == 7 && stores is null && world is { UpdatedWithinMs: 0, RolledBackWithinMs: 0 })
-        {
-            world = WithCorruptionDuringMoves(world);
-        }
-
+        world = stores is null ? DrawCorruptionDuringMoves(world) : world;
         // Few regions count as many, all the time or as they wake and sleep.
         return random.Chance(0.6) ? world
             : world with { Store = world.Store with { ManyAwakePeers = random.Next(0, 6) } };
@@ -274,17 +270,21 @@ public sealed record SimOptions
     /// Other worlds seldom make a snapshot during this fault, and soon rewrite the few keys that a replica lacks (Drop
     /// law).
     /// </summary>
-    private static SimOptions WithCorruptionDuringMoves(SimOptions world) => world with
+    private static SimOptions DrawCorruptionDuringMoves(SimOptions world)
     {
-        Stores = 5,
-        PeersPerRegion = 3,
-        RegionChangeMs = 700,
-        Faults = new SortedSet<FaultKind> { FaultKind.DataDamage },
-        FaultIntervalMs = 6_000,
-        Sickness = Sickness.None,
-        HasUnequalDisks = false,
-        Load = world.Load with { Keys = 200, RangeShare = 0 },
-    };
+        bool isChosen = world.Seed % 12 == 7 && world is { UpdatedWithinMs: 0, RolledBackWithinMs: 0 };
+        return !isChosen ? world : world with
+        {
+            Stores = 5,
+            PeersPerRegion = 3,
+            RegionChangeMs = 700,
+            Faults = new SortedSet<FaultKind> { FaultKind.DataDamage },
+            FaultIntervalMs = 6_000,
+            Sickness = Sickness.None,
+            HasUnequalDisks = false,
+            Load = world.Load with { Keys = 200, RangeShare = 0 },
+        };
+    }
 
     /// <summary>What came later, so that all else stays what it was for each seed.</summary>
     private static SimOptions DrawLast(SimOptions world, DeterministicRandom random)

@@ -156,20 +156,28 @@ public sealed class HostingTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Members_ThatOnceRanAlone_AreNotReady()
+    public async Task Members_OfTwoClusters_DoNotStartIfAlone_AndAreOtherwiseNotReady()
     {
         int other = Enumerable.Range(0, 100).Select(static _ => PortClaim.Take().Address.Port)
             .First(port => Math.Abs(port - _port) > 20);
         int[] ports = [_port, other, _port + 10];
-        foreach (int port in ports[..2])
+        int[] trio = [_port, _port + 10, other + 10];
+        await using var third = new Application(_folder.Path, "Production", Application.Member(trio[1], trio));
+        await using var fourth = new Application(_folder.Path, "Production", Application.Member(trio[2], trio));
+        await using (var member = new Application(_folder.Path, "Production", Application.Member(_port, trio)))
+        await using (var alone = new Application(_folder.Path, "Production", Application.Member(other, other)))
         {
-            await using var alone = new Application(_folder.Path, "Production", Application.Member(port, port));
-            await alone.StartAsync();
-            await alone.WaitReadyAsync();
+            await Task.WhenAll(member.StartAsync(), third.StartAsync(), fourth.StartAsync(), alone.StartAsync());
+            await Task.WhenAll(member.WaitReadyAsync(), third.WaitReadyAsync(), alone.WaitReadyAsync());
+        }
+
+        await using (var joining = new Application(_folder.Path, "Production", Application.Member(other, ports)))
+        {
+            Assert.Contains("single-store cluster", (await Record.ExceptionAsync(joining.StartAsync))?.Message);
         }
 
         await using var first = new Application(_folder.Path, "Production", Application.Member(ports[0], ports));
-        await using var second = new Application(_folder.Path, "Production", Application.Member(ports[1], ports));
+        await using var second = new Application(_folder.Path, "Production", Application.Member(other, other));
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
 
         await Wait.UntilAsync(() => first.Log.Contains($":{ports[1]} belongs to another cluster"));

@@ -17,7 +17,8 @@ public sealed class FollowingTests
     {
         await using Sites sites = await Sites.StartAsync();
         await sites.FollowAsync();
-        await using KvClient kv = await KvClient.ConnectAsync(sites.BothSeeds);
+        await using KvClient kv = await KvClient.ConnectAsync(
+            new KvClientOptions { Seeds = sites.BothSeeds.Split(','), OperationTimeout = Hour });
         await using ServiceProvider leftBehind = Application(sites.PrimarySeeds);
         await using KvMirror mirror = await kv.MirrorAsync("order/");
         await using KvRegistration registration = await kv.RegisterAsync("svc", "127.0.0.1:1", Hour);
