@@ -12,28 +12,18 @@ namespace Kv.Placement.Founding;
 /// Throws <see cref="MisplacedStoreException"/> from its turn if the store is a cluster of its own and its settings
 /// name another cluster, a wrong port or a copy of this store, or if another store runs at its peer address.
 /// </summary>
-public sealed class StartCheck : Pump
+public sealed class StartCheck : AddressPoll
 {
     private const string Settings = "cluster.join or cluster.founders";
-    private const int PauseMsMin = 500;
-    private const int PauseMsMax = 30_000;
 
     private readonly ClusterId _cluster;
     private readonly StoreInfo _self;
     private readonly Func<IReadOnlyList<StoreInfo>> _others;
-    private readonly Action<string, Action<FoundingReply<InspectResponse>>> _inspect;
-    private readonly TimeProvider _clock;
     private readonly ILogger _log;
     private readonly Action _onAsked;
-    private readonly Mailbox<Action> _mailbox;
-
-    /// <summary>Addresses at which no store of a cluster has responded yet.</summary>
-    private readonly List<string> _open;
 
     /// <summary>Addresses whose first call has not ended.</summary>
     private readonly HashSet<string> _unasked;
-    private Instant _due = Instant.Zero;
-    private int _pauseMs = PauseMsMin;
 
     /// <param name="cluster">The cluster that the directory holds.</param>
     /// <param name="self">This store, with its id.</param>
@@ -53,17 +43,15 @@ public sealed class StartCheck : Pump
         TimeProvider clock,
         ILogger log,
         Action onAsked)
+        : base(inspect, clock)
     {
         _cluster = cluster;
         _self = self;
         _others = others;
-        _inspect = inspect;
-        _clock = clock;
         _log = log;
         _onAsked = onAsked;
-        _mailbox = new Mailbox<Action>(this, 64);
         _unasked = others().Count == 0 ? [.. seeds.Where(seed => !PeerAddress.AreSame(seed, self.PeerAddress))] : [];
-        _open = others().Any(self.HasAddressOf) ? [self.PeerAddress] : [.. _unasked];
+        Open.UnionWith(others().Any(self.HasAddressOf) ? [self.PeerAddress] : _unasked);
         if (_unasked.Count == 0)
         {
             onAsked();
@@ -72,40 +60,14 @@ public sealed class StartCheck : Pump
 
     public override string Name => "start";
 
-    public override Instant NextDue => _open.Count == 0 ? Instant.Never : _due;
-
-    public override bool RunOnce()
-    {
-        List<Action> mail = _mailbox.Drain();
-        foreach (Action item in mail)
-        {
-            item();
-        }
-
-        Instant now = Instant.Now(_clock);
-        if (now < NextDue)
-        {
-            return mail.Count > 0;
-        }
-
-        _due = now.PlusMs(_pauseMs);
-        _pauseMs = Math.Min(2 * _pauseMs, PauseMsMax);
-        foreach (string address in _open)
-        {
-            _inspect(address, reply => _mailbox.Post(() => OnReply(address, reply)));
-        }
-
-        return true;
-    }
-
-    private void OnReply(string address, FoundingReply<InspectResponse> reply)
+    protected override void OnReply(string address, FoundingReply<InspectResponse> reply)
     {
         if (reply.Refusal is { } wrongPort && _others().Count == 0)
         {
             throw new MisplacedStoreException($"{Settings} names {wrongPort}");
         }
 
-        if (reply.Value is { ClusterId: not 0, Undecided: false } there && _open.Remove(address)
+        if (reply.Value is { ClusterId: not 0, Undecided: false } there && Open.Remove(address)
             && WhyMisplaced(address, there) is { } why)
         {
             throw new MisplacedStoreException(why);
