@@ -172,8 +172,15 @@ internal sealed class StandbySetup(
                     + "that the applications use");
         }
 
-        PrimaryHistory.RequireNoSuccessor(
-            await new ClusterPrimary(primaryData.Client).FindSuccessorAsync(cancellationToken));
+        ulong successor = await new ClusterPrimary(primaryData.Client).FindSuccessorAsync(cancellationToken);
+        if (successor == status.ClusterId)
+        {
+            throw RecoveryException.Failure(
+                "the cluster of --primary is read-only, and has given its writes to the cluster of --seeds; to make "
+                    + "it the standby, swap the two options");
+        }
+
+        PrimaryHistory.RequireNoSuccessor(successor);
         if (WriteModes.IsDetached((await ClusterDescription.FindSiteAsync(primaryData, cancellationToken))?.Mode))
         {
             throw RecoveryException.Failure(

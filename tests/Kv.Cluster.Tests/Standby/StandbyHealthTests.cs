@@ -77,6 +77,8 @@ public sealed class StandbyHealthTests
         (await sites.RunAsync(["promote", .. old, "--yes"])).FailedWith(1, Reason);
         (await sites.RunAsync(["cancel", .. old])).FailedWith(1, Reason);
         (await sites.RunAsync(["init", .. old])).FailedWith(1, Reason);
+        (await Kvctl.RunAsync(next.Seeds, ["standby", "init", .. old, "--replace", "--yes"]))
+            .FailedWith(1, Reason, "swap the two options");
         (await sites.RunAsync("promote", "--yes")).FailedWith(1, Reason, "--primary-lost");
         sites.StartSend();
         await Wait.UntilAsync(async () =>
