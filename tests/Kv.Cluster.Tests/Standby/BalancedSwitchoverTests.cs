@@ -48,7 +48,9 @@ public sealed class BalancedSwitchoverTests(ITestOutputHelper output)
         for (int round = 0; round < count && !load.Any(task => task.IsCompleted); round++)
         {
             Watchdog.Current.ReachCount("switchovers", round, count);
-            await SwitchAsync(sites, from, to);
+            int listener = round % Listeners.Length;
+            await WriteAcrossAsync(
+                addresses[listener], Listeners[listener].SpeaksGrpc, () => SwitchAsync(sites, from, to));
             await kv.PutAsync("version", $"{_version + 1}");
             Interlocked.Increment(ref _version);
             await Wait.UntilAsync(() => _versionsRead.Min() == _version || load.Any(task => task.IsCompleted));
@@ -123,6 +125,32 @@ public sealed class BalancedSwitchoverTests(ITestOutputHelper output)
         }
     }
 
+    /// <summary>Discards a write's response, and repeats the write after the switchover, at the new primary.</summary>
+    private async Task WriteAcrossAsync(string address, bool speaksGrpc, Func<Task> switchOver)
+    {
+        string[] keys = [$"m/{Guid.NewGuid():N}"];
+        (string key, long firstSent) = NewIdentity();
+        await Wait.UntilAsync(async () =>
+        {
+            string kind = await SendAsync();
+            (key, firstSent) = kind == "first_sent" ? NewIdentity() : (key, firstSent);
+            return kind == BalancedCaller.Succeeded ? null : kind;
+        });
+        await switchOver();
+        await Wait.UntilAsync(async () => await SendAsync() is not "first_sent" and var kind ? kind : null);
+        _writes.Enqueue((keys, IsAcknowledged: true));
+
+        // The balancer chooses a site for each new connection.
+        async Task<string> SendAsync()
+        {
+            using var caller = new BalancedCaller(address, speaksGrpc);
+            return await caller.AddAsync(keys, key, firstSent);
+        }
+    }
+
+    private static (string, long) NewIdentity() =>
+        ($"{Guid.NewGuid()}", DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
     /// <summary>False = the write stays in doubt.</summary>
     private static async Task<bool> TryWriteAsync(BalancedCaller caller, string[] keys)
     {
@@ -154,8 +182,6 @@ public sealed class BalancedSwitchoverTests(ITestOutputHelper output)
 
             await Task.Delay(100);
         }
-
-        static (string, long) NewIdentity() => ($"{Guid.NewGuid()}", DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
     private async Task JudgeAsync(KvClient kv)
@@ -170,6 +196,6 @@ public sealed class BalancedSwitchoverTests(ITestOutputHelper output)
 
         int doubts = _writes.Count(write => !write.IsAcknowledged);
         output.WriteLine($"{_version} switchovers, {_readCount} reads, {_writes.Count} writes, {doubts} in doubt");
-        Assert.InRange(doubts, 1, _writes.Count - 1);
+        Assert.True(_writes.Count - doubts > _version, "no write of the load was acknowledged");
     }
 }
