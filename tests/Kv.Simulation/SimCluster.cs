@@ -371,7 +371,11 @@ public sealed partial class SimCluster
     private void AwaitOpenOperations()
     {
         RunFor(OperationMs);
-        if (_ranges.OpenCount > 0 && _ranges.OpenCount == _clients.Sum(static client => client.Open))
+
+        // A view is a chain of operations too, with a round trip for each region.
+        int viewCount = _book.Operations.Count(static one => one is { Name: "view", Outcome: SimOutcome.Open });
+        int chainCount = _ranges.OpenCount + viewCount;
+        if (chainCount > 0 && chainCount == _clients.Sum(static client => client.Open))
         {
             RunFor(ScanningDelaysMax * _options.NetworkDelayMs);
         }
