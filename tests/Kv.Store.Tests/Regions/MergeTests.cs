@@ -151,6 +151,27 @@ public sealed class MergeTests
         group.Write("z", "goes on");
     }
 
+    [Fact]
+    public void Merge_WithACongestedLink_IsNotBegun()
+    {
+        using StoreGroup group = RegionOrders.TwoRegions();
+        ulong slow = All.First(store => store != group.LeaderOf(Left) && store != group.LeaderOf(Right));
+        group.InTransit = (from, _, envelope) => envelope.Heartbeat?.Link?.AppendEcho -= from == slow ? 1_000_000u : 0;
+        for (int i = 0; i < 30; i++)
+        {
+            group.Write("a", "keeps the link busy");
+            group.Pass(100);
+        }
+
+        group.Merge(Right, Left);
+
+        group.Pass(500);
+        IEnumerable<OrderRefusal> refusals =
+            group[group.LeaderOf(Left)].Reports.SelectMany(report => report.Refusals);
+        Assert.Contains(refusals, refusal => refusal.Reason.Contains($"store {slow} has a congested link"));
+        group.Write("z", "goes on");
+    }
+
     /// <summary>
     /// Row G7: the target gives the merge up, and only then the source goes on; the peer that lagged comes after.
     /// </summary>

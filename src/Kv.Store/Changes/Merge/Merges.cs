@@ -66,9 +66,13 @@ internal sealed class Merges(LoopParts loop)
     {
         foreach (PeerDescriptor other in peer.Handle.Descriptor.Peers)
         {
-            if (other.Store != loop.Context.Id && !loop.Contacts.IsAlive(other.Store))
+            string? trouble = other.Store == loop.Context.Id ? null
+                : !loop.Contacts.IsAlive(other.Store) ? "is unreachable"
+                : loop.Links.IsCongested(other.Store) ? "has a congested link"
+                : null;
+            if (trouble is not null)
             {
-                return $"store {other.Store} is unreachable: regions are merged on all their stores or not at all";
+                return $"store {other.Store} {trouble}: regions are merged on all their stores or not at all";
             }
         }
 
