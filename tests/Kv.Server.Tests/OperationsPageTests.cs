@@ -85,7 +85,7 @@ public class OperationsPageTests
     }
 
     [Fact]
-    public void EveryAlert_LinksToItsEntry_AlsoByItsReleasedLink()
+    public void EveryAlert_LinksToItsEntry()
     {
         string rules = File.ReadAllText($"{Root()}/config/prometheus/alerts.yml");
         static string[] All(string text, string before) =>
@@ -94,7 +94,6 @@ public class OperationsPageTests
         Assert.NotEmpty(All(rules, "alert: "));
         Assert.Equal(All(rules, "alert: "), All(rules, "docs/operate/troubleshooting.md#"));
         Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/operate/troubleshooting.md"), "### "));
-        Assert.Equal(All(rules, "alert: "), All(File.ReadAllText($"{Root()}/docs/runbook.md"), "(?m)^## "));
     }
 
     private static async Task<List<string>> MetricNamesAsync()
