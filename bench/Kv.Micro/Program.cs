@@ -1,4 +1,4 @@
-// Measures single operations, with their allocations: see docs/reference/performance.md.
+// Measures single operations, with their allocations.
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 using Kv.Micro;
