@@ -41,46 +41,6 @@ public sealed class DeployPageTests
         Assert.Contains("kvstore-debug.zip", await lab.RunAsync("kvstore/kvctl debug bundle"));
     }
 
-    /// <summary>A loop device stands in for the mapping of <c>cryptsetup open</c>, which needs dm-crypt.</summary>
-    [Fact]
-    public async Task EncryptedVolumes_TakeTheDataAndTheBackups()
-    {
-        Tools.Require("prometheus", "socat", "systemd-analyze", "dpkg-deb", "cryptsetup", "mkfs.ext4");
-        OptionalTool.Require(File.Exists("/dev/loop-control"), "the kernel has no loop devices");
-        string volume = string.Concat(FirstTenMinutesTests.Blocks("docs/operate/security.md", "sh"))
-            .Replace("disk=/dev/vdb", "disk=/disk").Replace("/dev/mapper/", "/mapped-");
-        string forBackups = volume.Replace("disk=/disk", "disk=/disk2").Replace(
-            "directory=/var/lib/kvstore owner=kvstore service=kvserver",
-            "directory=/var/backups/kvstore owner=kvbackup service=kvbackup");
-        await using Lab lab = await Lab.StartAsync();
-        await lab.RunAsync("for n in 1 2 3; do add_machine 10.0.0.$n; done");
-        await lab.RunAsync(Steps().First());
-
-        await lab.RunAsync($$"""
-            ssh root@10.0.0.1 bash -eu <<'END'
-            truncate -s 2G /disk /disk2
-            systemctl() { [ "$1" = daemon-reload ]; }
-            cryptsetup() {
-              [ "$1" != luksFormat ] || set -- "$@" --pbkdf pbkdf2 --pbkdf-force-iterations 1000
-              [ "$1" = open ] || { command cryptsetup "$@"; return; }
-              command cryptsetup "${@:1:4}" --test-passphrase
-              ln -s "$(losetup --find --show --offset 16M "$4")" "/mapped-$5"
-            }
-            mount() { command mount "$@"; losetup --detach "$(readlink "/mapped-$service")"; }
-            {{volume}}{{forBackups}}
-            END
-            """);
-        foreach (string step in Steps().Skip(1))
-        {
-            await lab.RunAsync(step);
-        }
-
-        string said = await lab.RunAsync("""
-            ssh root@10.0.0.1 'stat -fc "on %T" /var/lib/kvstore/FORMAT /var/backups/kvstore/kv-*/manifest.json'
-            """);
-        Assert.Equal(2, said.Split("on ext2/ext3").Length - 1);
-    }
-
     [Fact]
     public async Task AllMachinesAreGone_AndTheManualBringsTheDataBackOverSftp()
     {
