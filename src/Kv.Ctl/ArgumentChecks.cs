@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
 using Kv.Ctl.Commands;
 using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using Kv.Ctl.Commands;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl;
 

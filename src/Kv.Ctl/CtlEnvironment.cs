@@ -1,5 +1,6 @@
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl;
 

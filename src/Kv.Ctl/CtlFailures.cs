@@ -1,6 +1,10 @@
 using Kv.Client;
 using Kv.Client.Health;
 using Kv.Ctl.Data;
+using Kv.Recovery;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Schedule;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl;
 
@@ -12,8 +16,8 @@ internal static class CtlFailures
     {
         CtlException known => known,
         RecoveryException failed => new CtlException(ExitCodeOf(failed.Cause), cause.Message, cause),
-        Backup.Schedule.ResticException restic => new CtlException(restic.Status, cause.Message, cause),
-        Standby.TakenOverException => new CtlException(ExitCode.TakenOver, cause.Message, cause),
+        ResticException restic => new CtlException(restic.Status, cause.Message, cause),
+        TakenOverException => new CtlException(ExitCode.TakenOver, cause.Message, cause),
         KvInvalidRequestException => new CtlException(ExitCode.Usage, cause.Message, cause),
         KvUndeterminedException => new CtlException(
             ExitCode.Undetermined, With(cause.Message, "the write may or may not have taken effect: read the key "
@@ -33,7 +37,7 @@ internal static class CtlFailures
                 cause.Message,
                 $"'kvctl cluster check' names the keys; or stop store {damaged.StoreId} and see 'kvctl debug verify'"),
             cause),
-        Backup.DamagedBackupException => new CtlException(
+        DamagedBackupException => new CtlException(
             ExitCode.Damaged, $"the backup is corrupt: {cause.Message}", cause),
         KvException => CtlException.Failure(cause.Message, cause),
         OperationCanceledException => new CtlException(ExitCode.Interrupted, "stopped before it was done", cause),

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Kv.Engine.Files;
 
-namespace Kv.Ctl;
+namespace Kv.Recovery;
 
 /// <summary>Names the true cause of the file errors that the framework reports as something else.</summary>
 internal static partial class FileFailures

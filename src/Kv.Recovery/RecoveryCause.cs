@@ -1,4 +1,4 @@
-namespace Kv.Ctl;
+namespace Kv.Recovery;
 
 /// <summary>The kinds of <see cref="RecoveryException"/> that a caller may treat differently.</summary>
 internal enum RecoveryCause

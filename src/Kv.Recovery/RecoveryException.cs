@@ -1,4 +1,4 @@
-namespace Kv.Ctl;
+namespace Kv.Recovery;
 
 /// <summary>A backup, restore or standby has failed for a known cause. The message says what to do next.</summary>
 internal sealed class RecoveryException(RecoveryCause cause, string message, Exception? inner = null)

@@ -3,10 +3,10 @@ using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Recovery;
+using Kv.Recovery.Standby;
 using Kv.Simulation.Standby;
 using Kv.Simulation.Workload;
 

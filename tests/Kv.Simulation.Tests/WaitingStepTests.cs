@@ -1,8 +1,8 @@
 using System.Text;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Standby;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Standby;
 using Kv.Simulation.Standby;
 using Kv.Simulation.Workload;
 

@@ -1,10 +1,13 @@
 using System.Text.Json;
 using Kv.Base;
-using Kv.Ctl.Data;
 using Kv.Ctl.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
-using static Kv.Ctl.Access.PolicyJson;
+using Kv.Recovery.Access;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using static Kv.Recovery.Access.PolicyJson;
 
 namespace Kv.Ctl.Access;
 
@@ -33,7 +36,7 @@ internal static class PolicyFile
             if (isManifest)
             {
                 // It compares the checksum: a corrupt byte must not grant a right.
-                Backup.ManifestJson.Read(text);
+                ManifestJson.Read(text);
             }
 
             if (isManifest && !root.TryGetProperty("access", out root))

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Kv.Ctl.Commands;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Access;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

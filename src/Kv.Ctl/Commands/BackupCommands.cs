@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Kv.Client.Admin;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Output;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Commands;
 

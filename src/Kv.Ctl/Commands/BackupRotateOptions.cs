@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Text;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Commands;
 

@@ -3,12 +3,13 @@ using Google.Protobuf;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Client.Health;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

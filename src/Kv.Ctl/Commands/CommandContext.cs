@@ -3,7 +3,8 @@ using Kv.Client.Admin;
 using Kv.Client.Health;
 using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

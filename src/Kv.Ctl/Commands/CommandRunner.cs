@@ -2,7 +2,8 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
 using Kv.Ctl.Data;
-using Kv.Ctl.Text;
+using Kv.Recovery;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

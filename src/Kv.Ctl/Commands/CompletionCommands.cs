@@ -2,7 +2,8 @@ using System.CommandLine;
 using Kv.Client.Admin;
 using Kv.Ctl.Completion;
 using Kv.Ctl.Data;
-using Kv.Ctl.Text;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

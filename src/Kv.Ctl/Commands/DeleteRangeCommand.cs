@@ -1,9 +1,11 @@
 using System.CommandLine;
 using Kv.Client;
-using Kv.Ctl.Backup.Partial;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Partial;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -55,7 +57,7 @@ internal static class DeleteRangeCommand
             if (folder is not null)
             {
                 // It rejects a directory that is in use, which a dry run has to report too.
-                Backup.BackupFolder.FindUnfinished(folder);
+                BackupFolder.FindUnfinished(folder);
             }
 
             await using IKvData data = await context.OpenDataAsync(cancellationToken);
@@ -88,7 +90,7 @@ internal static class DeleteRangeCommand
         {
             context.Warn(
                 $"{bound} is empty, so the range is open on that side; to avoid this warning, leave it out or write "
-                    + $"{bound} {Text.ByteText.TextPrefix}");
+                    + $"{bound} {ByteText.TextPrefix}");
         }
 
         return wanted;
@@ -97,7 +99,7 @@ internal static class DeleteRangeCommand
     private static async Task<Report> SaveAsync(
         CommandContext context, IKvData data, ScanRange range, string folder, CancellationToken cancellationToken)
     {
-        Backup.BackupManifest saved = await BackupCommands.SaveRangeAsync(
+        BackupManifest saved = await BackupCommands.SaveRangeAsync(
             context, data, folder, new KvRange(range.Start, range.End), cancellationToken);
         await WarnWithoutWriteAsync(context, data, folder, cancellationToken);
         string[] undo = ["kvctl", "restore", Path.GetFullPath(folder), "--missing", .. context.Connection.GivenOptions];
@@ -110,7 +112,7 @@ internal static class DeleteRangeCommand
     private static async Task WarnWithoutWriteAsync(
         CommandContext context, IKvData data, string folder, CancellationToken cancellationToken)
     {
-        List<ReadOnlyMemory<byte>> first = await Backup.FinishedBackup.Open(new ReadOnlyFileSystem(), folder)
+        List<ReadOnlyMemory<byte>> first = await FinishedBackup.Open(new ReadOnlyFileSystem(), folder)
             .ReadRangeAsync(KvRange.All).Take(1).Select(static row => row.Key).ToListAsync(cancellationToken);
         if (first.Count == 0)
         {

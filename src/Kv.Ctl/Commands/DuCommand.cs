@@ -2,9 +2,9 @@ using System.CommandLine;
 using Google.Protobuf;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

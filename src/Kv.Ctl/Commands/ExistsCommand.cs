@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using Kv.Base;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Commands;
 

@@ -2,10 +2,10 @@ using System.Buffers;
 using System.CommandLine;
 using System.Text;
 using Kv.Client;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,8 +1,9 @@
 using System.CommandLine;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
-using Kv.Ctl.Data;
 using Kv.Ctl.Locking;
 using Kv.Ctl.Text;
 using Kv.Os;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,9 +1,9 @@
 using System.Buffers;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Standby;
 using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
 using Kv.Os;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,10 +1,10 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Standby;
-using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,8 +1,8 @@
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Partial;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Partial;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -3,6 +3,7 @@ using Kv.Ctl.Playground;
 using Kv.Ctl.Text;
 using Kv.Os;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

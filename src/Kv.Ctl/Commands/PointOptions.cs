@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Text;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Schedule;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 
@@ -27,7 +28,7 @@ internal static class PointOptions
 
     private static DateTimeOffset? ParseTime(string text)
     {
-        if (Backup.Schedule.PointName.TimeOf(text) is not null)
+        if (PointName.TimeOf(text) is not null)
         {
             throw new FormatException($"'{text}' is a backup's name; restore its directory without --at");
         }

@@ -3,6 +3,8 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Client.Hosting;
 using Kv.Ctl.Data;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 
@@ -53,7 +55,7 @@ internal sealed class PrimaryOptions(bool isRequired, string description)
         }
         catch (KvException cause)
         {
-            throw Standby.ClusterPrimary.Named(cause);
+            throw ClusterPrimary.Named(cause);
         }
     }
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Kv.Client.Queues;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -5,6 +5,7 @@ using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

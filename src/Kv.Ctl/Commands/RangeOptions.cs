@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Base;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

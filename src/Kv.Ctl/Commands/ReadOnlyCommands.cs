@@ -2,9 +2,9 @@ using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Health;
 using Kv.Ctl.Output;
-using Kv.Ctl.Standby;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

@@ -3,8 +3,8 @@ using Google.Protobuf.Collections;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

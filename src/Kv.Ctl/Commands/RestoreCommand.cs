@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Text;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

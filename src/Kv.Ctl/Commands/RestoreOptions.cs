@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Kv.Client;
-using Kv.Ctl.Backup.Partial;
+using Kv.Recovery.Backup.Partial;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Commands;
 
@@ -99,7 +100,7 @@ internal sealed class RestoreOptions
             IncludesLocks = parsed.GetValue(IncludeLocks),
             Concurrency = parsed.GetResult(Concurrency) is { Implicit: false }
                 ? parsed.GetValue(Concurrency)
-                : Transfer.WriteWindow.CountPreset,
+                : WriteWindow.CountPreset,
         };
     }
 

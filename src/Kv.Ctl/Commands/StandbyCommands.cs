@@ -1,11 +1,12 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Standby;
 using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,6 +1,6 @@
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Standby;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
-using Kv.Ctl.Standby;
+using Kv.Recovery;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,9 +1,9 @@
 // Owns what a failover does about a primary that still responds. It is made read-only, by this command if that has
 // access, or else by the service send. If neither can, the failover needs --primary-lost (Site law).
 using Kv.Client;
-using Kv.Ctl.Data;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

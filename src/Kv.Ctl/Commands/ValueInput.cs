@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Kv.Ctl.Text;
 using Kv.Protocol;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Kv.Client;
-using Kv.Ctl.Data;
 using Kv.Ctl.Output;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Commands;
 

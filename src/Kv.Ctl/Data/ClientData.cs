@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Client.Core;
+using Kv.Recovery.Data;
+using ScanRange = Kv.Recovery.Data.ScanRange;
 
 namespace Kv.Ctl.Data;
 

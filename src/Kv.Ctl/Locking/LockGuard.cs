@@ -3,8 +3,8 @@
 // command stays in kvctl's process group, and so keeps the terminal; the guard leaves it, and so survives its end.
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Kv.Ctl.Text;
 using Kv.Os;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Locking;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Kv.Engine.Files;
 using Kv.Engine.Log;
+using Kv.Recovery;
 
 namespace Kv.Ctl.Offline;
 

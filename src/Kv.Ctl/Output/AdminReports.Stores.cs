@@ -1,5 +1,6 @@
 using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Output;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Kv.Base;
 using Kv.Client.Admin;
-using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Output;
 

@@ -1,6 +1,6 @@
 using Kv.Base;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Partial;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Partial;
 
 namespace Kv.Ctl.Output;
 

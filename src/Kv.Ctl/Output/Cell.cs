@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Output;
 

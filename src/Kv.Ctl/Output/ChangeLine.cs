@@ -3,9 +3,9 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Kv.Client;
-using Kv.Ctl.Text;
 using Kv.Ctl.Transfer;
 using Kv.Protocol;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Output;
 

@@ -1,5 +1,5 @@
 using Kv.Base;
-using Kv.Ctl.Backup.Schedule;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Output;
 

@@ -1,6 +1,6 @@
 using Kv.Base;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Output;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Transfer;
 

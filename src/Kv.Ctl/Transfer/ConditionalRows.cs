@@ -1,9 +1,9 @@
 // Owns writing a row only over the state that its condition names (Failback law).
 using Kv.Client;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
-using Kv.Ctl.Standby;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
 
 namespace Kv.Ctl.Transfer;
 

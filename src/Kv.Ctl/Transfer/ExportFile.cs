@@ -1,4 +1,4 @@
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Transfer;
 

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Threading.Channels;
 using Kv.Base;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
+using Kv.Recovery.Standby;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Transfer;
 
@@ -107,7 +109,7 @@ internal sealed class ExportRunner
                 : _data.ScanAsync(part with { ReadsAhead = true }, cancellationToken))
             {
                 // Imported elsewhere, they would make that cluster a standby.
-                if (Standby.StandbyKeys.IsOwn(row.Key.Span))
+                if (StandbyKeys.IsOwn(row.Key.Span))
                 {
                     continue;
                 }

@@ -1,5 +1,6 @@
 using Kv.Base;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Transfer;
 

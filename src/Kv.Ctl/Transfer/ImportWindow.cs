@@ -2,6 +2,7 @@
 // Invariants: a batch is sent only after the earlier ones that may have one of its keys, so the last row of a key wins.
 // A checkpoint is reached only when every batch before it has ended.
 using Kv.Base;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Transfer;
 

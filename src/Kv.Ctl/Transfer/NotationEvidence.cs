@@ -1,5 +1,5 @@
 using System.Buffers;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 

@@ -7,9 +7,9 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using Kv.Base;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 using Kv.Protocol;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 

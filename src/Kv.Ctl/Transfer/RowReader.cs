@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 using Kv.Base;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 

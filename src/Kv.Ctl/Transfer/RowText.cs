@@ -1,6 +1,6 @@
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 using Kv.Protocol;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 

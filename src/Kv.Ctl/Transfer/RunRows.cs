@@ -1,7 +1,7 @@
 // Owns the memory of an import's run, which the next run uses again. Keys and values lie outside the managed heap:
 // the garbage collector lets garbage grow with the live data, which would double the memory of an import.
 using System.Runtime.InteropServices;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Transfer;
 

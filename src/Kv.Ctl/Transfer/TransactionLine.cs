@@ -1,6 +1,6 @@
 using System.Globalization;
 using Kv.Client;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Transfer;
 

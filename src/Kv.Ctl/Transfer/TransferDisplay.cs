@@ -1,6 +1,8 @@
 using System.Globalization;
 using Kv.Ctl.Output;
 using Kv.Ctl.Text;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

@@ -3,11 +3,11 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Google.Protobuf;
 using Kv.Base;
-using Kv.Ctl.Text;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Access;
+namespace Kv.Recovery.Access;
 
 /// <summary>The JSON of users and roles, which policy files and the manifests of backups share.</summary>
 internal static partial class PolicyJson

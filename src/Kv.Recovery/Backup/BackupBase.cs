@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>The full backup to which a differential refers.</summary>
 /// <param name="Id">Its id.</param>

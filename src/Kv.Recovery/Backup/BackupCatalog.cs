@@ -1,7 +1,7 @@
 using Kv.Engine.Files;
 using Kv.Os;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A directory of a <see cref="BackupCatalog"/>.</summary>
 /// <param name="Folder">Its path.</param>

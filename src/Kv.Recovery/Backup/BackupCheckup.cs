@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Kv.Client;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>What reading a backup has found.</summary>
 /// <param name="Damage">One entry for each corrupt file; empty = none is.</param>

@@ -1,7 +1,7 @@
 using Kv.Client;
 using Kv.Protocol;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>What a restore has to know of some rows before its first write.</summary>
 /// <param name="SequenceCount">The sequences.</param>

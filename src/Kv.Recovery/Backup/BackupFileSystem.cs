@@ -1,6 +1,6 @@
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// The file system that backups are written to. Unlike a store's, it may be a network share that cannot sync or lock a

@@ -1,8 +1,8 @@
-using Kv.Ctl.Text;
 using Kv.Engine.Files;
 using Kv.Os;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Looks at the folder that a backup shall go to.</summary>
 internal static class BackupFolder

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Kv.Protocol;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>What readers and writers of a backup agree on; described in docs/internals/backup-format.md.</summary>
 internal static class BackupFormat

@@ -1,8 +1,8 @@
 using Kv.Client;
-using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>What a backup is of, and what belongs to it.</summary>
 internal sealed record BackupManifest

@@ -1,6 +1,6 @@
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 internal sealed record BackupOptions
 {

@@ -1,7 +1,7 @@
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>How a backup or restore informs its user while it runs.</summary>
 /// <param name="messages">Receives notes.</param>

@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A region in a backup: its range, the moment that its rows are of, and what its file holds.</summary>
 internal sealed record BackupRegion

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Copies a running cluster into a folder, several regions at a time, each in a file of its own. A copy of one moment

@@ -1,8 +1,8 @@
 using Kv.Client;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Runs a <see cref="BackupCheckup"/> for a user, who sees its progress.</summary>
 internal sealed class BackupVerifier(BackupOutput output)

@@ -1,6 +1,6 @@
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Writes the folder of a backup. The manifest comes last, when all else is durable: a folder without one is not

@@ -1,12 +1,12 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
 using Kv.Protocol;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 internal sealed record TakenBackup(string Folder, BackupManifest Manifest, int ReadRegionCount, TimeSpan Duration);
 

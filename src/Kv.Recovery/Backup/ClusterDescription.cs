@@ -1,9 +1,9 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>What a backup holds of a cluster beside its rows.</summary>
 internal static class ClusterDescription

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A file of a backup is not as it was written.</summary>
 internal sealed class DamagedBackupException(string file, string reason) : Exception($"{file}: {reason}")

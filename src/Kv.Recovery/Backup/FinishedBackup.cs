@@ -2,7 +2,7 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A folder with a whole backup, for reading. Any thread may read a region.</summary>
 internal sealed class FinishedBackup

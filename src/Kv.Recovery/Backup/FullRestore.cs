@@ -1,9 +1,9 @@
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Checks that a verified backup fits a cluster, and has a <see cref="RestoreRunner"/> write it.</summary>
 internal sealed class FullRestore(IKvData data, KvAdmin admin, int concurrency, BackupOutput output)

@@ -1,6 +1,6 @@
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Finds the backups that were taken while a clock was ahead.</summary>
 internal static class FutureDates

@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Tells locks from data. Both can have a lease, since a put-if-absent with a TTL creates one. Only the value of a

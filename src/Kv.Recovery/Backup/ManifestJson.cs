@@ -6,10 +6,10 @@ using System.Text.Json;
 using Google.Protobuf.Collections;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// A manifest as JSON. Its last property is a checksum of all text before that value, so that a changed manifest is

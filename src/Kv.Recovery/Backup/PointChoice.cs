@@ -1,7 +1,7 @@
 using Kv.Base;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A restore point in a directory or in a bucket.</summary>
 /// <param name="Name">Its directory, or the id of its snapshot.</param>

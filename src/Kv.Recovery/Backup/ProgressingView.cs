@@ -1,7 +1,7 @@
 using Kv.Client;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// A view that stays open for as long as its reader makes progress. A reader that hangs, for example on a network file

@@ -1,6 +1,6 @@
 using Kv.Client.Admin;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Raises the revisions of a cluster that takes another's place. Revisions never return, so that locks of before are

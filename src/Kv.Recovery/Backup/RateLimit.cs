@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Has its users wait so that all together do not exceed a rate. Safe for use by several threads.</summary>
 /// <param name="bytesPerSecond">0 = no limit.</param>

@@ -1,6 +1,6 @@
 using Kv.Os;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A path without symbolic links, so that <c>..</c> means the same however the directory was named.</summary>
 internal static class RealPath

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Copies the regions of a view into files: all rows, or those that differ from a base. Thread-safe.</summary>
 internal sealed class RegionCopier(

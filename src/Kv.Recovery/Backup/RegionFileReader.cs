@@ -3,7 +3,7 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Reads the file of a region and checks all of it on the way. Memory: one block.</summary>
 internal static class RegionFileReader

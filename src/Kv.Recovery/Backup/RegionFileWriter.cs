@@ -5,7 +5,7 @@ using Kv.Base;
 using Kv.Client;
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Writes the file of a region. Until <see cref="Finish"/> it has another name, so that a half written one is never

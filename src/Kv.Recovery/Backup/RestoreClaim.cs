@@ -1,8 +1,8 @@
 using Kv.Client;
-using Kv.Ctl.Text;
 using Kv.Os;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// The right of one process to restore into a cluster: its name in the <see cref="RestoreMark"/>. Whoever runs the

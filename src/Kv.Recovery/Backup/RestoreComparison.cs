@@ -1,7 +1,7 @@
 using Kv.Client;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Compares what a cluster holds after a restore with the backup, key by key.</summary>
 internal static class RestoreComparison

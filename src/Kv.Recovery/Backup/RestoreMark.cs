@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Stands in a cluster from before the first restored row until all were found to be right, and says how far the

@@ -1,7 +1,7 @@
-using Kv.Ctl.Text;
 using Kv.Engine.Files;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Names the moment that a restore gives, and the nearer backups that its user may prefer.</summary>
 internal static class RestoreMoment

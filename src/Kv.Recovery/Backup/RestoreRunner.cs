@@ -1,11 +1,11 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Brings a backup into an empty cluster: revisions raised, regions cut, rows written, and all of it compared. Until

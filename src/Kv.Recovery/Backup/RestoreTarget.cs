@@ -2,11 +2,11 @@ using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Makes an empty cluster ready for the rows of a backup. Each step may be repeated.</summary>
 internal sealed class RestoreTarget(IKvData data, KvAdmin admin, BackupManifest manifest, TextWriter messages)

@@ -1,7 +1,7 @@
 using Kv.Client;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>
 /// Writes rows of a backup to a cluster: values with what is left of their time, locks under a new lease, sequences

@@ -2,7 +2,7 @@ using System.Buffers;
 using Kv.Base;
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>A row of a view as the bytes that a backup has of it.</summary>
 internal static class RowCodec

@@ -1,7 +1,7 @@
 using Kv.Base;
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>One key in two streams of rows. On a side that lacks the key, its row is empty.</summary>
 internal readonly record struct RowPair(KvViewRow Old, KvViewRow New)

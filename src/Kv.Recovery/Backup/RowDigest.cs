@@ -2,7 +2,7 @@ using System.Buffers;
 using Kv.Base;
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>All rows of a region at a restore point. A differential's file holds only the changed ones.</summary>
 /// <param name="RowCount">The keys.</param>

@@ -1,8 +1,8 @@
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Counts the rows of a region, and sees to it that they rise and lie in its range.</summary>
 internal sealed class RowTally(BackupRegion region)

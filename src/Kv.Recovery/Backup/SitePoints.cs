@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Tells from the restore points of a pair of sites which of them was the primary at a time.</summary>
 internal static class SitePoints

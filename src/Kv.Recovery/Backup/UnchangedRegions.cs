@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Backup;
+namespace Kv.Recovery.Backup;
 
 /// <summary>Finds the regions whose rows are those of a base, so that a differential need not read them.</summary>
 internal sealed class UnchangedRegions

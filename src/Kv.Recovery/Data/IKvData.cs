@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Data;
+namespace Kv.Recovery.Data;
 
 /// <summary>
 /// The operations on data that kvctl's commands use: on a cluster through <see cref="KvClient"/>, in tests on a

@@ -1,6 +1,6 @@
 using Kv.Protocol;
 
-namespace Kv.Ctl.Data;
+namespace Kv.Recovery.Data;
 
 /// <summary>The TTL that gives a copied key its old expiry time.</summary>
 internal static class RemainingTtl

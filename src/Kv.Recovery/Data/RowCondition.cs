@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Data;
+namespace Kv.Recovery.Data;
 
 /// <summary>The state that a key had when a row was saved. An import writes the row only over that state.</summary>
 /// <param name="Revision">That of the key; for an absent key, that of its region.</param>

@@ -1,6 +1,6 @@
 using Kv.Base;
 
-namespace Kv.Ctl.Data;
+namespace Kv.Recovery.Data;
 
 /// <summary>
 /// What to scan: keys from <paramref name="Start"/> (inclusive) to <paramref name="End"/> (exclusive; null is to the

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Applies each step when its delay has passed, and records the standby's progress for monitoring.</summary>
 internal sealed class ApplyService(IStandby standby, StandbyOptions options)

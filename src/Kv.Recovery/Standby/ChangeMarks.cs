@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>The keys and ranges that may have changed. Not thread-safe.</summary>
 internal sealed class ChangeMarks(long bytesMax)

@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// Watches the primary in the background, and marks what changes. It goes on while a step is sent, because the primary

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A real cluster as the primary.</summary>
 internal sealed class ClusterPrimary(IKvClient client, DemotionGrant? grant = null) : IPrimary

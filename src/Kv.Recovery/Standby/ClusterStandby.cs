@@ -1,10 +1,10 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A real cluster as the standby.</summary>
 internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider clock) : IStandby

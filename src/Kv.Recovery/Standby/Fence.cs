@@ -1,7 +1,7 @@
 using System.Text;
 using Kv.Client;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// A process's right to write to the standby. Every transaction checks its fencing key, so none commits once another

@@ -4,7 +4,7 @@ using Kv.Client;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Connects to the primary for the time of some work.</summary>
 internal delegate Task UsePrimary(DemotionGrant? grant, Func<IPrimary, Task> work, CancellationToken cancellationToken);

@@ -3,7 +3,7 @@ using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// Finds the primary's locks during a switchover. One early view is searched, and later steps show each new lock, so

@@ -2,7 +2,7 @@ using Kv.Client;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>What a standby needs of its primary. The simulator has its own implementation.</summary>
 internal interface IPrimary

@@ -1,7 +1,7 @@
 using Kv.Client;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A key and the value that it must have; null = it must be absent.</summary>
 internal readonly record struct Condition(string Key, byte[]? Value);

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>What an init has found, and is going to change.</summary>
 /// <param name="Primary">The primary's cluster id.</param>

@@ -1,7 +1,7 @@
 using Kv.Client;
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// How an init has raised the revisions of a cluster with data. A cancel cannot lower them again, so it leaves this

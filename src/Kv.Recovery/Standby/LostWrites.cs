@@ -3,12 +3,12 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Kv.Client;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 internal enum LostKind
 {

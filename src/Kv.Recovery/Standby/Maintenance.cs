@@ -1,7 +1,7 @@
 using Kv.Protocol;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>An administrator's own changes of the write mode. They never make a second site writable by accident.
 /// </summary>

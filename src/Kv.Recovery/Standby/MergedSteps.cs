@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Kv.Client;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Consecutive steps as one, in which each key has only its last row.</summary>
 internal sealed class MergedSteps

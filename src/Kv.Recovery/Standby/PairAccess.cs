@@ -6,7 +6,7 @@ using Kv.Client.Admin;
 using Kv.Protocol.Access;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 internal sealed class PairAccess(IStandby standby, KvAdmin primary)
 {

@@ -3,7 +3,7 @@ using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Reads and changes what placement keeps about a standby's primary.</summary>
 internal static class Pairings

@@ -3,7 +3,7 @@ using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Judges whether a view of the primary continues the history that the standby has (Standby law).</summary>
 internal static class PrimaryHistory

@@ -1,10 +1,10 @@
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Backup;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Makes a standby an ordinary cluster, with the primary's state of one step. It can be run again.</summary>
 internal sealed class Promotion(IStandby standby, StandbyOptions options)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Where a promotion ends. Its preview and the promotion itself use the same plan.</summary>
 /// <param name="Last">The last step that it applies.</param>

@@ -1,7 +1,7 @@
 using Kv.Client;
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>What primary and standby compare of a range: the values without a TTL, which no clock changes.</summary>
 internal sealed class RangeDigest

@@ -3,7 +3,7 @@ using Kv.Client;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>What is known about whether a cluster has changed a key.</summary>
 internal enum Changed

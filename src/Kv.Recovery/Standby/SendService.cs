@@ -1,9 +1,9 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>The service send: it sends steps, records the primary's users, and demotes a former primary.</summary>
 internal sealed class SendService(

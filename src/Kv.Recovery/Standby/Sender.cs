@@ -7,7 +7,7 @@ using Kv.Client.Core;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <param name="primary">The cluster to copy.</param>
 /// <param name="standby">The cluster that gets the steps.</param>

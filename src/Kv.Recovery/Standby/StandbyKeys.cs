@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Kv.Client;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>The keys in which a standby keeps all state of its services. They are not copied or exported.</summary>
 internal static class StandbyKeys

@@ -1,7 +1,7 @@
 using Kv.Client;
 using Kv.Client.Core;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>What the services of a standby have in common. Tests make the sizes small.</summary>
 internal sealed record StandbyOptions

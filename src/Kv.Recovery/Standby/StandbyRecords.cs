@@ -5,7 +5,7 @@ using Kv.Base;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 internal enum StandbyPhase
 {

@@ -1,14 +1,14 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>Makes a cluster the standby of another. All checks come before the first change.</summary>
 internal sealed class StandbySetup(

@@ -1,7 +1,7 @@
 using Kv.Client;
 using Kv.Protocol.V1;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A standby's records, as they were read.</summary>
 internal sealed record StandbyState(StandbyRole Role, SentSteps Sent, AppliedSteps Applied)

@@ -2,10 +2,10 @@
 // its first row, and applying it again gives the same keys (Standby law). Merged steps count as one.
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 internal sealed class StepApplier(IStandby standby, Fence fence, StandbyState state, StandbyOptions options)
 {

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A part of a step that can be applied by itself.</summary>
 /// <param name="Range">The rows are all that this range has; null = each row stands for its own key.</param>

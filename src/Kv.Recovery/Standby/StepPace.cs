@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// Spaces the steps so that their views pause the primary's writers for no more than their share of the time.

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// Reads the waiting steps as a promotion would, so that a delay does not hide one that cannot be applied. New steps

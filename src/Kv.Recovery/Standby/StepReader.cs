@@ -3,7 +3,7 @@ using System.Text;
 using Kv.Base;
 using Kv.Client;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>A block of a step, or the header that follows its last block.</summary>
 internal readonly record struct StepPart(long Number, int Bytes, StepBlock? Block, StepHeader? Header);

@@ -2,11 +2,11 @@ using Google.Protobuf;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Transfer;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <summary>
 /// Reads rows from a view, and writes them into the chunks of one step. A chunk is one byte that says whether its block

@@ -2,11 +2,11 @@
 // becomes writable only after the phase Promoted, and the primary again only before it (Switchover law).
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl.Text;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOptions options)
 {

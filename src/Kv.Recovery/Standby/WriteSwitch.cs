@@ -6,7 +6,7 @@ using Kv.Protocol;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
 
-namespace Kv.Ctl.Standby;
+namespace Kv.Recovery.Standby;
 
 /// <param name="send">Delivers a mode to the regions of a range, and returns the newest one that they have.</param>
 internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken, Task<WriteMode>> send)

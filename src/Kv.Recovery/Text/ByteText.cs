@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 
-namespace Kv.Ctl.Text;
+namespace Kv.Recovery.Text;
 
 /// <summary>
 /// Keys and values as text. Read: <c>0x…</c> is hexadecimal, <c>b64:…</c> is base64, <c>text:…</c> is the text behind

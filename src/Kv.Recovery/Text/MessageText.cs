@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Text;
+namespace Kv.Recovery.Text;
 
 internal static class MessageText
 {

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Ctl.Text;
+namespace Kv.Recovery.Text;
 
 /// <summary>Counts and sizes for people; JSON and plain output give the bare numbers.</summary>
 internal static class QuantityText

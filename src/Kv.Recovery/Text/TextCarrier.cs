@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Text;
+namespace Kv.Recovery.Text;
 
 /// <summary>Where a text form stands, which decides what may stay readable.</summary>
 internal enum TextCarrier

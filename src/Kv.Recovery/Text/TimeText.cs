@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Kv.Ctl.Text;
+namespace Kv.Recovery.Text;
 
 /// <summary>Reads a moment as logs and tools print it. It needs a zone: a guess could be wrong by hours.</summary>
 internal static partial class TimeText

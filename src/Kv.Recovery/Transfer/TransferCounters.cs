@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Transfer;
+namespace Kv.Recovery.Transfer;
 
 /// <summary>What a transfer has done so far; written by its workers, read by the display.</summary>
 internal sealed class TransferCounters

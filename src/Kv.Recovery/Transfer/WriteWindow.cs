@@ -1,6 +1,6 @@
 using Kv.Base;
 
-namespace Kv.Ctl.Transfer;
+namespace Kv.Recovery.Transfer;
 
 /// <summary>Keeps bulk writes in flight. Disposing it waits for those that a failure has left.</summary>
 /// <param name="window">May be shared by writers on the same line.</param>

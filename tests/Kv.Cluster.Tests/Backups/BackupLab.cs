@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Backups;
 

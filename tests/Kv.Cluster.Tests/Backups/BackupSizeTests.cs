@@ -3,9 +3,9 @@ using System.Globalization;
 using Google.Protobuf.Collections;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Backups;
 

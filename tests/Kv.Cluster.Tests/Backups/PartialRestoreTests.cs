@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup.Partial;
+using Kv.Recovery.Backup.Partial;
 
 namespace Kv.Cluster.Tests.Backups;
 

@@ -1,6 +1,7 @@
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Partial;
 using Kv.Ctl.Data;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Partial;
+using Kv.Recovery.Data;
 
 namespace Kv.Cluster.Tests.Backups;
 

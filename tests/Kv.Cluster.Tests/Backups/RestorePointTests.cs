@@ -4,10 +4,11 @@ using System.Text.Json;
 using Kv.Base;
 using Kv.Client;
 using Kv.Cluster.Tests.Faults;
-using Kv.Ctl.Backup;
 using Kv.Ctl.Data;
-using Kv.Ctl.Transfer;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Cluster.Tests.Backups;
 

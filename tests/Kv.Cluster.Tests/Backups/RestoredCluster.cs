@@ -1,6 +1,6 @@
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Backups;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Backups;
 

@@ -2,9 +2,9 @@ using System.Text.RegularExpressions;
 using Kv.Client;
 using Kv.Client.Admin;
 using Kv.Client.Queues;
-using Kv.Ctl.Backup;
 using Kv.Ctl.Playground;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Files;
 

@@ -158,7 +158,7 @@ public sealed class FollowingTests
         ];
         KvctlResult dryRun = (await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--dry-run"])).Succeeded();
         Assert.Contains("3 keys (conflicts: 1, unjudged: 0)", dryRun.Error);
-        Assert.Null(await sites.Writer.GetAsync(Ctl.Standby.StandbyKeys.Role));
+        Assert.Null(await sites.Writer.GetAsync(Recovery.Standby.StandbyKeys.Role));
         Assert.Empty(Directory.GetFiles(folder.Path));
         KvctlResult init = await KvctlProcess.RunAsync(sites.Primary.Seeds, [.. back, "--yes"]);
         Assert.Contains("\"lost_writes\": 3", init.Succeeded().Output);

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Kv.Client;
 using Kv.Cluster.Tests.Releases;
-using Kv.Ctl.Standby;
 using Kv.Os;
+using Kv.Recovery.Standby;
 
 namespace Kv.Cluster.Tests.Standby;
 

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using Kv.Client;
 using Kv.Cluster.Tests.Releases;
 using Kv.Ctl.Playground;
-using Kv.Ctl.Standby;
 using Kv.Protocol;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Standby;
 
 namespace Kv.Cluster.Tests.Standby;
 

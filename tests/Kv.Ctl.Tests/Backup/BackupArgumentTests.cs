@@ -1,6 +1,6 @@
 using Kv.Client;
-using Kv.Ctl.Backup.Partial;
 using Kv.Ctl.Tests.Fakes;
+using Kv.Recovery.Backup.Partial;
 
 namespace Kv.Ctl.Tests.Backup;
 

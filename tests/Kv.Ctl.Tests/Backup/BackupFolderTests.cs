@@ -1,7 +1,8 @@
 using System.Buffers;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup;
+using Kv.Recovery;
+using Kv.Recovery.Backup;
 using Kv.Testing.Files;
 
 namespace Kv.Ctl.Tests.Backup;

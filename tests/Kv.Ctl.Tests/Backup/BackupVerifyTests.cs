@@ -1,8 +1,8 @@
 using System.Text;
 using Kv.Base;
-using Kv.Ctl.Backup;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Tests.Backup;
 

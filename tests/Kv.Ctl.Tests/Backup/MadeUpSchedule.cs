@@ -1,8 +1,8 @@
 using System.Text;
 using Kv.Client;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Schedule;
 using Kv.Engine.Files;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Tests.Backup;
 

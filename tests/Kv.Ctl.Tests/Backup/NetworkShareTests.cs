@@ -1,5 +1,6 @@
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
+using Kv.Recovery;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Tests.Backup;
 

@@ -1,8 +1,9 @@
 using Kv.Base;
-using Kv.Ctl.Backup;
-using Kv.Ctl.Backup.Schedule;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Engine.Files;
+using Kv.Recovery;
+using Kv.Recovery.Backup;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Tests.Backup;
 

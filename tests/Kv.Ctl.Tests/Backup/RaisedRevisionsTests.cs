@@ -1,5 +1,5 @@
 using System.Globalization;
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Tests.Backup;
 

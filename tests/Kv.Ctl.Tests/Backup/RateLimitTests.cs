@@ -1,4 +1,4 @@
-using Kv.Ctl.Backup;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Tests.Backup;
 

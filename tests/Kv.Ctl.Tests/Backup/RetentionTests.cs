@@ -1,4 +1,4 @@
-using Kv.Ctl.Backup.Schedule;
+using Kv.Recovery.Backup.Schedule;
 
 namespace Kv.Ctl.Tests.Backup;
 

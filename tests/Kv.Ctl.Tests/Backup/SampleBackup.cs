@@ -1,8 +1,8 @@
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Backup;
 using Kv.Engine.Files;
 using Kv.Protocol.V1;
+using Kv.Recovery.Backup;
 
 namespace Kv.Ctl.Tests.Backup;
 

@@ -3,6 +3,7 @@ using Kv.Client.Admin;
 using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Protocol.V1;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Commands;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Commands;
 

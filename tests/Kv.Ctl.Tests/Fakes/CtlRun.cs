@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Client.Admin;
 using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Fakes;
 

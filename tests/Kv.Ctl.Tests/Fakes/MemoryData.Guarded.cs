@@ -1,6 +1,6 @@
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Fakes;
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Testing;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Fakes;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Kv.Base;
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Tests.Text;
 

@@ -1,4 +1,4 @@
-using Kv.Ctl.Text;
+using Kv.Recovery.Text;
 
 namespace Kv.Ctl.Tests.Text;
 

@@ -247,7 +247,7 @@ public sealed class ImportFormTests : IDisposable
             rows,
             _ctl.Data.Rows().Select(
                 static row => (Encoding.UTF8.GetString(row.Key), Encoding.UTF8.GetString(row.Value))));
-        await _ctl.Data.DeleteRangeAsync(Kv.Ctl.Data.ScanRange.All, TestContext.Current.CancellationToken);
+        await _ctl.Data.DeleteRangeAsync(Kv.Recovery.Data.ScanRange.All, TestContext.Current.CancellationToken);
         Assert.Equal(0, _ctl.Data.Count);
     }
 }

@@ -45,12 +45,12 @@ public sealed class ImportNotationTests : IDisposable
 
         Assert.Equal(0, guessed.ExitCode);
         Assert.Matches($"rows:2: '{value}'.*--notation text", guessed.Error);
-        Assert.Equal(Kv.Ctl.Text.ByteText.Parse(value), _ctl.Data["b"]);
+        Assert.Equal(Kv.Recovery.Text.ByteText.Parse(value), _ctl.Data["b"]);
 
         Assert.Equal(0, (await ImportAsync(rows, "--notation", "text")).ExitCode);
         Assert.Equal(value, Encoding.UTF8.GetString(_ctl.Data["b"]!));
         Assert.Equal(0, (await ImportAsync(rows, "--notation", "kvctl")).ExitCode);
-        Assert.Equal(Kv.Ctl.Text.ByteText.Parse(value), _ctl.Data["b"]);
+        Assert.Equal(Kv.Recovery.Text.ByteText.Parse(value), _ctl.Data["b"]);
     }
 
     /// <summary>A file that could be an export in every byte is one; what tells nothing else is said.</summary>

@@ -1,9 +1,10 @@
 using System.IO.Pipelines;
 using System.Text;
 using Kv.Base;
-using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 
 namespace Kv.Ctl.Tests.Transfer;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Data;
 using Kv.Ctl.Tests.Fakes;
 using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Transfer;
 

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text;
 using Kv.Base;
-using Kv.Ctl.Data;
 using Kv.Ctl.Transfer;
 using Kv.Protocol;
+using Kv.Recovery.Data;
 
 namespace Kv.Ctl.Tests.Transfer;
 

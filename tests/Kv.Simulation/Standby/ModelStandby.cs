@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Standby;
 using Kv.Protocol;
 using Kv.Protocol.V1;
+using Kv.Recovery.Standby;
 
 namespace Kv.Simulation.Standby;
 

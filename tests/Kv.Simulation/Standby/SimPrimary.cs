@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
 using Kv.Protocol.Watching;
+using Kv.Recovery.Standby;
 
 namespace Kv.Simulation.Standby;
 

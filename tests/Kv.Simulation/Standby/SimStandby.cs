@@ -3,8 +3,8 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl;
-using Kv.Ctl.Standby;
+using Kv.Recovery;
+using Kv.Recovery.Standby;
 using Kv.Simulation.Workload;
 
 namespace Kv.Simulation.Standby;

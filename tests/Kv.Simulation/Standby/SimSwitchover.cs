@@ -3,9 +3,9 @@
 using Kv.Base;
 using Kv.Client;
 using Kv.Client.Core;
-using Kv.Ctl;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
+using Kv.Recovery;
+using Kv.Recovery.Standby;
 
 namespace Kv.Simulation.Standby;
 

@@ -3,8 +3,8 @@
 using System.Text;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Standby;
 using Kv.Protocol.V1;
+using Kv.Recovery.Standby;
 
 namespace Kv.Simulation.Standby;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Kv.Client;
-using Kv.Ctl.Data;
+using Kv.Recovery.Data;
 
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>
 /// Writes the steps of a partial restore beside other writers. A key that has changed since the view is a conflict, and

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Text;
-using Kv.Ctl.Transfer;
 using Kv.Protocol;
+using Kv.Recovery.Text;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>
 /// Restores a range of a backup into a live cluster, by comparing it with one view of the target. It keeps no state, so

@@ -1,9 +1,9 @@
 using Kv.Base;
 using Kv.Client;
-using Kv.Ctl.Data;
-using Kv.Ctl.Transfer;
+using Kv.Recovery.Data;
+using Kv.Recovery.Transfer;
 
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>The passes of one <see cref="PartialRestore"/>: it plans, checks the rights, and then writes.</summary>
 internal sealed class PartialRestoreRunner(

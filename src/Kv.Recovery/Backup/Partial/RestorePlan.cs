@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>Counts the steps of a partial restore.</summary>
 internal sealed class RestorePlan

@@ -1,6 +1,6 @@
 using Kv.Client;
 
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>What a partial restore does with the value of one key.</summary>
 internal enum ValueStep

@@ -1,8 +1,8 @@
 using Kv.Client;
-using Kv.Ctl.Text;
 using Kv.Protocol;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup.Partial;
+namespace Kv.Recovery.Backup.Partial;
 
 /// <summary>The rows of a backup that a partial restore selects, under the keys that they get in the cluster.</summary>
 internal sealed class RestoredRange

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>The base of the next differential.</summary>
 /// <param name="Full">The full backup.</param>

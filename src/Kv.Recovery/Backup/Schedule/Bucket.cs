@@ -1,7 +1,7 @@
 using System.Text;
 using Kv.Base;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>The restore points in a repository of restic.</summary>
 internal sealed class Bucket(Restic restic, TimeProvider clock)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>A snapshot of restic. It holds one restore point with its base, so that it can be restored alone.</summary>
 /// <param name="Id">Restic's id.</param>

@@ -1,6 +1,6 @@
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>The directory of scheduled backups. Change it only under <see cref="ScheduleState.LockAsync"/>.</summary>
 internal sealed class PointDirectory(IFileSystem files, string folder)

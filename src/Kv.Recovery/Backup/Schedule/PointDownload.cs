@@ -1,8 +1,8 @@
-using Kv.Ctl.Text;
 using Kv.Engine.Files;
 using Kv.Os;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Fetches one restore point, with its base, from a bucket into an empty directory.</summary>
 internal sealed class PointDownload(Bucket bucket, PointDirectory directory, PointChoice choice, BackupOutput output)

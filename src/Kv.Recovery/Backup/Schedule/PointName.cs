@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>The name of a scheduled backup: kv-TIME for a full one, and kv-TIME-diff for a differential.</summary>
 internal static class PointName

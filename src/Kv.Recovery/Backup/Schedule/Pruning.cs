@@ -1,6 +1,6 @@
 using Kv.Base;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 internal sealed record PruningResult(
     IReadOnlyList<RetentionDecision> Local, IReadOnlyList<(RetentionDecision, BucketSnapshot)> Uploaded);

@@ -1,6 +1,6 @@
 using Kv.Os;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Writes a small file that holds no secret, so that a reader never sees a part of it.</summary>
 internal static class ReplacedFile

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Kv.Os;
-using static Kv.Ctl.Backup.Schedule.ResticVariables;
+using static Kv.Recovery.Backup.Schedule.ResticVariables;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Runs restic with the user's variables. Its messages and its password prompt go to the user.</summary>
 internal sealed class Restic

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Restic has failed, and has printed why.</summary>
 internal sealed class ResticException(int status, string message, Exception? inner = null) : Exception(message, inner)

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Keeps the meaning of the user's relative paths for a restic that runs in another directory.</summary>
 internal static class ResticVariables

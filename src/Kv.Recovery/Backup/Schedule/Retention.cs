@@ -1,6 +1,6 @@
 using Kv.Base;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>How many backups stay.</summary>
 /// <param name="Keep">The number of backups; among restore points, the number of days with a full backup.</param>

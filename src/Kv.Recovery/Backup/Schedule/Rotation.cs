@@ -1,6 +1,6 @@
 using Kv.Engine.Files;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>
 /// One run of the backup schedule. It removes nothing before its own backup is verified, and records that backup

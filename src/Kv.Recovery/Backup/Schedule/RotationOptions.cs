@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 internal sealed record RotationOptions
 {

@@ -1,9 +1,9 @@
 using System.Globalization;
-using Kv.Ctl.Text;
 using Kv.Os;
+using Kv.Recovery.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>
 /// The hidden files by which the runs of a schedule tell each other what is due, and how many backups to keep.

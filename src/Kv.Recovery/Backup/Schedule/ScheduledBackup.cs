@@ -1,10 +1,10 @@
 using Kv.Client;
 using Kv.Client.Admin;
-using Kv.Ctl.Data;
-using Kv.Ctl.Text;
 using Kv.Engine.Files;
+using Kv.Recovery.Data;
+using Kv.Recovery.Text;
 
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>Decides whether a schedule's next backup is due, and of which kind; takes it, and verifies it.</summary>
 internal sealed class ScheduledBackup(

@@ -1,4 +1,4 @@
-namespace Kv.Ctl.Backup.Schedule;
+namespace Kv.Recovery.Backup.Schedule;
 
 /// <summary>What retention knows of a backup in a directory, or of a snapshot in a bucket.</summary>
 internal sealed record StoredPoint
