@@ -50,23 +50,60 @@ public sealed partial class DocExampleTests
 
     [Fact]
     [Sweep]
-    public async Task EveryExample_CompilesAndRuns()
+    public Task EveryExample_CompilesAndRuns() => CompileAndRunAsync(RecipeTests.Root());
+
+    /// <summary>
+    /// A block that is not run here has a test that reads it from today's manual, and so it must still be there.
+    /// ReleasedSampleTests runs the Python client's README.
+    /// </summary>
+    [Fact]
+    [Long]
+    public async Task EveryExampleOfTheReleasedManual_CompilesAndRuns()
+    {
+        string root = Path.Combine(RecipeTests.Root(), "artifacts", "releases", "sources", "0.7.0");
+        Assert.True(Directory.Exists(root), $"{root} is missing: run eng/release.sh 0.7.0");
+        Block[] blocks = BlocksOf(root);
+        Assert.Equal(
+            Directory.GetFiles(root, "*.md", SearchOption.AllDirectories).SelectMany(File.ReadLines)
+                .Count(line => Regex.IsMatch(line, "(?i)```(c#|cs|py)")),
+            blocks.Length);
+
+        await CompileAndRunAsync(root);
+
+        Assert.All(
+            blocks.Where(block => block.Page == "clients/python/README.md"
+                ? block.Fence != "python"
+                : !IsCompiled(block) || NotRun.Any(block.Code.Contains)),
+            block => Assert.True(
+                File.ReadAllText(Path.Combine(RecipeTests.Root(), block.Page)).Contains(block.Code),
+                $"no test runs this block, since {block.Page} has changed. Restore it, or run it here\n{block.Code}"));
+    }
+
+    private static Block[] BlocksOf(string root) =>
+    [
+        .. Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
+            .Concat(Directory.GetDirectories(Path.Combine(root, "src"))
+                .Concat([root, Path.Combine(root, "clients", "python")])
+                .SelectMany(directory => Directory.GetFiles(directory, "README.md")))
+            .Order(StringComparer.Ordinal)
+            .SelectMany(path => Example().Matches(File.ReadAllText(path)).Select(match => new Block(
+                Path.GetRelativePath(root, path).Replace('\\', '/'), match.Groups[1].Value, match.Groups[2].Value))),
+    ];
+
+    private static bool IsCompiled(Block block) =>
+        block.Fence == "csharp" && Path.GetFileName(block.Page) is not ("recipes.md" or "embedded.md")
+        && !block.Code.Contains("AddKvStore()", StringComparison.Ordinal);
+
+    private static async Task CompileAndRunAsync(string root)
     {
         CancellationToken ct = TestContext.Current.CancellationToken;
         await using KvTestCluster cluster = await KvTestCluster.StartAsync(storeCount: 1, cancellationToken: ct);
         await cluster.Client.PutAsync("acct/1", "100", ct);
-        string root = RecipeTests.Root();
         WriteCertificate(Path.Combine(AppContext.BaseDirectory, "keys"));
         string[] examples =
         [
-            .. Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
-                .Concat(Directory.GetDirectories(Path.Combine(root, "src")).Append(root)
-                    .SelectMany(directory => Directory.GetFiles(directory, "README.md")))
-                .Where(path => Path.GetFileName(path) is not ("recipes.md" or "embedded.md"))
-                .Order(StringComparer.Ordinal)
-                .SelectMany(path => Example().Matches(File.ReadAllText(path)))
-                .Where(match => !match.Value.Contains("AddKvStore()", StringComparison.Ordinal))
-                .Select(match => Seeds().Replace(match.Groups[1].Value, cluster.Seeds).Replace("using Kv.Client;", ""))
+            .. BlocksOf(root).Where(IsCompiled)
+                .Select(block => Seeds().Replace(block.Code, cluster.Seeds).Replace("using Kv.Client;", ""))
                 .Select(code => code.Replace("\"keys.", $"@\"{AppContext.BaseDirectory}keys.")),
         ];
         Type compiled = Compile(
@@ -107,9 +144,11 @@ public sealed partial class DocExampleTests
         return Assembly.Load(image.ToArray()).GetType("Examples")!;
     }
 
-    [GeneratedRegex("```csharp\n(.*?)```", RegexOptions.Singleline)]
+    [GeneratedRegex("```(csharp|python[^\n]*)\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Example();
 
     [GeneratedRegex(@"127\.0\.0\.1:7400[\d.:,]*")]
     private static partial Regex Seeds();
+
+    private sealed record Block(string Page, string Fence, string Code);
 }

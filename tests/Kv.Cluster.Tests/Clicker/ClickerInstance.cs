@@ -4,8 +4,8 @@ using Kv.Os;
 
 namespace Kv.Cluster.Tests.Clicker;
 
-/// <summary>One process of the sample Kv.Clicker, with its store.</summary>
-internal sealed class ClickerInstance(string folder) : IDisposable
+/// <summary>One process of the sample Kv.Clicker or another web sample, with its store.</summary>
+internal sealed class ClickerInstance(string folder, string project = "samples/Kv.Clicker") : IDisposable
 {
     private const int KillSignal = 9;
     private const int TerminateSignal = 15;
@@ -23,11 +23,11 @@ internal sealed class ClickerInstance(string folder) : IDisposable
     public void Start(string addresses, params string[] settings)
     {
         Directory.CreateDirectory(folder);
-        string sample = $"{Programs.RepositoryRoot}/samples/Kv.Clicker";
+        string sample = $"{Programs.RepositoryRoot}/{project}";
         var start = new ProcessStartInfo(
             "sh",
             [
-                "-c", "exec \"$@\" >>log 2>&1", "sh", $"{sample}/bin/Release/net10.0/Kv.Clicker",
+                "-c", "exec \"$@\" >>log 2>&1", "sh", $"{sample}/bin/Release/net10.0/{Path.GetFileName(sample)}",
                 $"--contentRoot={sample}",
                 $"--urls={Url}", $"--Orleans:Endpoints:SiloPort={_application.Address.Port + 1}",
                 $"--KvStore:Data={folder}/data", $"--KvStore:Self={Address}", $"--KvStore:Members={addresses}",

@@ -13,7 +13,8 @@ internal static partial class Examples
         .Matches(File.ReadAllText(Path.Combine(Programs.RepositoryRoot, page)))
         .Select(match => (match.Groups[1].Value, match.Groups[2].Value));
 
-    public static string PythonReadme() => string.Concat(Of("clients/python/README.md").Select(block => block.Code));
+    public static string PythonReadme(string root = ".") =>
+        string.Concat(Of($"{root}/clients/python/README.md").Select(block => block.Code));
 
     /// <summary>The example has to print what its comments say, in their order.</summary>
     public static async Task CheckAsync(string language, string code, LocalStoreProcess store)
