@@ -146,8 +146,8 @@ public sealed class RepositoryTests
     [Fact]
     public void IndexOfLaws_LinksToEveryLaw() => Assert.Equal(
         Laws().Order(),
-        Regex.Matches(Find("docs/laws.md").Text, @"\[([\w ]+)\]\([^)]*-law\)").Select(link => link.Groups[1].Value)
-            .Order());
+        Regex.Matches(Find("docs/internals/laws.md").Text, @"\[([\w ]+)\]\([^)]*-law\)")
+            .Select(link => link.Groups[1].Value).Order());
 
     [Fact]
     public void Decisions_ThatCodeCitesAreInTheIndex()

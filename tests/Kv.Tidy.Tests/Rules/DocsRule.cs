@@ -57,7 +57,7 @@ public static partial class DocsRule
         }
     }
 
-    /// <summary>`Read law` or `(Cut and Truth laws)` in a comment or a text must be a law of docs/laws.md.</summary>
+    /// <summary>`Read law` or `(Cut and Truth laws)` in a comment or a text must be in the index of laws.</summary>
     public static IEnumerable<Finding> CheckLaws(SourceFile file, IReadOnlySet<string> laws)
     {
         for (int i = 0; i < file.Lines.Length; i++)
@@ -67,7 +67,7 @@ public static partial class DocsRule
                 string law = citation.Groups[1].Value;
                 if (!laws.Contains(law))
                 {
-                    yield return file.At(i + 1, "laws", $"there is no {law} law in docs/laws.md");
+                    yield return file.At(i + 1, "laws", $"there is no {law} law in docs/internals/laws.md");
                 }
             }
         }
