@@ -7,8 +7,8 @@ namespace Kv.Protocol;
 /// </summary>
 public static class ProtocolVersion
 {
-    /// <summary>The first release. No later program forgets how to work at this version.</summary>
-    public const uint Oldest = 3;
+    /// <summary>The lowest version at which a store works. An older directory is raised to it when it opens.</summary>
+    public const uint Oldest = 10;
 
     /// <summary>
     /// Stores say in which of their lives they speak, and peers are compared (Life and Compare laws).

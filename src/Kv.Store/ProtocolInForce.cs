@@ -41,26 +41,30 @@ public sealed class ProtocolInForce
     public bool HasNews => Volatile.Read(ref _heard) > _current;
 
     /// <summary>
-    /// Reads the folder's row. Without one the version is the oldest: no other row can tell, since a newer binary
-    /// writes its own rows while older stores are still in the cluster.
+    /// Reads the directory's row. A version below the oldest, or none, is first raised to the oldest, durably. That
+    /// converts no data, since each entry and row names its format.
     /// </summary>
     /// <exception cref="MalformedDataException">The row is of an unknown format.</exception>
-    public static ProtocolInForce Load(IEngineReader engine, uint newest = ProtocolVersion.Newest)
+    public static ProtocolInForce Load(IEngine engine, uint newest = ProtocolVersion.Newest)
     {
         ArgumentNullException.ThrowIfNull(engine);
-        if (engine.Get(ColumnFamily.Meta, MetaKeys.Protocol) is not { } row)
+        uint stored = engine.Get(ColumnFamily.Meta, MetaKeys.Protocol) switch
         {
-            return new ProtocolInForce(ProtocolVersion.Oldest, newest);
+            null => 0,
+            { Length: RowBytes } row when row[0] == Format => BinaryPrimitives.ReadUInt32LittleEndian(row.AsSpan(1)),
+            _ => throw new MalformedDataException("the protocol version active is written in an unknown format"),
+        };
+        if (stored < ProtocolVersion.Oldest)
+        {
+            using IEngineBatch batch = engine.NewBatch();
+            Add(batch, ProtocolVersion.Oldest);
+            engine.Write(batch, sync: true);
         }
 
-        return row.Length == RowBytes && row[0] == Format
-            ? new ProtocolInForce(BinaryPrimitives.ReadUInt32LittleEndian(row.AsSpan(1)), newest)
-            : throw new MalformedDataException("the protocol version active is written in an unknown format");
+        return new ProtocolInForce(Math.Max(stored, ProtocolVersion.Oldest), newest);
     }
 
-    /// <summary>
-    /// Adds to the batch what is in force when a store becomes part of a cluster; 0 = its cluster did not say.
-    /// </summary>
+    /// <summary>Adds the version to the batch, or the oldest one if the cluster's is below it.</summary>
     public static void Add(IEngineBatch batch, uint version)
     {
         ArgumentNullException.ThrowIfNull(batch);

@@ -113,7 +113,8 @@ public class AddressClaimTests
         world ??= _world;
         JoinAnswer? answer = null;
         var store = new StoreInfo { PeerAddress = "10.0.0.9:7401", ClientAddress = Third };
-        world.Driver.Join(new JoinRequest { Store = store, Attempt = 5 }, given => answer = given);
+        var request = new JoinRequest { Store = store, Attempt = 5, NewestProtocol = Protocol.ProtocolVersion.Newest };
+        world.Driver.Join(request, given => answer = given);
         world.Run();
         return answer!.Value;
     }

@@ -569,7 +569,12 @@ public class PlacementDriverTests
     private static JoinAnswer Join(DriverWorld world, string address, ulong attempt)
     {
         JoinAnswer? answer = null;
-        var request = new JoinRequest { Store = new StoreInfo { PeerAddress = address }, Attempt = attempt };
+        var request = new JoinRequest
+        {
+            Store = new StoreInfo { PeerAddress = address },
+            Attempt = attempt,
+            NewestProtocol = Protocol.ProtocolVersion.Newest,
+        };
         world.Driver.Join(request, a => answer = a);
         world.Run();
         return answer!.Value;

@@ -45,7 +45,7 @@ public class ProtocolRaiseTests
             new ChangeStoreRequest { StoreId = 2, Labels = { [ProtocolVersion.HoldLabel] = value } }, done)).Refusal);
     }
 
-    /// <summary>A store of the first release says nothing, and a silent one may be such a store.</summary>
+    /// <summary>A store that has not reported may run the previous release.</summary>
     [Fact]
     public void OneStoreDoesNotSayWhatItKnows_NothingChanges()
     {
@@ -86,6 +86,18 @@ public class ProtocolRaiseTests
         world.MoveTo(world.NewDriver(), term: 6);
         world.AdvanceMs(1_000);
         Assert.Equal(ProtocolVersion.Newest, world.ProtocolInForce);
+    }
+
+    /// <summary>A cluster whose upgrade has been held since an early release has such a record.</summary>
+    [Fact]
+    public void RecordIsBelowTheStoresVersion_TheStoresVersionCounts()
+    {
+        var world = new DriverWorld();
+        world.MoveTo(world.NewDriver(world.Seed with { ProtocolVersion = 6 }), term: 5);
+        world.AdvanceMs(3_000);
+
+        Assert.NotNull(Join(world, ProtocolVersion.Oldest - 1).Refusal);
+        Assert.Equal(ProtocolVersion.Oldest, Join(world, ProtocolVersion.Oldest).Response!.ProtocolVersion);
     }
 
     [Fact]

@@ -21,11 +21,6 @@ public class ReasonTests
         [Reason.RepairGoes] = static () => After(Replace(Even(4), 1), seconds: 1),
         [Reason.RepairBlocked] = static () => After(Lose(Even(3, Quick), 1), seconds: 15),
         [Reason.StoreNotReady] = static () => Tells(Even(3), 1, static report => report.NotReady = "it catches up"),
-        [Reason.ReadinessUnknown] = static () => Of(3, static world =>
-        {
-            world.Add(1, 2, 3);
-            world[1].Change = static report => report.NewestProtocol = Protocol.ProtocolVersion.FlowControl - 1;
-        }),
         [Reason.WritesSlowed] = static () => Tells(
             Even(3), 1, static report => report.WritePressure = new WritePressure { PerMille = 500 }),
         [Reason.ScansSkipRows] = static () => Tells(

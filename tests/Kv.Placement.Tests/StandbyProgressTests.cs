@@ -1,4 +1,3 @@
-using Kv.Protocol;
 using Kv.Protocol.V1;
 
 namespace Kv.Placement.Tests;
@@ -9,7 +8,6 @@ public sealed class StandbyProgressTests
 
     public StandbyProgressTests()
     {
-        _world.World.RaiseProtocol(ProtocolVersion.Standby);
         _world.Add(1, 2, 3);
         _world.Start().Run(10);
         Record(new() { Id = "a" }, begins: true);

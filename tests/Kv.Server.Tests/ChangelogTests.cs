@@ -20,7 +20,6 @@ public sealed class ChangelogTests
         Assert.Equal(typeof(FolderMeta).Assembly.GetName().Version!.ToString(3), rows[0][0]);
         Assert.Equal($"{FolderMeta.FormatVersion}", rows[0][2]);
         Assert.Equal($"{ProtocolVersion.Newest}", rows[0][3]);
-        Assert.Equal($"{ProtocolVersion.Oldest}", rows[^1][3]);
         Assert.All(rows, row => Assert.Contains($"## {row[0]}", lines));
     }
 

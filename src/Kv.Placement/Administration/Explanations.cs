@@ -329,8 +329,7 @@ internal sealed class Explanations(Leadership lead)
             reasons.Add(new CurrentReason(off, Blocks: true));
         }
 
-        bool knowsReadiness = lead.Protocol.InForce >= Protocol.ProtocolVersion.FlowControl;
-        Reason reason = knowsReadiness ? Reason.StoreWell : Reason.ReadinessUnknown;
-        reasons.Add(new CurrentReason(new Why(reason) { Count = holding.Held.Count, Of = holding.Led.Count }));
+        var well = new Why(Reason.StoreWell) { Count = holding.Held.Count, Of = holding.Led.Count };
+        reasons.Add(new CurrentReason(well));
     }
 }

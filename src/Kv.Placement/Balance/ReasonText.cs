@@ -86,7 +86,6 @@ public static class ReasonText
         Reason.DrainBlocked => $"peers left of the drain: {why.Count}; they cannot go: {why.Name}",
         Reason.RepairGoes => $"peers of store {why.Store} left to re-create: {why.Count}, with {why.Of >> 20} MiB",
         Reason.RepairBlocked => $"peers of store {why.Store} left to re-create: {why.Count}; they wait: {why.Name}",
-        Reason.ReadinessUnknown => "it is up; until the upgrade is finalized, placement does not know if it is ready",
         Reason.StoreNotReady => $"it runs, but is not ready: {why.Name}",
         Reason.WritesSlowed =>
             $"flow control slows the writers of store {why.Store}, at a write pressure of {why.Count} %: {why.Name}",
@@ -126,7 +125,7 @@ public static class ReasonText
         Reason.WritesSlowed =>
             $"nothing, if it passes; otherwise give store {why.Store} a faster disk or more cores, or add stores",
         Reason.ScansSkipRows => "nothing, if it passes; otherwise close old views, or scan narrower ranges",
-        Reason.StoreNotReady or Reason.ReadinessUnknown => "kvctl cluster check",
+        Reason.StoreNotReady => "kvctl cluster check",
         Reason.DrainBlocked or Reason.RepairBlocked or Reason.NoOtherLeader => "kvctl store list",
         Reason.MovesFull => "wait, or allow more at a time: "
             + (why.Store.IsNone

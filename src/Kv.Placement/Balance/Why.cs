@@ -78,7 +78,6 @@ public enum Reason
     RepairGoes,
     RepairBlocked,
     StoreNotReady,
-    ReadinessUnknown,
     WritesSlowed,
     ScansSkipRows,
 

@@ -46,7 +46,7 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
                     + "use a newer version");
     }
 
-    /// <summary>The protocol version in force; the folder holds what it introduced.</summary>
+    /// <summary>The active protocol version. One below the oldest is raised to it, durably.</summary>
     /// <exception cref="StartException">This program does not know it.</exception>
     public ProtocolInForce LoadProtocol()
     {
@@ -67,7 +67,7 @@ internal sealed class FolderMeta(IEngine engine) : IFoundingStorage
         engine.Write(batch, sync: true);
     }
 
-    /// <summary>A cluster has taken the store in, with this protocol version in force; 0 = it did not say.</summary>
+    /// <summary>A cluster has taken the store in, with this protocol version in force.</summary>
     public void SaveJoined(IdentityRecord identity, uint protocol, Protocol.V1.AccessPolicy? policy)
     {
         identity.FormatVersion = FormatVersion;

@@ -186,6 +186,8 @@ internal sealed class ServerProcess : IDisposable
         int? code = null;
         try
         {
+            // Before any port opens: no store or client meets this one below the oldest protocol.
+            _folder.Meta.LoadProtocol();
             await ListenAsync(listeners, diagnostics, cluster);
             _options.Switch?.OnListening();
             var quorum = new QuorumWait(

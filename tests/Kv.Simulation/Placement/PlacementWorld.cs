@@ -109,7 +109,8 @@ internal sealed class PlacementWorld : IPlacementState, IPlacementOutbox
     public void Join(int number)
     {
         StoreInfo info = ClusterFill.Info(0, number);
-        _driver.Join(new JoinRequest { Store = info, Attempt = (ulong)number }, answer =>
+        var join = new JoinRequest { Store = info, Attempt = (ulong)number, NewestProtocol = ProtocolVersion.Newest };
+        _driver.Join(join, answer =>
         {
             Invariant.Require(answer.Response is not null);
             info = info.Clone();

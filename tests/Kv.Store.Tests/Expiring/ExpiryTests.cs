@@ -170,20 +170,6 @@ public sealed class ExpiryTests
         Assert.Equal("expected", rig.Refused(Of(MutationKind.Check, "a", "")).InvalidRequest.Field);
     }
 
-    /// <summary>Apply law: no store is sent a command that it does not know.</summary>
-    [Fact]
-    public void NewKinds_AreRefusedByName_WhileAnOlderProtocolIsInForce()
-    {
-        using var rig = new StoreRig(protocol: ProtocolVersion.Lives);
-        foreach (Mutation mutation in (Mutation[])
-            [Ending("a", "1"), Add("a", 1), Of(MutationKind.Append, "a", "1"), Check("a", 1)])
-        {
-            RegionError error = rig.Refused(mutation);
-            Assert.Equal("mutations", error.InvalidRequest.Field);
-            Assert.Contains("protocol 5", error.Message, StringComparison.Ordinal);
-        }
-    }
-
     /// <summary>A region that sleeps is not woken for the sake of dead values.</summary>
     private static void PassAwake(StoreRig rig, long ms)
     {

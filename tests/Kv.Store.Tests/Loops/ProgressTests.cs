@@ -68,7 +68,6 @@ public sealed class ProgressTests
     {
         using var group = new StoreGroup(3);
         ulong leader = group.AwaitLeader();
-        group[leader].Store!.Protocol.Hear(Kv.Protocol.ProtocolVersion.FlowControl);
         group.Pass(2_500);
         ulong term = group[leader].Show().Status.Term;
         Array.ForEach<ulong>([1, 2, 3], store => group[store].Held.Add(loop));
@@ -157,7 +156,6 @@ public sealed class ProgressTests
     {
         using var group = new StoreGroup(3);
         ulong leader = group.AwaitLeader();
-        group[leader].Store!.Protocol.Hear(Kv.Protocol.ProtocolVersion.FlowControl);
         group[leader].Store!.SendOrders(new StoreId(leader), new PlacementOrders { PlacementTerm = 1 });
         group[leader].Held.Add(loop);
         group.Put(leader, "k", "stuck");

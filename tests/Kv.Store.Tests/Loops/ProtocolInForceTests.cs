@@ -13,15 +13,17 @@ public sealed class ProtocolInForceTests : IDisposable
 
     public void Dispose() => _engine.Dispose();
 
-    /// <summary>Folders without a row are those of programs that knew one version.</summary>
+    /// <summary>A store may join a cluster of 0.7.0 whose upgrade is held.</summary>
     [Fact]
-    public void FolderWithoutTheRow_IsOfTheOldestVersion_AlsoAfterANewerBinaryHasRun()
+    public void VersionBelowTheOldest_IsWrittenAsTheOldest()
     {
-        Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
-        Write(batch => batch.Put(ColumnFamily.Meta, MetaKeys.Life(new Incarnation(3)), new byte[18]));
-        Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
-        Write(static batch => ProtocolInForce.Add(batch, 0));
-        Assert.Equal(ProtocolVersion.Oldest, ProtocolInForce.Load(_engine).Current);
+        Write(static batch => ProtocolInForce.Add(batch, 6));
+        Assert.Equal([1, (byte)ProtocolVersion.Oldest, 0, 0, 0], _engine.Get(ColumnFamily.Meta, MetaKeys.Protocol));
+    }
+
+    [Fact]
+    public void RowOfAnUnknownFormat_IsRejected()
+    {
         Write(static batch => batch.Put(ColumnFamily.Meta, MetaKeys.Protocol, [9, 1, 0, 0, 0]));
         Assert.Throws<MalformedDataException>(() => ProtocolInForce.Load(_engine));
     }
@@ -29,33 +31,36 @@ public sealed class ProtocolInForceTests : IDisposable
     [Fact]
     public void WhatIsHeard_CountsOnceItIsDurable_AndNeverFalls()
     {
-        var protocol = new ProtocolInForce(3, newest: 6);
-        protocol.Hear(5);
-        protocol.Hear(4);
-        protocol.Hear(7);
-        Assert.Equal(3U, protocol.Current);
+        var protocol = new ProtocolInForce(13, newest: 16);
+        protocol.Hear(15);
+        protocol.Hear(14);
+        protocol.Hear(17);
+        Assert.Equal(13U, protocol.Current);
         Assert.True(protocol.HasNews);
         uint version = 0;
         Write(batch => version = protocol.AddNews(batch));
-        Assert.Equal(3U, protocol.Current);
+        Assert.Equal(13U, protocol.Current);
         protocol.OnDurable(version);
-        Assert.Equal(5U, protocol.Current);
+        Assert.Equal(15U, protocol.Current);
         Assert.False(protocol.HasNews);
-        Assert.Equal(5U, ProtocolInForce.Load(_engine, newest: 6).Current);
-        protocol.Hear(4);
+        Assert.Equal(15U, ProtocolInForce.Load(_engine, newest: 16).Current);
+        protocol.Hear(14);
         Assert.False(protocol.HasNews);
     }
 
     /// <summary>Two stores talk when both know what is in force, as either has heard it.</summary>
     [Theory]
-    [InlineData(3, 5, 3, 0, 0)]
-    [InlineData(4, 5, 4, 0, 0)]
-    [InlineData(3, 5, 4, 0, 0)]
-    [InlineData(4, 5, 3, 0, 2)]
-    [InlineData(4, 5, 3, 4, 0)]
-    [InlineData(5, 5, 3, 4, 2)]
-    [InlineData(3, 4, 5, 6, 1)]
-    [InlineData(5, 5, 5, 6, 0)]
+    [InlineData(13, 15, 13, 13, 0)]
+    [InlineData(14, 15, 14, 14, 0)]
+    [InlineData(13, 15, 14, 14, 0)]
+    [InlineData(14, 15, 13, 13, 2)]
+    [InlineData(14, 15, 13, 14, 0)]
+    [InlineData(15, 15, 13, 14, 2)]
+    [InlineData(13, 14, 15, 16, 1)]
+    [InlineData(15, 15, 15, 16, 0)]
+    [InlineData(10, 11, 6, 10, 0)]
+    [InlineData(10, 11, 9, 9, 2)]
+    [InlineData(10, 11, 3, 0, 2)]
     public void Store_TalksToThoseThatKnowWhatIsInForce(
         uint current, uint newest, uint otherInForce, uint otherNewest, int tooOld)
     {

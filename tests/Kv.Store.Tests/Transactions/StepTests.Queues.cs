@@ -141,16 +141,6 @@ public sealed partial class StepTests
         Assert.Equal(300 - 256, _responses.Count(static response => response.Error.KeyHeld is not null));
     }
 
-    [Fact]
-    public void PutThatKeepsTheTtl_BeforeItsProtocolIsActive_IsRejected()
-    {
-        using var older = new StoreRig(protocol: ProtocolVersion.Views);
-
-        RegionError error = older.Refused(new Mutation { Kind = MutationKind.PutKeepingTtl, Key = StoreRig.Text("a") });
-
-        Assert.Contains("needs protocol 7", error.Message, StringComparison.Ordinal);
-    }
-
     private void Send(ulong id, Request request)
     {
         request.Id = id;

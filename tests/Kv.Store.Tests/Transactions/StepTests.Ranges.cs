@@ -97,15 +97,6 @@ public sealed partial class StepTests
     }
 
     [Fact]
-    public void RangeIntent_BeforeItsProtocolIsActive_SaysSo()
-    {
-        RegionError? refused = StepChecks.Check(
-            NewHold(NewTransaction(), Range("b", "f")), Limits.Default, new ProtocolInForce(ProtocolVersion.Watch));
-
-        Assert.Contains("needs protocol 8, and protocol 7 is active: finish the rolling upgrade", refused!.Message);
-    }
-
-    [Fact]
     public void DecideWithoutMutations_CommitsAtItsKey_UnlessSomebodyHasAsked()
     {
         (TransactionId first, TransactionId second) = (NewTransaction(), NewTransaction());

@@ -114,18 +114,6 @@ public sealed partial class StepTests
         ViewStepResult OpenRight() => _rig.Ask(new Request(view) { View = { Kind = ViewStepKind.Open } }).View;
     }
 
-    [Fact]
-    public void Staging_UnderAnOlderProtocol_IsNeitherOfferedNorAccepted()
-    {
-        using var rig = new StoreRig(protocol: ProtocolVersion.ParallelCommits - 1);
-        (TransactionStep other, TransactionStep primary) = NewParallelCommit();
-
-        Assert.False(rig.Ask(new Request { Step = other }).AllowsStaging);
-        Assert.Equal("staged", rig.Refused(new Request { Step = primary }).InvalidRequest.Field);
-        var conclude = new Request { Step = StepOf(StepKind.Conclude, primary) };
-        Assert.Equal("kind", rig.Refused(conclude).InvalidRequest.Field);
-    }
-
     [Theory]
     [InlineData("no sequence")]
     [InlineData("no key")]

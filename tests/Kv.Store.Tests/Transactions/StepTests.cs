@@ -126,16 +126,6 @@ public sealed partial class StepTests : IDisposable
     }
 
     [Fact]
-    public void Steps_BeforeEveryStoreKnowsThem_AreRefusedByName()
-    {
-        var old = new ProtocolInForce(ProtocolVersion.Lives);
-
-        RegionError? refused = StepChecks.Check(NewHold(NewTransaction(), Put("a", "1")), Limits.Default, old);
-
-        Assert.Contains($"protocol {ProtocolVersion.Lives} is active", refused!.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void Copies_WithOneId_CommitOnce_WhicheverKeysTheyDecide()
     {
         (TransactionId once, TransactionId first, TransactionId second) =

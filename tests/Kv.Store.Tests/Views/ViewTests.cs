@@ -221,17 +221,6 @@ public sealed class ViewTests
         Assert.Equal(RegionError.KindOneofCase.ViewLost, Page(group, 1, opened).Error.KindCase);
     }
 
-    [Fact]
-    public void View_AtOldProtocol_IsRefusedByName()
-    {
-        using var rig = new Requests.StoreRig(protocol: ProtocolVersion.Expiry);
-
-        Response answer = rig.Ask(new Request { View = new ViewStep() });
-
-        Assert.Equal(RegionError.KindOneofCase.InvalidRequest, answer.Error.KindCase);
-        Assert.Contains("views need protocol 6", answer.Error.Message, StringComparison.Ordinal);
-    }
-
     internal static ViewStepResult Open(StoreGroup group, ulong leader, uint pauseMs = 500, ulong view = View)
     {
         StoreGroup.Answer opened = group.Ask(leader, new Request
