@@ -15,8 +15,8 @@ internal abstract class TierAttribute(string tier) : Attribute, ITraitAttribute
 }
 
 /// <summary>
-/// A test over many seeds or parameters, or a further test of a feature on real processes. It runs in
-/// <c>./test.sh --sweeps</c>, and so in continuous integration.
+/// A test over many seeds or parameters, a further test of a feature on real processes, or a test of a test tool. It
+/// runs in <c>./test.sh --sweeps</c>, and so in continuous integration.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SweepAttribute : Attribute

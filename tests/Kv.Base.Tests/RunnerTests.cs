@@ -6,6 +6,7 @@ namespace Kv.Base.Tests;
 /// <summary>Runs Kv.Runner in a directory whose only tests are <see cref="RunnerSampleTests"/>.</summary>
 [NeedsLinux("sh")]
 [SupportedOSPlatform("linux")]
+[Sweep]
 public sealed class RunnerTests : IDisposable
 {
     private const string Area = nameof(RunnerSampleTests);
@@ -39,7 +40,6 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    [Sweep]
     public async Task Failed_RepeatsOnlyTheFailedRow_UntilItPasses()
     {
         File.WriteAllText($"{_root}/fail-c", "");
@@ -58,7 +58,6 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    [Sweep]
     public async Task Crash_NamesTheRunningTest_AndResumeRunsTheRest()
     {
         File.WriteAllText($"{_root}/crash", "");
@@ -72,7 +71,6 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    [Sweep]
     public async Task Failed_WhileTestsHaveNotRun_DoesNotPass()
     {
         File.WriteAllText($"{_root}/crash", "");

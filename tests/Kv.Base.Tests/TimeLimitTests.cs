@@ -5,6 +5,7 @@ namespace Kv.Base.Tests;
 
 /// <summary>The harness that all test projects share, tried on tests that misbehave on purpose.</summary>
 [NeedsLinux("/proc")]
+[Sweep]
 public sealed class TimeLimitTests
 {
     [Fact]
@@ -36,8 +37,8 @@ public sealed class TimeLimitTests
     }
 
     [Fact]
-    public void Test_ThatSetsNoLimit_HasTheLimitOfItsTier() => Assert.Equal(
-        TestVariables.Number("KV_TEST_LIMIT_SECONDS", 180), Watchdog.Current.LimitSeconds);
+    public void Sweep_ThatSetsNoLimit_HasTheLimitOfItsTier() => Assert.Equal(
+        TestVariables.Number("KV_TEST_LIMIT_SECONDS", 600), Watchdog.Current.LimitSeconds);
 
     [Theory]
     [InlineData(true, 100)]
@@ -116,6 +117,10 @@ public sealed class TimeLimitTests
         public void NeedsAMissingTool() => OptionalTool.Require(isPresent: false, "no such tool");
 
         [Fact(Explicit = true)]
-        public void Passes() => Assert.NotEmpty(TestScope.Current.Owner);
+        public void Passes()
+        {
+            Assert.NotEmpty(TestScope.Current.Owner);
+            Assert.Equal(180, Watchdog.Current.LimitSeconds);
+        }
     }
 }

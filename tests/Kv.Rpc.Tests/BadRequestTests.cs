@@ -176,7 +176,9 @@ public sealed class BadRequestTests
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(server.EndPoint, Token);
         await socket.SendAsync(Encoding.Latin1.GetBytes(sent), Token);
-        string answer = await ReadToEndAsync(socket).WaitAsync(TimeSpan.FromSeconds(20), Token);
+
+        // Kestrel's own timeout would close it after 130 s.
+        string answer = await ReadToEndAsync(socket).WaitAsync(TimeSpan.FromSeconds(120), Token);
         if (sent.StartsWith("GET", StringComparison.Ordinal))
         {
             Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);

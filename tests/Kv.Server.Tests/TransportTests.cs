@@ -11,6 +11,7 @@ using Kv.Rpc.Client;
 using Kv.Server.Peer;
 using Kv.Server.Ports;
 using Kv.Store;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Server.Tests;
@@ -86,10 +87,11 @@ public class TransportTests
     {
         const int Hour = 3_600_000;
         StoreInfo info = new() { Id = 2, Incarnation = 1, PeerAddress = TestPorts.Addresses(1)[0] };
-        await using var transport = new GrpcTransport(Identity(1, incarnation: 1), NullLogger.Instance, Hour);
+        var log = new FirstLine();
+        await using var transport = new GrpcTransport(Identity(1, incarnation: 1), log, Hour);
         transport.SetStore(info);
         Assert.True(transport.TrySend(new StoreId(2), Lane.Control, Envelope(1)));
-        await Task.Delay(300, Token);
+        Assert.StartsWith("cannot reach", await log.Text.WaitAsync(Token));
         await using Receiver peer = await Receiver.StartAsync(IPEndPoint.Parse(info.PeerAddress).Port);
         for (ulong i = 2; i < 20; i++)
         {
@@ -333,5 +335,24 @@ public class TransportTests
                 await _server.DisposeAsync();
             }
         }
+    }
+
+    private sealed class FirstLine : ILogger
+    {
+        private readonly TaskCompletionSource<string> _text = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<string> Text => _text.Task;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) => _text.TrySetResult(formatter(state, exception));
     }
 }

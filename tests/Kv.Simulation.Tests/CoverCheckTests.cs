@@ -8,6 +8,7 @@ using Kv.Testing.Files;
 
 namespace Kv.Simulation.Tests;
 
+[Sweep]
 public sealed class CoverCheckTests
 {
     private static readonly byte[] Middle = [2, (byte)'m'];

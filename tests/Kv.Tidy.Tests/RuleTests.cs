@@ -6,6 +6,7 @@ namespace Kv.Tidy.Tests;
 /// Each rule on a bad sample, which it must find, and on a good one, which it must leave alone: a rule that cannot fail
 /// guards nothing.
 /// </summary>
+[Sweep]
 public sealed class RuleTests
 {
     [Theory]

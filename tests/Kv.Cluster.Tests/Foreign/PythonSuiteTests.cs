@@ -1,15 +1,20 @@
 namespace Kv.Cluster.Tests.Foreign;
 
+[Sweep]
 public sealed class PythonSuiteTests
 {
+    /// <summary>
+    /// The sleeps make asyncio log a slow callback between the suite's lines, as a busy machine does.
+    /// </summary>
     private const string Tests = """
-        import asyncio, pathlib, unittest
+        import asyncio, pathlib, time, unittest
 
         class Tests(unittest.IsolatedAsyncioTestCase):
             def test_1_passes(self):
                 pass
 
-            def test_2_fails(self):
+            async def test_2_fails(self):
+                time.sleep(0.2)
                 with self.subTest():
                     self.fail("on purpose")
 
@@ -31,7 +36,7 @@ public sealed class PythonSuiteTests
         Assert.Equal(["test_1_passes", "test_2_fails"], result.Ran);
         Assert.Equal(["test_2_fails"], result.Failed);
         Assert.Matches(
-            @"passed test_some.Tests.test_1_passes \(.* s\)\s+failed test_some.Tests.test_2_fails",
+            @"(?s)passed test_some.Tests.test_1_passes \([\d.]+ s\).*failed test_some.Tests.test_2_fails",
             TestContext.Current.TestOutputHelper!.Output);
         Assert.Contains("(test_some.Skipped): a tool is missing", TestContext.Current.TestOutputHelper.Output);
     }
@@ -42,6 +47,8 @@ public sealed class PythonSuiteTests
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder["test_some.py"], Tests + $"""
                 async def test_3_hangs(self):
+                    time.sleep(0.2)
+                    await asyncio.sleep(0)
                     asyncio.get_running_loop().call_soon(pathlib.Path("{folder["hangs"]}").touch)
                     async for _ in self.inner(): pass
 
@@ -55,7 +62,7 @@ public sealed class PythonSuiteTests
         TestScope.Current.End(hasFailed: true);
 
         Assert.Matches(
-            @"(?s)on purpose.*started \S+test_3_hangs\s+Current thread.*line 12, in test_3_hangs.*line 15, in inner",
+            @"(?s)on purpose.*started \S+test_3_hangs.*Current thread.*line 15, in test_3_hangs.*line 18, in inner",
             TestContext.Current.TestOutputHelper!.Output);
         Assert.Contains("ended in 'test_3_hangs'", (await Record.ExceptionAsync(() => run))?.Message);
     }

@@ -4,6 +4,7 @@ namespace Kv.Ctl.Tests.Bench;
 
 /// <summary>The comparison script, with programs that report fixed figures.</summary>
 [NeedsLinux("the comparison reads /proc")]
+[Sweep]
 public sealed class ComparisonTests : IDisposable
 {
     private const string Figures = "\"P50Ms\":2,\"P99Ms\":9,\"CpuMicrosPerOperation\":50,\"ResidentMegabytes\":70";
@@ -35,7 +36,6 @@ public sealed class ComparisonTests : IDisposable
     [InlineData("{\"Operations\":5}", "lacks the field 'Seconds'")]
     [InlineData("{\"Operations\":0,\"Seconds\":2," + Figures + "}", "above 0")]
     [InlineData(null, "exited with 3, without a result:\nno members")]
-    [Sweep(QuickRows = 1)]
     public async Task ProgramWithoutAResult_IsNamedWithTheReason(string? line, string reason)
     {
         string wrong = await ProgramAsync("wrong", line is null ? "echo no members; exit 3" : Writing(line));
@@ -48,7 +48,6 @@ public sealed class ComparisonTests : IDisposable
     }
 
     [Fact]
-    [Sweep]
     public async Task CloudProfile_DelaysEverySync()
     {
         string syncing = await ProgramAsync(

@@ -2,6 +2,7 @@ using Kv.Bench.Endurance;
 
 namespace Kv.Ctl.Tests.Bench;
 
+[Sweep]
 public sealed class EnduranceTests
 {
     [Fact]

@@ -4,6 +4,7 @@ namespace Kv.Ctl.Tests.Bench;
 
 /// <summary>The figures that the overload script derives from calls. Its timeout is 2 s.</summary>
 [NeedsLinux("the script limits stores with cgroups")]
+[Sweep]
 public sealed class OverloadFigureTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Kv.Bench.Results;
 
 namespace Kv.Ctl.Tests.Bench;
 
+[Sweep]
 public sealed class WorkloadTests : IAsyncDisposable
 {
     private const int Keys = 1_000;

@@ -7,6 +7,7 @@ namespace Kv.Engine.Tests.Files;
 /// <summary>
 /// The simulated disk must be able to lose what a real one can: these show that each fault is really there.
 /// </summary>
+[Sweep]
 public class MemoryFileSystemTests
 {
     private const string Site = "test.site";

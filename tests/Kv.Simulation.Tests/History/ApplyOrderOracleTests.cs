@@ -3,6 +3,7 @@ using Kv.Testing.History;
 
 namespace Kv.Simulation.Tests.History;
 
+[Sweep]
 public sealed class ApplyOrderOracleTests
 {
     [Fact]
@@ -35,7 +36,6 @@ public sealed class ApplyOrderOracleTests
 
     /// <summary>Some order of apply is accepted exactly where brute force finds a linearization.</summary>
     [Fact]
-    [Sweep]
     public void Check_MutatedHistoriesInAllOrders_AsBruteForce()
     {
         int bad = 0;
@@ -64,7 +64,6 @@ public sealed class ApplyOrderOracleTests
     }
 
     [Fact]
-    [Sweep]
     public void Check_RealRegisterInItsOrder_NothingWrong()
     {
         for (ulong seed = 0; seed < 10_000; seed++)

@@ -3,6 +3,7 @@ using Kv.Testing.History;
 
 namespace Kv.Simulation.Tests.History;
 
+[Sweep]
 public sealed class HistoryTextTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using Kv.Testing.History;
 
 namespace Kv.Simulation.Tests.History;
 
+[Sweep]
 public sealed class LinearizabilityCheckerTests
 {
     /// <summary>What brute force judges in a moment.</summary>
@@ -63,7 +64,6 @@ public sealed class LinearizabilityCheckerTests
 
     /// <summary>10,000 histories that a register really had, from 5 to 60 operations.</summary>
     [Fact]
-    [Sweep]
     public void Check_HistoriesOfARealRegister_AllLinearizable()
     {
         LinearizabilityChecker[] checkers = Checkers();
@@ -84,7 +84,6 @@ public sealed class LinearizabilityCheckerTests
     /// 10,000 histories with one to three mutations: verdict and shortest bad prefix are those of brute force.
     /// </summary>
     [Fact]
-    [Sweep]
     public void Check_MutatedHistories_AsBruteForce()
     {
         LinearizabilityChecker[] checkers = Checkers();
@@ -196,7 +195,6 @@ public sealed class LinearizabilityCheckerTests
 
     /// <summary>Windows carry all states that are possible, so where one is cut changes no verdict.</summary>
     [Fact]
-    [Sweep]
     public void Check_LongHistoryInWindows_AsInOne()
     {
         var whole = new LinearizabilityChecker(windowOperationsMin: int.MaxValue);
