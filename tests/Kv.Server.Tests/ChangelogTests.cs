@@ -7,7 +7,7 @@ public sealed class ChangelogTests
 {
     /// <summary>Scripts and people look versions up in this table.</summary>
     [Fact]
-    public void TableOfReleases_BeginsWithThisBuild_AndEachVersionHasASection()
+    public void TableOfReleases_BeginsWithThisBuild_AndEachUpgradeHasASection()
     {
         string[] lines = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
         string[][] rows =
@@ -20,16 +20,20 @@ public sealed class ChangelogTests
         Assert.Equal(typeof(FolderMeta).Assembly.GetName().Version!.ToString(3), rows[0][0]);
         Assert.Equal($"{FolderMeta.FormatVersion}", rows[0][2]);
         Assert.Equal($"{ProtocolVersion.Newest}", rows[0][3]);
-        Assert.All(rows, row => Assert.Contains($"## {row[0]}", lines));
+        Assert.All(rows[..^1], row => Assert.Contains($"## {row[0]}", lines));
     }
 
     [Fact]
-    public void EachRelease_HasItsSectionsInOrder()
+    public void ThisBuild_HasItsSectionsInOrder_AndEarlierReleasesOnlyWhatAnUpgradeNeeds()
     {
         string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "../../../../../CHANGELOG.md"));
+        string[] sections =
+        [
+            .. text.Split("\n## ").Skip(1).Select(release =>
+                string.Concat(release.Split("\n### ").Skip(1).Select(section => section.Split('\n')[0]))),
+        ];
 
-        Assert.All(text.Split("\n## ").Skip(1), release => Assert.Matches(
-            "^(Data safety)?(Upgrade)?Added(Changed)?(Fixed)?$",
-            string.Concat(release.Split("\n### ").Skip(1).Select(section => section.Split('\n')[0]))));
+        Assert.Matches("^(Data safety)?(Upgrade)?(Added)?(Changed)?(Fixed)?$", sections[0]);
+        Assert.All(sections[1..], earlier => Assert.Matches("^(Data safety)?(Upgrade)?$", earlier));
     }
 }
