@@ -64,19 +64,29 @@ public sealed class RangeCommitTests
         Assert.Equal(StepKind.Hold, _rig.Expect(storeId: 1).Step.Kind);
     }
 
-    [Theory]
-    [InlineData(false, StepKind.Decide)]
-    [InlineData(true, StepKind.Hold)]
-    public void RangesThatTheLeaderDoesNotCheck_GetIntents_AndAnOlderStoreIsNotAskedAgain(bool isOlder, StepKind next)
+    [Fact]
+    public void RangesThatTheLeaderDoesNotCheck_GetIntents_InThatCommitOnly()
     {
         _rig.Submit(new CommitOperation([Range("b", "f"), Put("d")]));
 
-        _rig.ReplyError(1, _rig.Expect(storeId: 1), isOlder ? new() { InvalidRequest = new() } : NeedsIntents());
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), NeedsIntents());
 
         Request hold = _rig.Expect(storeId: 1);
         Assert.Equal((StepKind.Hold, "CheckRange b..f, Put d.."), (hold.Step.Kind, TextOf(hold)));
         _rig.Submit(new CommitOperation([Range("g", "k"), Put("h")]));
-        Assert.Equal(next, _rig.Expect(storeId: 1).Step.Kind);
+        Assert.Equal(StepKind.Decide, _rig.Expect(storeId: 1).Step.Kind);
+    }
+
+    [Fact]
+    public void InvalidCommit_InOneRegion_FailsAtOnce_AndTheNextOneTakesOnePhase()
+    {
+        CommitOperation invalid = _rig.Submit(new CommitOperation([Range("b", "f"), Put("d")]));
+
+        _rig.ReplyError(1, _rig.Expect(storeId: 1), new() { InvalidRequest = new() { Field = "value" } });
+
+        Assert.Equal("value", Assert.IsType<KvInvalidRequestException>(invalid.Error).Argument);
+        _rig.Submit(new CommitOperation([Range("g", "k"), Put("h")]));
+        Assert.Equal(StepKind.Decide, _rig.Expect(storeId: 1).Step.Kind);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class ReadAheadTests
     private int _roundTrips;
     private int _mostInFlight;
 
-    /// <summary>Bounds may be outdated, and an old store names none.</summary>
+    /// <summary>Bounds may be outdated, or missing.</summary>
     [Theory]
     [InlineData(RowsPerPage, 20)]
     [InlineData(3, 40)]

@@ -135,17 +135,6 @@ public sealed class SiteMapTests
         Assert.Equal(1UL, Hear("a", WriteModeKind.Maintenance));
     }
 
-    [Fact]
-    public void SwitchoverWithoutATerm_IsFollowed_SinceTheFormerPrimaryNamesItsSuccessor()
-    {
-        _map.IsSurveyed = true;
-        Hear("a", WriteModeKind.Writable);
-        Hear("b", WriteModeKind.Standby, primary: 1);
-        Assert.Null(Hear("a", WriteModeKind.Demoted, primary: 2));
-
-        Assert.Equal(2UL, Hear("b", WriteModeKind.Writable));
-    }
-
     private ulong? Hear(string seed, WriteModeKind kind, ulong term = 0, ulong primary = 0, ulong partner = 0)
     {
         var mode = new WriteMode { Epoch = (term << 32) + ++_epoch, Kind = kind, PrimaryClusterId = primary };

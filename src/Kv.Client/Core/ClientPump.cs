@@ -142,9 +142,6 @@ public sealed partial class ClientPump : Pump, IClientTransportSink
     /// <summary>Where placement answered last; null = not known.</summary>
     internal StoreLane? PlacementLane { get; set; }
 
-    /// <summary>Until then, no commit asks a leader to check its ranges.</summary>
-    internal Instant NeedsIntentsUntil { get; set; }
-
     /// <summary>Set once, before the first turn.</summary>
     public void SetTransport(IClientTransport transport)
     {

@@ -18,7 +18,7 @@ internal sealed class ClusterLimits(Limits given)
     /// <summary>The limits that operations are checked against now. Safe from any thread.</summary>
     public Limits Current => _current;
 
-    /// <summary>Whether a store has responded. One before 0.5.0 reports nothing, and has the defaults.</summary>
+    /// <summary>Whether a store has responded.</summary>
     public bool AreKnown => _areKnown;
 
     /// <summary>Whether the operation exceeds only limits that a store's settings can raise.</summary>

@@ -63,7 +63,6 @@ internal sealed class ClientPumps
         pump.Session.Entropy = ClientSeed.NextUInt64;
         KvClient.OwnedTransport transport = _open(options, pump);
         pump.SetTransport(transport.Transport);
-        ReleasedFakes.Adapt(pump, transport.Owner);
         var host = new PumpHost(pump, options.Clock, fault => pump.Abort(
             Fault = new KvException($"the client stopped on an internal error: {fault.Message}", fault)));
         _running.Add((pump, host, transport.Owner));

@@ -43,7 +43,7 @@ class Failure:
 
 NO_RESPONSE = Failure("in_doubt", "no response in time")
 
-NO_GATEWAY = Failure("unavailable", "this is not the client port of a store of version 0.3.0 or later")
+NO_GATEWAY = Failure("unavailable", "this is not the client port of a store")
 
 # The address is that of a load balancer, and one of its stores is silent.
 LOST = Failure("in_doubt", "no response in time, although other calls to this address got one")

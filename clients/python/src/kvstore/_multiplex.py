@@ -30,7 +30,7 @@ _BODY_BYTES_MAX = 4096
 _CALLS_MIN = 4
 _CALLS_MAX = 64
 
-# After a failed stream. Stores before 0.6.0 lack the call, and a proxy may not know it.
+# After a failed stream. A proxy may not know the call.
 _PAUSE_SECONDS = 10
 
 # Each has a thread.

@@ -35,10 +35,6 @@ class ReadSet:
         """A single get was true at its own moment. A page of a scan may come from several regions."""
         return len(self._revisions) < 2 and not self._ranges
 
-    @property
-    def has_ranges(self) -> bool:
-        return bool(self._ranges)
-
     def note_get(self, key: bytes, revision: int) -> None:
         expected = 0 if self._is_scanned(key) else revision
         self.is_stale |= self._revisions.setdefault(key, expected) != revision

@@ -61,9 +61,6 @@ class Report:
         if routes.HasField("site") and (self.mode is None or routes.site.mode.epoch > self.mode.epoch):
             self.mode = routes.site.mode
 
-    def yields_to(self, other: "Report") -> bool:
-        return self.mode is not None and not self.is_primary and self.mode.primary_cluster_id == other.cluster_id
-
     def is_paired_with(self, other: "Report") -> bool:
         """Whether one names the other, or both name a third, as two standbys of one primary do."""
         return not self.named_ids.isdisjoint(other.named_ids)
@@ -187,13 +184,8 @@ class SiteMap:
         return None if is_tied else newest
 
     def _find_primary_after(self, own: Report) -> Report | None:
-        """A promotion by kvctl 0.6.0 raises no term, so there the former primary has to name its successor."""
-
-        def may_follow(other: Report) -> bool:
-            is_named = other.term == self._term and other.mode is not None and own.yields_to(other)
-            return other.is_primary and (other is own or other.term > self._term or is_named)
-
-        return max(filter(may_follow, self._family_of(own)), key=lambda report: report.term, default=None)
+        primaries = [one for one in self._family_of(own) if one.is_primary and (one is own or one.term > self._term)]
+        return max(primaries, key=lambda report: report.term, default=None)
 
     def _family_of(self, cluster: Report) -> list[Report]:
         """The cluster itself, and then all that are paired with it, also through others."""

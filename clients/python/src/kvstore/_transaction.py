@@ -8,7 +8,7 @@ from typing import Any
 
 from ._conflicts import Conflicts
 from ._connection import Connection, SiteChangedError
-from ._errors import AccessDeniedError, InvalidRequestError, KvError, LockLostError
+from ._errors import InvalidRequestError, KvError, LockLostError
 from ._leftovers import FunctionRun, current_task, is_running, returned_work
 from ._lock import Lock
 from ._own_writes import Writes, after_writes, replaces
@@ -32,9 +32,6 @@ from ._values import (
     to_range,
 )
 from ._waiting import run_blocking
-
-# A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.
-_UNKNOWN_RANGE = (f"no mutation of kind {pb.MUTATION_KIND_CHECK_RANGE}", "the right unknown")
 
 
 class BaseTransaction:
@@ -183,10 +180,6 @@ class BaseTransaction:
             )
         except SiteChangedError:
             return False
-        except (InvalidRequestError, AccessDeniedError) as error:
-            if self._read_set.has_ranges and any(text in str(error) for text in _UNKNOWN_RANGE):
-                raise InvalidRequestError("a scan in a transaction needs protocol 8: upgrade every store") from error
-            raise
         self._failed_key = min(response.failed_keys, default=None)
         return response.outcome == pb.WRITE_OUTCOME_APPLIED
 

@@ -15,7 +15,7 @@ internal readonly record struct PageRequest(
 
 /// <param name="Rows">In key order.</param>
 /// <param name="Next">Where the rest of the requested range begins; null = there is none.</param>
-/// <param name="Bounds">Empty from a store before 0.6.0, and near the end of a region.</param>
+/// <param name="Bounds">Empty near the end of a region.</param>
 internal sealed record Page<TRow>(IReadOnlyList<TRow> Rows, ReadOnlyMemory<byte>? Next, IReadOnlyList<PageBound> Bounds)
 {
     /// <summary>A page that is read ahead may never be awaited, so its task must not fail.</summary>

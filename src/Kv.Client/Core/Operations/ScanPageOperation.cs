@@ -54,7 +54,7 @@ public sealed class ScanPageOperation : RegionOperation
     /// <summary>Where the range leaves the region of the page, in scan order. Valid once completed.</summary>
     internal ByteString RegionBound => Reverse ? _pageStart : _pageEnd;
 
-    /// <summary>Asks for <see cref="PageBounds"/>. A store before 0.6.0 returns one key instead.</summary>
+    /// <summary>Asks for <see cref="PageBounds"/> instead of rows.</summary>
     internal bool PlansPages { get; init; }
 
     internal IReadOnlyList<PageBound> PageBounds { get; private set; } = [];
@@ -100,9 +100,9 @@ public sealed class ScanPageOperation : RegionOperation
         StartKey = _pageStart,
         EndKey = _pageEnd,
         Reverse = Reverse,
-        Limit = PlansPages ? 1 : Limit,
+        Limit = Limit,
         BytesMax = BytesMax,
-        KeysOnly = KeysOnly || PlansPages,
+        KeysOnly = KeysOnly,
         PlansPages = PlansPages,
         Mode = ReadModes.ToMessage(Mode),
     };

@@ -327,7 +327,6 @@ internal sealed class RegionCalls(ClientPump pump, RegionCache cache, StoreBook 
         TurnAway(call, BackoffKind.RegionMiss);
     }
 
-    /// <summary>Stores up to 0.6.0 also send it for a read that has met an expired key.</summary>
     private void OnStampTooOld(RegionCall call, StampTooOld refused)
     {
         if (call.MaybeExecuted)

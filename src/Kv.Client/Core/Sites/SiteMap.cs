@@ -185,11 +185,8 @@ internal sealed class SiteMap(IReadOnlyList<string> seeds, bool hasSeveralSites)
         return isTied ? null : newest;
     }
 
-    /// <summary>A promotion by kvctl 0.6.0 raises no term, so there the former primary has to name its successor.
-    /// </summary>
     private SiteReport? FindPrimaryAfter(SiteReport current) => FamilyOf(current)
-        .Where(report => report.IsPrimary && (report == current || report.Term > _term
-            || (report.Term == _term && report.Mode is not null && current.YieldsTo(report))))
+        .Where(report => report.IsPrimary && (report == current || report.Term > _term))
         .MaxBy(static report => report.Term);
 
     /// <summary>The cluster itself, and then all that are paired with it, also through others.</summary>

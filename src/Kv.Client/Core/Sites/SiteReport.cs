@@ -35,9 +35,6 @@ internal sealed class SiteReport(ulong clusterId)
         _stores.UnionWith(routes.Stores.Select(static store => store.ClientAddress));
     }
 
-    /// <summary>Whether it gives its writes to the other cluster.</summary>
-    public bool YieldsTo(SiteReport other) => !IsPrimary && Mode!.PrimaryClusterId == other.ClusterId;
-
     /// <summary>Whether one names the other, or both name a third, as two standbys of one primary do.</summary>
     public bool IsPairedWith(SiteReport other) => NamedIds().Intersect(other.NamedIds()).Any();
 

@@ -48,11 +48,6 @@ internal sealed class CheckedRanges
             ? RequestChecks.Range(range.Key.Memory, range.EndKey.Memory, limits)
             : new KvInvalidRequestException("mutations", "mutations: a range check takes only key and end_key");
 
-    /// <summary>A store before 0.4.0 knows neither the kind of mutation nor the right that it needs.</summary>
-    public static bool IsUnknownToStore(KvException error) =>
-        error.Message.EndsWith($"no mutation of kind {(int)MutationKind.CheckRange}", StringComparison.Ordinal)
-        || (error is KvAccessDeniedException && error.Message.Contains("the right unknown", StringComparison.Ordinal));
-
     public KvInvalidRequestException? CheckSize() =>
         ScanLimits.Check(All.Count, Rows.Count, Rows.Keys.Sum(static key => (long)key.Length));
 

@@ -26,9 +26,6 @@ public sealed class CommitOperation : RegionOperation
     // The same for each region whose keys are held only after those of the one before.
     private const int PatienceRoundTripsPerRegion = 4;
 
-    // Stores before 0.5.0 reject a Decide with ranges.
-    private const int OlderStoreMs = 60_000;
-
     private readonly CommitMutations _mutations;
 
     // Null only for a commit without mutations.
@@ -121,7 +118,7 @@ public sealed class CommitOperation : RegionOperation
 
         // A client that commits one transaction after another will soon send requests that the cleanup can join.
         _delaysSettling = pump.Abandoned.SettlingCount > 0 && Turn.Reservation == 0;
-        _needsIntents = Turn.NeedsIntents || pump.Now < pump.NeedsIntentsUntil;
+        _needsIntents = Turn.NeedsIntents;
         _outages = new RegionOutages(pump);
         pump.DispatchSoon(NewAttempt(pump));
     }
@@ -223,7 +220,7 @@ public sealed class CommitOperation : RegionOperation
                 endsAttempt = phase == CommitPhase.Deciding || call.MaybeExecuted || error.StampTooOld is null;
                 break;
             default:
-                endsAttempt = TryNoteCollision(pump, error) || TryNoteDeclinedRanges(pump, error);
+                endsAttempt = TryNoteCollision(pump, error) || TryNoteDeclinedRanges(error);
                 break;
         }
 
@@ -244,12 +241,6 @@ public sealed class CommitOperation : RegionOperation
         else if (_attempt.MayHaveCommitted)
         {
             Fail(pump, Definite(error.MaybeApplied ? error : InDoubt(error.Message)));
-        }
-        else if (CheckedRanges.IsUnknownToStore(error))
-        {
-            Fail(pump, new KvInvalidRequestException(
-                "transaction",
-                $"transaction: a scan needs protocol {ProtocolVersion.RangeIntents}: upgrade every store to 0.4.0"));
         }
         else
         {
@@ -440,15 +431,13 @@ public sealed class CommitOperation : RegionOperation
         return true;
     }
 
-    private bool TryNoteDeclinedRanges(ClientPump pump, RegionError error)
+    private bool TryNoteDeclinedRanges(RegionError error)
     {
-        bool isOlderStore = error.InvalidRequest is not null && KvAccessDeniedException.Of(error) is null;
-        if (Path != CommitPath.OneRegion || _mutations.Ranges is null || (error.NeedsIntents is null && !isOlderStore))
+        if (Path != CommitPath.OneRegion || _mutations.Ranges is null || error.NeedsIntents is null)
         {
             return false;
         }
 
-        pump.NeedsIntentsUntil = isOlderStore ? pump.Now.PlusMs(OlderStoreMs) : pump.NeedsIntentsUntil;
         _needsIntents = true;
         _hasYielded = Turn.Yields && error.NeedsIntents is { IsContended: true };
         return true;

@@ -38,13 +38,13 @@ public sealed class ViewPageOperation : ClientOperation
     /// <summary>Only these keys, which rise and lie within the bounds; empty = all keys.</summary>
     internal IReadOnlyList<ByteString> Keys { get; init; } = [];
 
-    /// <summary>A store before 0.6.0 returns the keys without a lease too.</summary>
+    /// <summary>Only the keys that have a lease.</summary>
     internal bool LeasesOnly { get; init; }
 
     /// <summary>0 = less than a store would give: others wait behind each page, and there are many.</summary>
     internal uint BytesMax { get; init; }
 
-    /// <summary>Asks for <see cref="PageBounds"/>. A store before 0.6.0 returns one key instead.</summary>
+    /// <summary>Asks for <see cref="PageBounds"/> instead of rows.</summary>
     internal bool PlansPages { get; init; }
 
     internal IReadOnlyList<PageBound> PageBounds { get; private set; } = [];
@@ -104,8 +104,6 @@ public sealed class ViewPageOperation : ClientOperation
             LeasesOnly = LeasesOnly,
             BytesMax = BytesMax > 0 ? BytesMax : ReadAhead.PageBytes,
             PlansPages = PlansPages,
-            KeysOnly = PlansPages,
-            Limit = PlansPages ? 1u : 0,
             Committed = { Part.Committed },
             Keys = { Keys },
         };
@@ -115,9 +113,7 @@ public sealed class ViewPageOperation : ClientOperation
     {
         if (response?.ViewPage is { } page)
         {
-            // An earlier release ignores the list, and returns all keys within the bounds.
-            HashSet<ByteString> listed = [.. Keys];
-            Rows = Keys.Count == 0 ? page.Rows : [.. page.Rows.Where(row => listed.Contains(row.Key))];
+            Rows = page.Rows;
             NextKey = page.NextKey.IsEmpty ? default(ReadOnlyMemory<byte>?) : page.NextKey.Memory;
             PageBounds = page.PageBounds;
             AnsweredBy = lane.Address;

@@ -90,7 +90,7 @@ internal sealed class ViewReader(
                 var page = new ViewPageOperation { Part = part, Start = start, End = part.End, LeasesOnly = true };
                 page = await run(page, cancellationToken).ConfigureAwait(false);
                 next = page.NextKey;
-                foreach (ViewRow row in page.Rows.Where(static row => row.LeaseMs > 0))
+                foreach (ViewRow row in page.Rows)
                 {
                     yield return row;
                 }

@@ -137,13 +137,6 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
             return false;
         }
 
-        if (options.Touches && !result.HasTouches)
-        {
-            pump.Finish(this, new KvInvalidRequestException(
-                "touches", $"a watch of touches needs protocol {ProtocolVersion.Standby} on every store"));
-            return true;
-        }
-
         _stall.OnEnded(call);
         bool wasCurrent = _targets.IsZero;
         bool hasMoved = !_cursor.Revisions.ToSteps(keys).SequenceEqual(result.Steps);
@@ -203,13 +196,6 @@ internal sealed class WatchOperation(KeyInterval range, KvWatchOptions options, 
 
         return false;
     }
-
-    /// <summary>Older stores do not know the command.</summary>
-    internal override void OnCallFailed(ClientPump pump, RegionCall call, KvException error) => pump.Finish(
-        this,
-        error is not KvInvalidRequestException { Argument: "command" } ? error : new KvInvalidRequestException(
-            "command",
-            $"a watch needs protocol {ProtocolVersion.Watch}: upgrade every store to 0.3.0 and finalize the upgrade"));
 
     internal override Exception DescribeEnd(string what, Exception? cause) =>
         cause ?? new KvException($"the watch {what}");
