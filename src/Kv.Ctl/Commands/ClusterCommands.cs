@@ -89,17 +89,8 @@ internal static class ClusterCommands
         context = context with { Connection = context.Connection with { Token = () => token } };
         await using KvAdmin admin = context.OpenAdministration(InitPatience);
         InitResponse founded = await admin.InitAsync(request, cancellationToken);
-
-        // The token is printed first: if the check below fails, the cluster may be closed all the same.
         Access.PolicyEdit.Print(
             context, given is null && !request.DryRun ? token : null, AdminReports.Founded(founded, !request.DryRun));
-
-        // A store of an earlier release ignores the administrator.
-        if (!request.DryRun && (await admin.ClusterStatusAsync(cancellationToken)).PolicyVersion == 0)
-        {
-            throw CtlException.Failure("the cluster is bootstrapped, but open: --admin needs 0.3.0 on every store");
-        }
-
         return ExitCode.Success;
     }
 

@@ -82,11 +82,6 @@ internal static class ExportCommand
             {
                 await environment.Error.WriteLineAsync("sequences are left out; --sequences writes them too");
             }
-            else if (!await data.HasViewsAsync(cancellationToken))
-            {
-                await environment.Error.WriteLineAsync(
-                    "sequences are left out: some stores run a version that cannot export them");
-            }
 
             Report report = new Report()
                 .Fact("exported", "exported", Cell.Of((ulong)count))

@@ -110,7 +110,7 @@ internal sealed class LostWritesReview(
         try
         {
             ulong own = await former.Standby.GetClusterIdAsync(cancellationToken);
-            Pairing? pairing = (await Pairings.CallAsync(primaryAdmin, new PairRequest(), cancellationToken))?.Pairing;
+            Pairing? pairing = (await primaryAdmin.PairAsync(new PairRequest(), cancellationToken)).Pairing;
             return pairing is { PromotedRevision: > 0 } && pairing.PrimaryClusterId == own ? pairing : null;
         }
         catch (KvAccessDeniedException cause)
@@ -127,18 +127,13 @@ internal sealed class LostWritesReview(
     /// <summary>Whether the cluster still has the mode in which a switchover has copied all its writes.</summary>
     private async Task<bool> IsAsSwitchedOverAsync(Pairing promotion, CancellationToken cancellationToken) =>
         promotion.DemotedEpoch != 0
-        && (await former.Standby.Modes.FindAsync(cancellationToken))?.Epoch == promotion.DemotedEpoch;
+        && (await former.Standby.Modes.FindAsync(cancellationToken)).Epoch == promotion.DemotedEpoch;
 
     /// <summary>
     /// A write after the comparison would be erased unseen. An interrupted demotion may have left regions writable.
     /// </summary>
     private async Task StopWritesAsync(ulong successor, CancellationToken cancellationToken)
     {
-        if (await former.Standby.Modes.FindAsync(cancellationToken) is null)
-        {
-            return;
-        }
-
         var demoted = new StoredMode(WriteModeKind.Demoted, successor);
         await former.Standby.Modes.ChangeAsync(
             mode => Task.FromResult(WriteModes.HasOwnWrites(mode) ? demoted : StoredMode.Of(mode)), cancellationToken);

@@ -28,14 +28,14 @@ internal static class ResumedSplit
             }
             catch (KvException cause) when (!IsTimeout(cause) && (attempt > 1 || cause is KvUndeterminedException))
             {
-                (RegionStatus[] parts, bool checksVersion) = await LookAsync(calls, before, cause, cancellationToken);
+                RegionStatus[] parts = await LookAsync(calls, before, cause, cancellationToken);
                 if (parts.Length > 1 && parts.All(static part => part.LeaderStoreId != 0)
                     && wish.SplitKeys.All(key => parts.Any(part => part.Region.StartKey == key)))
                 {
                     return new SplitRegionResponse { Regions = { parts } };
                 }
 
-                if (attempt == AttemptsMax || !checksVersion)
+                if (attempt == AttemptsMax)
                 {
                     throw;
                 }
@@ -49,17 +49,16 @@ internal static class ResumedSplit
     private static bool IsTimeout(KvException cause) =>
         cause.InnerException is Grpc.Core.RpcException { StatusCode: Grpc.Core.StatusCode.DeadlineExceeded };
 
-    /// <summary>The regions in the old range. Placement of an earlier release would ignore a version.</summary>
-    private static async Task<(RegionStatus[] Parts, bool ChecksVersion)> LookAsync(
+    /// <summary>The regions in the old range.</summary>
+    private static async Task<RegionStatus[]> LookAsync(
         SharedTimeout calls, Region before, KvException interruption, CancellationToken cancellationToken)
     {
         try
         {
             // A new placement learns of a split a moment after the stores.
             await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-            ClusterStatusResponse status = await calls.CallAsync(admin => admin.ClusterStatusAsync(cancellationToken));
             IReadOnlyList<RegionStatus> regions = await calls.CallAsync(admin => admin.RegionsAsync(cancellationToken));
-            return ([.. regions.Where(part => IsPartOf(part, before))], status.NewestProtocol > 0);
+            return [.. regions.Where(part => IsPartOf(part, before))];
         }
         catch (KvException)
         {

@@ -61,7 +61,7 @@ internal static class StandbyCommands
         IStandby standby, IKvData source, CancellationToken cancellationToken)
     {
         StandbyState state = await StandbyState.ReadAsync(standby, cancellationToken);
-        Pairing? pairing = await Pairings.ReadAsync(standby, state.Role, cancellationToken);
+        Pairing pairing = await Pairings.ReadAsync(standby, state.Role, cancellationToken);
         return new ClusterPrimary(
             source.Client, Pairings.GrantOf(pairing, await standby.GetClusterIdAsync(cancellationToken)));
     }

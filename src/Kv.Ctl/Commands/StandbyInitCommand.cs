@@ -43,7 +43,7 @@ internal sealed class StandbyInitCommand
 
     private readonly Option<bool> _allowOpen = new("--allow-open")
     {
-        Description = "Accepts a standby without access control, although its primary has it, or it is before 0.6.0.",
+        Description = "Accepts a standby without access control, although its primary has it.",
     };
 
     private readonly Option<long> _advance = new("--advance-sequences")

@@ -54,7 +54,7 @@ internal static class StandbyStatusCommand
         string warnings;
         try
         {
-            Pairing? pairing = await Pairings.ReadAsync(cluster.Standby, state.Role, patience.Token);
+            Pairing pairing = await Pairings.ReadAsync(cluster.Standby, state.Role, patience.Token);
             AccessPolicy policy = (await cluster.Admin.GetPolicyAsync(new(), patience.Token)).Policy;
             lockedOut = PairAccess.FindLockedOut(pairing, policy);
             warnings = string.Join("; ", PairAccess.Warn(pairing, policy));

@@ -41,10 +41,6 @@ internal static class StoreUsageCommand
                 {
                     DiagnoseResponse state = await admin.DiagnoseAsync(new() { Brief = true }, cancellationToken);
                     AddRows(store.Id, state, resources, tenants);
-                    if (state.Usage.Count == 0)
-                    {
-                        failures.Add($"store {store.Id} reports no usage: upgrade it to 0.4.0");
-                    }
                 }
                 catch (KvException e)
                 {

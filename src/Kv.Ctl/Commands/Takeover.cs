@@ -97,9 +97,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
                 + "run 'kvctl standby demote'");
     }
 
-    private async Task<Reach> TryPrimaryAsync(Pairing? pairing, CancellationToken cancellationToken)
+    private async Task<Reach> TryPrimaryAsync(Pairing pairing, CancellationToken cancellationToken)
     {
-        if (pairing?.Access is not { } access
+        if (pairing.Access is not { } access
             || await PortProbe.FindAsync(access.Addresses, cancellationToken) is not { } port)
         {
             return Reach.None;
@@ -119,7 +119,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
         }
         catch (KvException cause) when (!cancellationToken.IsCancellationRequested)
         {
-            return (cause as KvAccessDeniedException ?? cause.InnerException) is KvAccessDeniedException
+            // A primary that rejects the request is not gone.
+            return cause is KvAccessDeniedException or KvInvalidRequestException { Argument: "command" }
+                or { InnerException: KvAccessDeniedException }
                 ? Reach.Denied
                 : Reach.None;
         }
@@ -130,9 +132,9 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
             KvChanges first = await site.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
             if (first.Cursor.ClusterId == pairing.PrimaryClusterId)
             {
-                WriteMode? mode = await site.Modes.FindAsync(cancellationToken);
-                reach = mode is null ? Reach.Denied : Reach.Direct;
-                _successor = mode is null || mode.PrimaryClusterId == own ? 0 : mode.PrimaryClusterId;
+                WriteMode mode = await site.Modes.FindAsync(cancellationToken);
+                reach = Reach.Direct;
+                _successor = mode.PrimaryClusterId == own ? 0 : mode.PrimaryClusterId;
             }
         }
     }
@@ -157,7 +159,7 @@ internal sealed class Takeover(CommandContext context, IStandby standby, Primary
 
         async Task<bool> IsReviewedAsync()
         {
-            access = (await Pairings.ReadAsync(standby, role, cancellationToken))?.Access;
+            access = (await Pairings.ReadAsync(standby, role, cancellationToken)).Access;
             return access is { IsQuestioned: false };
         }
     }

@@ -47,8 +47,7 @@ internal static class TopCommand
         await using KvAdmin admin = context.OpenStore(store.ClientAddress);
         try
         {
-            CallerRates? rates = (await admin.DiagnoseAsync(new() { Brief = true }, cancellationToken)).Callers;
-            return (rates, rates is null ? $"store {store.Id} does not count its callers: upgrade it to 0.7.0" : null);
+            return ((await admin.DiagnoseAsync(new() { Brief = true }, cancellationToken)).Callers, null);
         }
         catch (KvException cause)
         {

@@ -61,11 +61,7 @@ internal static class UpgradeCommands
         CommandContext context, KvAdmin admin, bool isDryRun, CancellationToken cancellationToken)
     {
         ClusterStatusResponse status = await admin.ClusterStatusAsync(cancellationToken);
-
-        // Placement of an earlier release does not know that there is a newer protocol.
-        bool isMixed = status.NewestProtocol == 0
-            && status.Stores.DistinctBy(static store => store.Store.Version).Count() > 1;
-        if (status.OlderStores.Count > 0 || isMixed)
+        if (status.OlderStores.Count > 0)
         {
             throw CtlException.Failure(
                 "not all stores run the new version yet, so the hold stays; 'kvctl upgrade status' lists them");

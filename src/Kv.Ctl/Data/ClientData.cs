@@ -13,9 +13,6 @@ internal sealed class ClientData : IKvData
 
     private readonly KvClient _client;
 
-    // Set by any reader whose view the stores reject.
-    private volatile bool _lacksViews;
-
     private ClientData(KvClient client) => _client = client;
 
     public int ValueBytesMax => _client.Limits.ValueBytesMax;
@@ -142,17 +139,8 @@ internal sealed class ClientData : IKvData
     public async IAsyncEnumerable<KeyValueRow> ReadAllAsync(
         ScanRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await using KvView? view = await TryOpenViewAsync(range, cancellationToken);
-        if (view is null)
-        {
-            await foreach (KeyValueRow row in ScanAsync(range, cancellationToken))
-            {
-                yield return row;
-            }
-
-            yield break;
-        }
-
+        await using KvView view =
+            await _client.OpenViewAsync(new KvRange(range.Start, range.End), PerRegion, cancellationToken);
         await foreach (KvViewRow row in view.ReadRowsAsync(cancellationToken: cancellationToken))
         {
             yield return new KeyValueRow(row.Key, row.Value ?? default)
@@ -164,8 +152,6 @@ internal sealed class ClientData : IKvData
         }
     }
 
-    public ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken) => ValueTask.FromResult(!_lacksViews);
-
     public async ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<KvRegionInfo> regions = await _client.RegionsAsync(cancellationToken);
@@ -176,20 +162,6 @@ internal sealed class ClientData : IKvData
         RegionBounds.FindAsync(_client, new KvRange(range.Start, range.End), cancellationToken);
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
-
-    /// <summary>Null = some stores run a release without views.</summary>
-    private async Task<KvView?> TryOpenViewAsync(ScanRange range, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await _client.OpenViewAsync(new KvRange(range.Start, range.End), PerRegion, cancellationToken);
-        }
-        catch (KvInvalidRequestException)
-        {
-            _lacksViews = true;
-            return null;
-        }
-    }
 
     private KeyValueRow ToRow(KeyValueEntry entry) =>
         new(entry.Key, entry.Value) { Expires = entry.TimeToLive is { } left ? Now + left : null };

@@ -17,7 +17,7 @@ internal static class LeasedRows
             : row;
 
     /// <summary>
-    /// The row as an ordinary key with a TTL. Stores and backups before 0.5.0 do not say when a lease ends. It then
+    /// The row as an ordinary key with a TTL. Backups before 0.5.0 do not say when a lease ends. It then
     /// counts as renewed at the last moment, so that the key never expires early.
     /// </summary>
     /// <inheritdoc cref="AsDataUnlessLock" path="/param"/>

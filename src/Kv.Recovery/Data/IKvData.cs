@@ -70,14 +70,8 @@ internal interface IKvData : IAsyncDisposable
 
     IAsyncEnumerable<KeyValueRow> ScanAsync(ScanRange range, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// Scans a range forwards, sequences included, each region as it is at one moment. Stores of a release that knows
-    /// no views are scanned page by page, without sequences: <see cref="HasViewsAsync"/>.
-    /// </summary>
+    /// <summary>Scans a range forwards, sequences included, each region as it is at one moment.</summary>
     IAsyncEnumerable<KeyValueRow> ReadAllAsync(ScanRange range, CancellationToken cancellationToken);
-
-    /// <summary>False = <see cref="ReadAllAsync"/> has had to scan a range without its sequences.</summary>
-    ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// The first keys of the regions, in order; the first of them is empty. A hint for cutting work into parts.

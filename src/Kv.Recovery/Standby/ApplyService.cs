@@ -5,11 +5,8 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RecordInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan UpgradeInterval = TimeSpan.FromSeconds(10);
 
     private readonly Fence _fence = new(standby, StandbyKeys.ApplyFence, options.Process);
-    private long? _upgradeTriedAt;
-    private bool _hasMode;
 
     /// <summary>Applies steps until it is cancelled.</summary>
     /// <param name="delay">Null = that of the last run, so that a forgotten option does not end the delay.</param>
@@ -21,6 +18,7 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
     private async Task FollowAsync(TimeSpan? delay, CancellationToken cancellationToken)
     {
         StandbyState state = await _fence.TakeAsync(static _ => { }, cancellationToken);
+        await standby.Modes.UpgradeStandbyAsync(state.Role.Primary, cancellationToken);
         var steps = new StepApplier(standby, _fence, state, options);
         await steps.SaveAsync(steps.Applied with { Delay = delay ?? steps.Applied.Delay }, cancellationToken);
         await steps.DeleteOldStepsAsync(cancellationToken);
@@ -71,13 +69,6 @@ internal sealed class ApplyService(IStandby standby, StandbyOptions options)
         if (state.IsHeaderLost)
         {
             throw await steps.NoteLostHeaderAsync(cancellationToken);
-        }
-
-        // A standby of 0.5.0 becomes read-only as soon as its stores and both services can work with that.
-        if (!_hasMode && state.Sent.PrimaryLimits is not null && HasPassed(UpgradeInterval, _upgradeTriedAt))
-        {
-            _upgradeTriedAt = options.Clock.GetTimestamp();
-            _hasMode = await standby.Modes.TryUpgradeStandbyAsync(state.Role.Primary, cancellationToken);
         }
 
         string? obstacle = await patrol.TurnAsync(steps.Applied, state.Sent.Number, cancellationToken);

@@ -85,8 +85,8 @@ internal sealed class ClusterStandby(IKvData data, KvAdmin admin, TimeProvider c
     public async Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken) =>
         await admin.RecordStandbyAsync(progress, cancellationToken);
 
-    public Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken) =>
-        Pairings.CallAsync(admin, request, cancellationToken);
+    public async Task<PairResponse> PairAsync(PairRequest request, CancellationToken cancellationToken) =>
+        await admin.PairAsync(request, cancellationToken);
 
     /// <summary>A region remembers each standby that has opened a view. The partner may well become one.</summary>
     public async Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken)

@@ -49,8 +49,7 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         if (await Pairings.FindAsync(standby, cancellationToken) is not { PromotedRevision: > 0 } pairing)
         {
             throw RecoveryException.Failure(
-                "the cluster of --seeds was not promoted, or is before 0.7.0; --seeds names the new primary, and "
-                    + "--primary the old one");
+                "the cluster of --seeds was not promoted; --seeds names the new primary, and --primary the old one");
         }
 
         if (WriteModes.WhyNotPrimary(await standby.Modes.FindAsync(cancellationToken)) is { } why)
@@ -61,8 +60,8 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         if (!await DemoteAsync(pairing, cancellationToken))
         {
             throw RecoveryException.Failure(
-                "--primary was not demoted, since it was promoted later, or is before 0.6.0; --seeds names the new "
-                    + "primary, and --primary the old one");
+                "--primary was not demoted, since it was promoted later; --seeds names the new primary, and "
+                    + "--primary the old one");
         }
     }
 
@@ -110,8 +109,8 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         return !WriteModes.HasOwnWrites(mode);
     }
 
-    /// <summary>Returns its mode afterwards; null = it has none.</summary>
-    private async Task<WriteMode?> DemoteAsync(
+    /// <summary>Returns its mode afterwards.</summary>
+    private async Task<WriteMode> DemoteAsync(
         IPrimary primary, Pairing pairing, ulong own, CancellationToken cancellationToken)
     {
         KvChanges first = await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
@@ -121,7 +120,7 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
         }
 
         var demoted = new StoredMode(WriteModeKind.Demoted, own);
-        WriteMode? mode;
+        WriteMode mode;
         try
         {
             mode = await primary.Modes.FindAsync(cancellationToken);
@@ -134,7 +133,7 @@ internal sealed class FormerPrimary(IStandby standby, UsePrimary usePrimary, Sta
                 cause);
         }
 
-        if (mode is not null && NeedsDemotion(mode))
+        if (NeedsDemotion(mode))
         {
             mode = await primary.Modes.ChangeAsync(
                 current => Task.FromResult(NeedsDemotion(current) ? demoted : StoredMode.Of(current)),

@@ -44,8 +44,7 @@ internal interface IStandby
 
     Task RecordAsync(RecordStandbyRequest progress, CancellationToken cancellationToken);
 
-    /// <summary>Null = its stores are older than 0.7.0, and keep no pairing.</summary>
-    Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken);
+    Task<PairResponse> PairAsync(PairRequest request, CancellationToken cancellationToken);
 
     /// <summary>Has its regions name the other cluster as a partner, by which clients know both as one pair.</summary>
     Task NamePartnerAsync(ulong clusterId, CancellationToken cancellationToken);

@@ -47,11 +47,12 @@ internal sealed class Maintenance(IStandby cluster)
     private async Task<WriteMode> ChangeAsync(
         Func<WriteMode, Task<StoredMode>> choose, CancellationToken cancellationToken)
     {
-        WriteMode current = await cluster.Modes.FindAsync(cancellationToken) ?? throw RecoveryException.Failure(
-            $"a read-only cluster needs protocol {ProtocolVersion.WriteModes}: upgrade all stores to 0.6.0 or later, "
-                + "and finalize the upgrade");
-        return IsDryRun
-            ? (await choose(current)).At(current.Epoch)
-            : await cluster.Modes.ChangeAsync(choose, cancellationToken);
+        if (!IsDryRun)
+        {
+            return await cluster.Modes.ChangeAsync(choose, cancellationToken);
+        }
+
+        WriteMode current = await cluster.Modes.FindAsync(cancellationToken);
+        return (await choose(current)).At(current.Epoch);
     }
 }

@@ -15,26 +15,21 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
     private const int AddressesMax = 16;
 
     /// <summary>The primary's users that could not use the standby after its promotion.</summary>
-    public static string[] FindLockedOut(Pairing? pairing, AccessPolicy own) =>
-        own.Mode == AccessMode.On && pairing?.Access is { } access ? [.. access.Users.Except(UsersOf(own))] : [];
+    public static string[] FindLockedOut(Pairing pairing, AccessPolicy own) =>
+        own.Mode == AccessMode.On && pairing.Access is { } access ? [.. access.Users.Except(UsersOf(own))] : [];
 
     /// <summary>What an operator should put right before a promotion.</summary>
-    /// <param name="pairing">Null = the standby's stores keep none.</param>
+    /// <param name="pairing">Of the standby's role.</param>
     /// <param name="own">The standby's policy.</param>
-    public static IEnumerable<string> Warn(Pairing? pairing, AccessPolicy own)
+    public static IEnumerable<string> Warn(Pairing pairing, AccessPolicy own)
     {
-        if (pairing is null)
-        {
-            yield return "the pair has no grant to demote its primary, since that needs 0.7.0 on the standby's stores";
-        }
-
         if (pairing is { IsGranted: false } or { Access: { IsClosed: true, AcceptsGrant: false } })
         {
             yield return "the pair has no grant to demote its primary, which would stay writable after a promotion; "
                 + "run 'kvctl standby grant' with the primary's administrator";
         }
 
-        if (pairing?.Access?.IsClosed == true && own.Mode != AccessMode.On)
+        if (pairing.Access?.IsClosed == true && own.Mode != AccessMode.On)
         {
             yield return "the primary has access control on, and the standby has not, so anybody can read it";
         }
@@ -49,11 +44,9 @@ internal sealed class PairAccess(IStandby standby, KvAdmin primary)
 
     /// <summary>Lets the pair demote its primary. It can be run again.</summary>
     /// <exception cref="KvAccessDeniedException">The caller is no administrator of the primary.</exception>
-    /// <exception cref="RecoveryException">The standby cannot keep a grant.</exception>
     public async Task GrantAsync(StandbyRole role, CancellationToken cancellationToken)
     {
-        Pairing pairing = await Pairings.ReadAsync(standby, role, cancellationToken)
-            ?? throw RecoveryException.Failure("a grant needs 0.7.0 or later on the standby's stores");
+        Pairing pairing = await Pairings.ReadAsync(standby, role, cancellationToken);
         ulong own = await standby.GetClusterIdAsync(cancellationToken);
         ClusterStatusResponse status = await primary.ClusterStatusAsync(cancellationToken);
         role.RequirePrimary(status.ClusterId);

@@ -1,6 +1,3 @@
-using Grpc.Core;
-using Kv.Client;
-using Kv.Client.Admin;
 using Kv.Protocol.V1;
 
 namespace Kv.Recovery.Standby;
@@ -8,32 +5,18 @@ namespace Kv.Recovery.Standby;
 /// <summary>Reads and changes what placement keeps about a standby's primary.</summary>
 internal static class Pairings
 {
-    /// <inheritdoc cref="IStandby.PairAsync"/>
-    public static async Task<PairResponse?> CallAsync(
-        KvAdmin admin, PairRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await admin.PairAsync(request, cancellationToken);
-        }
-        catch (KvException cause) when (cause.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            return null;
-        }
-    }
-
     /// <summary>The last pairing, also of an earlier init; null = there is none.</summary>
     public static async Task<Pairing?> FindAsync(IStandby standby, CancellationToken cancellationToken) =>
-        (await standby.PairAsync(new PairRequest(), cancellationToken))?.Pairing;
+        (await standby.PairAsync(new PairRequest(), cancellationToken)).Pairing;
 
-    /// <summary>The pairing of this role, which is empty if none was recorded; null = the stores keep none.</summary>
-    public static async Task<Pairing?> ReadAsync(
+    /// <summary>The pairing of this role, which is empty if none was recorded.</summary>
+    public static async Task<Pairing> ReadAsync(
         IStandby standby, StandbyRole role, CancellationToken cancellationToken) =>
-        await standby.PairAsync(new PairRequest(), cancellationToken) is { } found ? Of(role, found.Pairing) : null;
+        Of(role, await FindAsync(standby, cancellationToken));
 
     /// <summary>What the primary's administrator has granted to this standby; null = nothing that needs a token.
     /// </summary>
-    public static DemotionGrant? GrantOf(Pairing? pairing, ulong standbyId) => pairing is { GrantToken.Length: > 0 }
+    public static DemotionGrant? GrantOf(Pairing pairing, ulong standbyId) => pairing.GrantToken.Length > 0
         ? new DemotionGrant { StandbyId = standbyId, Token = pairing.GrantToken }
         : null;
 
@@ -41,8 +24,8 @@ internal static class Pairings
     public static async Task ChangeAsync(
         IStandby standby, StandbyRole role, Action<Pairing> change, CancellationToken cancellationToken)
     {
-        PairResponse? found = await standby.PairAsync(new PairRequest(), cancellationToken);
-        while (found is not null)
+        PairResponse found = await standby.PairAsync(new PairRequest(), cancellationToken);
+        while (true)
         {
             Pairing next = Of(role, found.Pairing).Clone();
             change(next);
@@ -56,7 +39,7 @@ internal static class Pairings
             }
 
             found = await standby.PairAsync(new() { Pairing = next, Expected = found.Pairing }, cancellationToken);
-            if (next.Equals(found?.Pairing))
+            if (next.Equals(found.Pairing))
             {
                 return;
             }

@@ -46,7 +46,7 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         while (pairing is { PromotedRevision: > 0, Demotion: Demotion.None })
         {
             var due = new PairRequest { Pairing = new(pairing) { Demotion = Demotion.Always }, Expected = pairing };
-            pairing = (await standby.PairAsync(due, cancellationToken))?.Pairing;
+            pairing = (await standby.PairAsync(due, cancellationToken)).Pairing;
         }
 
         ulong revision = RaisedRevisions.Choose(options.Clock.GetUtcNow(), pairing?.PromotedRevision ?? 0);
@@ -229,11 +229,8 @@ internal sealed class Promotion(IStandby standby, StandbyOptions options)
         StoredMode mode, Func<WriteMode, ulong> epochMin, CancellationToken cancellationToken)
     {
         await Fence.DeleteAsync(KvRange.Prefix(StandbyKeys.Steps), cancellationToken);
-        if (await standby.Modes.FindAsync(cancellationToken) is { } current)
-        {
-            await ChangeModeAsync(standby.Modes, _ => mode, epochMin(current), cancellationToken);
-        }
-
+        WriteMode current = await standby.Modes.FindAsync(cancellationToken);
+        await ChangeModeAsync(standby.Modes, _ => mode, epochMin(current), cancellationToken);
         await standby.RecordAsync(new RecordStandbyRequest(), cancellationToken);
         string[] records = [StandbyKeys.Role, StandbyKeys.Sent, StandbyKeys.Applied, StandbyKeys.ApplyFence];
         await Fence.CommitAsync(

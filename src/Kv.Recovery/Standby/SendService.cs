@@ -43,7 +43,6 @@ internal sealed class SendService(
     private async Task SendAsync(CancellationToken cancellationToken)
     {
         await using IKvData source = await openPrimary(cancellationToken);
-        await StandbySetup.RequireTouchesAsync(source, cancellationToken);
         await using var sender = new Sender(new ClusterPrimary(source.Client), standby, options);
         await sender.RunAsync(cancellationToken);
     }

@@ -163,7 +163,7 @@ internal sealed record SentSteps
     /// <summary>Another cluster that has taken the primary's writes; 0 = none has.</summary>
     public ulong Successor { get; init; }
 
-    /// <summary>Null = the sender is of 0.5.0, and cannot write to a read-only standby.</summary>
+    /// <summary>Null = no sender has recorded them.</summary>
     public RowLimits? PrimaryLimits { get; init; }
 }
 

@@ -29,30 +29,18 @@ internal sealed class StandbySetup(
     /// <summary>The cluster may have taken the primary's place.</summary>
     public bool DiscardsNewer { get; init; }
 
-    /// <summary>The cluster may lack access control, also if its primary has it, or it cannot be read-only.</summary>
+    /// <summary>The cluster may lack access control, also if its primary has it.</summary>
     public bool AllowsOpen { get; init; }
 
     public long SequenceAdvance { get; init; }
-
-    /// <exception cref="RecoveryException">The primary's stores are too old for a standby.</exception>
-    public static async Task RequireTouchesAsync(IKvData primary, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await new ClusterPrimary(primary.Client).WatchAsync(from: null, cancellationToken)
-                .FirstAsync(cancellationToken);
-        }
-        catch (KvInvalidRequestException cause) when (cause.Argument is "touches" or "command")
-        {
-            throw TooOld("primary");
-        }
-    }
 
     /// <summary>Changes nothing.</summary>
     /// <exception cref="RecoveryException">The cluster cannot follow the primary.</exception>
     public async Task<InitPlan> CheckAsync(CancellationToken cancellationToken)
     {
-        await RequireTouchesAsync(primaryData, cancellationToken);
+        // The primary has to permit the watch that send needs.
+        await new ClusterPrimary(primaryData.Client).WatchAsync(from: null, cancellationToken)
+            .FirstAsync(cancellationToken);
         (KvCursor primary, KvViewRow? primaryRow) = await LookAtAsync(primaryData, cancellationToken);
         await RequireFitAsync(primary.ClusterId, cancellationToken);
         StandbyState? state = await StandbyState.FindAsync(_standby, cancellationToken);
@@ -100,21 +88,10 @@ internal sealed class StandbySetup(
         }
 
         StandbyState state = await StandbyState.ReadAsync(_standby, cancellationToken);
-
-        // The services of 0.5.0, which an earlier init may have left running, cannot write to a read-only standby.
-        bool mayHaveOldServices = state.Role.ModeBefore is null && state.Sent.PrimaryLimits is null;
-        if (!mayHaveOldServices && await _standby.Modes.FindAsync(cancellationToken) is not null)
-        {
-            await _standby.Modes.ChangeAsync(_ => ChooseModeAsync(state, cancellationToken), cancellationToken);
-        }
-
+        await _standby.Modes.ChangeAsync(_ => ChooseModeAsync(state, cancellationToken), cancellationToken);
         await _standby.RecordAsync(new() { Progress = state.ToProgress(), Begins = true }, cancellationToken);
         return state;
     }
-
-    private static RecoveryException TooOld(string cluster) => RecoveryException.Failure(
-        $"the {cluster} needs protocol {ProtocolVersion.Standby}: upgrade all its stores to 0.5.0 or later, and "
-            + "finalize the upgrade");
 
     private static RecoveryException ChangedMeanwhile() =>
         RecoveryException.Failure("another init or a promotion has changed the cluster meanwhile; try again");
@@ -188,11 +165,6 @@ internal sealed class StandbySetup(
                     + "that the applications use. 'kvctl standby promote --primary-lost' puts the copy in charge");
         }
 
-        if (status.ProtocolVersion < ProtocolVersion.Standby)
-        {
-            throw TooOld("standby");
-        }
-
         if (_standby.Limits.WhyBelow(RowLimits.Of(primaryData.Client)) is { } lack)
         {
             throw RecoveryException.Failure(lack);
@@ -207,13 +179,6 @@ internal sealed class StandbySetup(
 
         bool isClosed = status.PolicyVersion > 0
             && (await admin.GetPolicyAsync(new(), cancellationToken)).Policy.Mode == AccessMode.On;
-        if (!isClosed && !AllowsOpen && status.ProtocolVersion < ProtocolVersion.WriteModes)
-        {
-            throw RecoveryException.Failure(
-                "before 0.6.0, only access control keeps applications from writing to a standby; finalize its upgrade, "
-                    + "run 'kvctl access mode on' there, or add --allow-open");
-        }
-
         if (!isClosed && !AllowsOpen && await ClusterDescription.IsClosedAsync(primaryAdmin, cancellationToken))
         {
             throw RecoveryException.Failure(
@@ -251,9 +216,8 @@ internal sealed class StandbySetup(
 
     private async Task WriteRoleAsync(ulong primary, StandbyState? before, CancellationToken cancellationToken)
     {
-        StoredMode? modeBefore = await _standby.Modes.FindAsync(cancellationToken) switch
+        StoredMode modeBefore = await _standby.Modes.FindAsync(cancellationToken) switch
         {
-            null => null,
             { Kind: WriteModeKind.Standby } => before?.Role.ModeBefore ?? StoredMode.Writable,
             var mode => StoredMode.Of(mode),
         };

@@ -120,20 +120,17 @@ internal sealed class Switchover(IPrimary primary, IStandby standby, StandbyOpti
     /// <exception cref="RecoveryException">The command could not change the mode.</exception>
     private async Task<WriteMode> ReadPrimaryModeAsync(StandbyRole role, CancellationToken cancellationToken)
     {
-        const string Failure = "the switchover cannot change the primary's write mode";
         KvChanges first = await primary.WatchAsync(from: null, cancellationToken).FirstAsync(cancellationToken);
         role.RequirePrimary(first.Cursor.ClusterId);
         try
         {
-            return await primary.Modes.FindAsync(cancellationToken) ?? throw RecoveryException.Failure(
-                $"{Failure}, because protocol {ProtocolVersion.WriteModes} is not active there; upgrade the primary, "
-                    + "and finalize the upgrade");
+            return await primary.Modes.FindAsync(cancellationToken);
         }
         catch (KvAccessDeniedException cause)
         {
             throw RecoveryException.Failure(
-                $"{Failure}, because the pair has no takeover grant; give the credentials of the primary's "
-                    + "administrator, or run 'kvctl standby grant' first",
+                "the switchover cannot change the primary's write mode, because the pair has no takeover grant; give "
+                    + "the credentials of the primary's administrator, or run 'kvctl standby grant' first",
                 cause);
         }
     }

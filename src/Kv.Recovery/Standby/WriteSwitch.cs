@@ -36,16 +36,13 @@ internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken
         }
     }
 
-    /// <summary>The newest mode of any region; null = the protocol has none. It needs an administrator.</summary>
-    public Task<WriteMode?> FindAsync(CancellationToken cancellationToken) =>
-        TrySendAsync(new WriteMode(), cancellationToken);
+    /// <summary>The newest mode of any region. It needs an administrator.</summary>
+    public Task<WriteMode> FindAsync(CancellationToken cancellationToken) =>
+        send(new WriteMode(), KeyInterval.All, cancellationToken);
 
-    /// <summary>Makes a standby read-only that never had a mode. False = its protocol has none yet.</summary>
-    public async Task<bool> TryUpgradeStandbyAsync(ulong primary, CancellationToken cancellationToken)
-    {
-        WriteMode mode = new StoredMode(WriteModeKind.Standby, primary).At(WriteModes.UpgradeEpoch);
-        return await TrySendAsync(mode, cancellationToken) is not null;
-    }
+    /// <summary>Makes a standby read-only that never had a mode, such as one that 0.5.0 has set up.</summary>
+    public Task UpgradeStandbyAsync(ulong primary, CancellationToken cancellationToken) => send(
+        new StoredMode(WriteModeKind.Standby, primary).At(WriteModes.UpgradeEpoch), KeyInterval.All, cancellationToken);
 
     /// <summary>
     /// Returns when every region has the chosen mode. The epoch rises even if the mode stays, which voids the changes
@@ -62,7 +59,7 @@ internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken
     {
         while (true)
         {
-            WriteMode current = await send(new WriteMode(), KeyInterval.All, cancellationToken);
+            WriteMode current = await FindAsync(cancellationToken);
             ulong epoch = checked(Math.Max(current.Epoch, WriteModes.UpgradeEpoch) + 1);
             WriteMode next = (await choose(current)).At(Math.Max(epoch, epochMin));
             if (next.Equals(await send(next, FirstKey, cancellationToken))
@@ -70,23 +67,6 @@ internal sealed class WriteSwitch(Func<WriteMode, KeyInterval, CancellationToken
             {
                 return next;
             }
-        }
-    }
-
-    /// <summary>With access control, a store before 0.6.0 denies the requests that it does not know.</summary>
-    private static bool IsUnknownToStore(KvException cause) =>
-        cause is KvInvalidRequestException { Argument: "command" }
-        || (cause is KvAccessDeniedException && cause.Message.Contains("no such request", StringComparison.Ordinal));
-
-    private async Task<WriteMode?> TrySendAsync(WriteMode mode, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await send(mode, KeyInterval.All, cancellationToken);
-        }
-        catch (KvException cause) when (IsUnknownToStore(cause))
-        {
-            return null;
         }
     }
 }

@@ -21,8 +21,6 @@ internal sealed partial class MemoryData : IKvData
     /// <summary>Called before each row of a scan is handed out.</summary>
     public Action<byte[]>? BeforeRow { get; set; }
 
-    public bool HasViews { get; set; } = true;
-
     public int ValueBytesMax { get; set; } = 1024 * 1024;
 
     public List<byte[]> RegionStarts { get; } = [[]];
@@ -196,8 +194,6 @@ internal sealed partial class MemoryData : IKvData
             yield return row;
         }
     }
-
-    public ValueTask<bool> HasViewsAsync(CancellationToken cancellationToken) => ValueTask.FromResult(HasViews);
 
     public ValueTask<IReadOnlyList<byte[]>> RegionStartsAsync(CancellationToken cancellationToken) =>
         ValueTask.FromResult<IReadOnlyList<byte[]>>(RegionStarts);

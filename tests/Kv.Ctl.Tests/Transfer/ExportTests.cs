@@ -82,18 +82,6 @@ public sealed class ExportTests : IDisposable
     }
 
     [Fact]
-    public async Task Export_FromStoresWithoutViews_SaysWhatIsLeftOut()
-    {
-        _ctl.Data["a"] = "1"u8.ToArray();
-        _ctl.Data.HasViews = false;
-
-        CtlResult result = await _ctl.RunAsync("export", File, "--sequences");
-
-        Assert.Equal(0, result.ExitCode);
-        Assert.Contains("sequences are left out: some stores", result.Error, StringComparison.Ordinal);
-    }
-
-    [Fact]
     [Seeded]
     public async Task Export_StoppedTornAndResumed_IsTheFileOfOneRun()
     {

@@ -145,7 +145,7 @@ internal sealed class ModelStandby(EventQueue events, DeterministicRandom random
         return Task.CompletedTask;
     }
 
-    public async Task<PairResponse?> PairAsync(PairRequest request, CancellationToken cancellationToken)
+    public async Task<PairResponse> PairAsync(PairRequest request, CancellationToken cancellationToken)
     {
         await TravelAsync(cancellationToken);
         Pairing = request.Pairing is not null && Equals(request.Expected, Pairing) ? request.Pairing : Pairing;

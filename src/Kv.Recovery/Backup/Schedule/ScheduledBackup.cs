@@ -66,7 +66,7 @@ internal sealed class ScheduledBackup(
         return taken;
     }
 
-    /// <summary>The backup is good even if this fails, as it does with stores before 0.4.0.</summary>
+    /// <summary>The backup is good even if this fails.</summary>
     public async Task RecordAsync(TakenBackup backup, CancellationToken cancellationToken)
     {
         try
