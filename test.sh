@@ -59,9 +59,7 @@ fi
 # Release: what is tested is what ships, and invariants stay on in it.
 build_release "$target"
 if [ "$is_long" = true ]; then
-  for version in $(released_versions); do
-    eng/release.sh "$version"
-  done
+  eng/release.sh "$(last_release)"
   say "waiting for the native kvserver and kvctl"
   wait "$publishing"
   export KV_TEST_KVSERVER=$PWD/artifacts/native/kvserver KV_TEST_KVCTL=$PWD/artifacts/native/kvctl

@@ -82,8 +82,8 @@ releases() {
   awk -F ' *[|`]+ *' '/^\| [0-9.]+ \| `/ { print $2, $4 }' CHANGELOG.md
 }
 
-released_versions() {
-  releases | cut -d ' ' -f 1
+last_release() {
+  releases | awk 'NR == 1 { print $1 }'
 }
 
 # Prints the commit of a released version, or the argument itself if it is another commit.

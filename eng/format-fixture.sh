@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
-# Writes a data folder of the current format with what it has to hold, for tests/Kv.Cluster.Tests/Fixtures. Run it in
-# Release once a format is final; its commit is the last that is known to write this format.
+# Writes the data of a build with what it has to hold, for tests/Kv.Cluster.Tests/Fixtures.
 #
-#   eng/format-fixture.sh FILE.tar.gz
+#   eng/format-fixture.sh FILE.tar.gz [VERSION]   with the programs of that release, or else of the Release build
 #
 # The archive holds expected.jsonl and pg/, a playground of three stores without their reserve files: regions that were
 # split and merged, tables and write-ahead logs, a sequence, deletes and a label, a value that has ended, a transaction
-# over three regions, the deletes that a watch makes regions remember, a user, values in blob files;
-# one store was stopped, two were ended by SIGKILL.
+# over three regions, the deletes that a watch makes regions remember, a user (policy.json), a reached quota, values in
+# blob files; one store was stopped, two were ended by SIGKILL. backup/ and standby/, a killed store, have the same rows.
 set -euo pipefail
-[[ $# == 1 ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz\n' >&2; exit 2; }
+[[ $# == [12] ]] || { printf 'usage: eng/format-fixture.sh FILE.tar.gz [VERSION]\n' >&2; exit 2; }
 archive=$(realpath "$1")
 # shellcheck source=eng/environment.sh
 source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
@@ -17,25 +16,30 @@ source "$(dirname "${BASH_SOURCE[0]}")/environment.sh"
 folder=$(mktemp -d)
 export KVSERVER_PATH="$PWD/src/Kv.Server/bin/Release/net10.0/kvserver"
 kvctl="$PWD/src/Kv.Ctl/bin/Release/net10.0/kvctl"
-playground=
-trap '[[ -z $playground ]] || kill "$playground" 2>/dev/null || true; rm -rf "$folder"' EXIT
+if [[ $# == 2 ]]; then
+  eng/release.sh "$2"
+  KVSERVER_PATH=$PWD/artifacts/releases/$2/kvserver
+  kvctl=$PWD/artifacts/releases/$2/kvctl
+fi
+trap 'jobs -p | xargs -r kill 2>/dev/null || true; rm -rf "$folder"' EXIT
 
+# start NAME STORES
 start() {
-  "$kvctl" playground --data "$folder/pg" >"$folder/playground.log" 2>&1 &
+  "$kvctl" playground --data "$folder/$1" --stores "$2" >"$folder/$1.log" 2>&1 &
   playground=$!
   for _ in $(seq 300); do
     sleep 0.2
-    [[ -s $folder/pg/cluster.json ]] || continue
-    KVCTL_SEEDS=$(seeds)
+    [[ -s $folder/$1/cluster.json ]] || continue
+    KVCTL_SEEDS=$(seeds "$1")
     export KVCTL_SEEDS
-    "$kvctl" put ready yes >/dev/null 2>&1 && return
+    "$kvctl" scan --limit 1 >/dev/null 2>&1 && return
   done
-  cat "$folder/playground.log" >&2
+  cat "$folder/$1.log" >&2
   exit 1
 }
 
 seeds() {
-  grep -oE '"client": *"[^"]+"' "$folder/pg/cluster.json" | grep -oE '[^"]+:[0-9]+' | paste -sd,
+  grep -oE '"client": *"[^"]+"' "$folder/$1/cluster.json" | grep -oE '[^"]+:[0-9]+' | paste -sd,
 }
 
 rows() {
@@ -62,7 +66,24 @@ write_blobs() {
   "$kvctl" import "$folder/large.jsonl"
 }
 
-start
+# Sets up a standby of the running playground, and kills it once it has all rows.
+write_standby() {
+  local playground primary=$KVCTL_SEEDS services=()
+  start site 1
+  "$kvctl" standby init --primary "$primary" --advance-sequences 0
+  "$kvctl" standby send --primary "$primary" &
+  services+=($!)
+  "$kvctl" standby apply &
+  services+=($!)
+  until "$kvctl" standby status --lag-max 1m >/dev/null; do sleep 1; done
+  kill -KILL "${services[@]}" "$(cat "$folder/site/store1/LOCK")"
+  kill "$playground"
+  wait "$playground" || true
+  mv "$folder/site/store1" "$folder/standby"
+  KVCTL_SEEDS=$primary
+}
+
+start pg 3
 write_blobs
 rows 1 4000 "the first import" >"$folder/rows.jsonl"
 "$kvctl" import "$folder/rows.jsonl"
@@ -71,7 +92,7 @@ kill "$playground"
 wait "$playground" || true
 
 # A start writes what the write-ahead log held into tables; what follows stays in the log.
-start
+start pg 3
 rows 3500 5000 "the second" >"$folder/rows.jsonl"
 "$kvctl" import "$folder/rows.jsonl"
 "$kvctl" delete-range --start user/000100 --end user/000900 --yes >/dev/null
@@ -87,12 +108,15 @@ rows 3500 5000 "the second" >"$folder/rows.jsonl"
 printf 'absent a/transfer\nput a/transfer done\nadd visits 1\nput z/transfer done\n' | "$kvctl" txn -
 sleep 2
 "$kvctl" store label --store 2 zone=b
-"$kvctl" export "$folder/expected.jsonl"
+"$kvctl" quota set user/ 1KiB
+write_standby
+"$kvctl" access export >"$folder/policy.json"
+"$kvctl" backup "$folder/backup"
+"$kvctl" export "$folder/expected.jsonl" --sequences
 kill -KILL "$(cat "$folder/pg/store1/LOCK")" "$(cat "$folder/pg/store3/LOCK")"
 kill "$playground"
 wait "$playground" || true
-playground=
 
 tar -C "$folder" --exclude=RESERVE --exclude='store?.log' --sort=name \
-  --owner=root --group=root --numeric-owner -czf "$archive" expected.jsonl pg
+  --owner=root --group=root --numeric-owner -czf "$archive" expected.jsonl policy.json pg backup standby
 ls -l "$archive"

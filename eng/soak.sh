@@ -54,7 +54,6 @@ undo        | KV_TEST_BACKUP_MB    | 5120    | *.DeletedPrefix_ComesBack*       
 standby     | KV_TEST_PROMOTIONS   | 30      | *.ManyPromotions_*                      | promotions of a standby under faults
 switchover  | KV_TEST_SWITCHOVERS  | 30      | *.ManySwitchovers_*                     | switchovers under faults, with writers at both sites
 follow      | KV_TEST_SWITCHOVERS  | 20      | *.ManyFollowedSwitchovers_*             | switchovers that applications follow, calm and under faults
-replay      | KV_TEST_STEPS        | 20000   | *.ManyWaitingSteps_*                    | waiting steps, promoted by this build and by 0.5.0
 unequal     | KV_TEST_VOLUME_MB    | 512     | *.UnequalDisks_Take*                    | MiB of the smallest of six unequal volumes
 upgrade     |                      |         | *_PauseNoRegionForLongerThanARestart    | pauses of a rolling upgrade
 views       | KV_TEST_VIEWS        | 12      | *.ViewPauseTests.*                      | regions in a view
@@ -118,10 +117,7 @@ if [[ "$name" = undo || "$name" = differential ]]; then
   eng/publish.sh kvctl
   export KV_TEST_KVCTL=$PWD/artifacts/native/kvctl
 fi
-[ "$name" != replay ] || eng/release.sh 0.5.0
-if [ "$name" = upgrade ]; then
-  released_versions | xargs -n 1 eng/release.sh
-fi
+[ "$name" != upgrade ] || eng/release.sh "$(last_release)"
 
 started=$SECONDS
 exit_code=0

@@ -8,8 +8,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly Type[] Longest =
     [
-        typeof(Releases.RollingUpdateTests),
-        typeof(Releases.EarlierReleaseTests), typeof(Standby.StandbyTests), typeof(Foreign.GatewayTests),
+        typeof(Releases.RollingUpdateTests), typeof(Standby.StandbyTests), typeof(Foreign.GatewayTests),
         typeof(Foreign.PythonPackageTests), typeof(Deployment.DeployPageTests), typeof(Deployment.KubernetesTests),
         typeof(Backups.ScheduledBackupTests), typeof(Platforms.WineStoreTests), typeof(Embedded.FirstUseTests),
     ];

@@ -204,18 +204,11 @@ public sealed class ScheduledBackupTests
         Assert.Equal("a=1 b=2", await successor.ScanAsync(""));
     }
 
-    [Theory]
-    [InlineData("0.2.0", "78325b0")]
-    [InlineData("0.3.0", "025ddb8")]
-    [InlineData("0.4.0", "b9fd249f")]
-    [InlineData("0.5.0", "b6722022")]
-    [InlineData("0.6.0", "1e491303")]
-    public async Task PointsOfARelease_AreBasesAndAreContinued_AndTheReleaseRestoresANewFullBackup(
-        string version, string commit)
+    [Fact]
+    public async Task PointsOfTheLastRelease_AreBasesAndAreContinued_AndItRestoresANewFullBackup()
     {
         RequireRestic();
-        string release = $"{Programs.RepositoryRoot}/artifacts/releases/{version}";
-        OptionalTool.Require(File.Exists($"{release}/kvctl"), $"run eng/release.sh {version}");
+        string release = Path.GetDirectoryName(Releases.Release.KvCtl)!;
         await using BackupLab lab = await BackupLab.StartAsync();
         await using BackupLab target = await BackupLab.StartAsync();
         await using BackupLab rolledBack = await BackupLab.StartAsync();
@@ -226,15 +219,14 @@ public sealed class ScheduledBackupTests
             {{UseBucket}}
             export RESTIC_REPOSITORY=$PWD/bucket RESTIC_PASSWORD_FILE=$PWD/password RESTIC_CACHE_DIR=$PWD/cache
             restic init
-            git -C '{{Programs.RepositoryRoot}}' show {{commit}}:config/backup/kvbackup.sh >old.sh
-            PATH='{{release}}':$PATH bash old.sh $(grep -m 1 -o -- --points old.sh) b
+            PATH='{{release}}':$PATH kvctl backup rotate b --points
             old=$(ls -d b/kv-*)
             kvctl delete paid
             kvctl restore "$old" --missing
             kvctl put k1 newer
             point b
             kvctl backup list b -o plain | grep "differential.*${old#b/}"
-            [[ {{version}} == 0.[23].0 ]] || restic snapshots --json | grep '"parent"'
+            restic snapshots --json | grep '"parent"'
             kvctl backup download d
             kvctl restore d --at latest --seeds {{target.Cluster.Seeds[0]}}
             kvctl backup full

@@ -46,7 +46,7 @@ public sealed class UpgradeTests
         async Task PutWithTheOldStoreAsync(string key)
         {
             using System.Diagnostics.Process old = TestScope.Start(new(
-                Release.Program("0.3.0", "kvserver"),
+                Release.KvServer,
                 [
                     "--data", folder[$"kv{port}"], "--listen-client", seeds[0], "--listen-peer",
                     $"127.0.0.1:{port + 1}", "--listen-http", $"127.0.0.1:{port + 2}", "--log-level", "error",

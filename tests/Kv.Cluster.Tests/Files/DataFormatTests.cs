@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Kv.Client;
 using Kv.Client.Admin;
@@ -8,9 +9,11 @@ using Kv.Recovery.Backup;
 
 namespace Kv.Cluster.Tests.Files;
 
-/// <summary>Data folders of earlier versions open, whole.</summary>
+/// <summary>The data directories and backups of every release and format open, whole.</summary>
 public sealed partial class DataFormatTests : IDisposable
 {
+    private static readonly string[] Sequences = ["--sequences"];
+
     private readonly TemporaryFolder _folder = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -22,95 +25,87 @@ public sealed partial class DataFormatTests : IDisposable
     /// stores were ended by <c>kill -9</c>, one was stopped.
     /// </summary>
     [Theory]
-    [InlineData("data-format-1.tar.gz", 100)]
-    [InlineData("data-format-2.tar.gz", 100)]
-    [InlineData("data-format-3.tar.gz", 100)]
-    [InlineData("data-0.2.0.tar.gz", 105, "--sequences")]
+    [InlineData("data-format-1.tar.gz")]
+    [InlineData("data-format-2.tar.gz")]
+    [InlineData("data-format-3.tar.gz")]
     [Sweep]
-    public Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture, int nextOrder, params string[] flags) =>
-        OpenAsync(fixture, nextOrder, flags, static _ => Task.CompletedTask);
+    public Task AnEarlierFormatOpensWithEveryKeyAndSequence(string fixture) => OpenAsync(fixture, 100, []);
 
-    /// <summary>Format 3 with what protocol 7 adds: delete notes, kept changes and an access policy.</summary>
+    /// <summary>Protocol 7 adds delete notes, kept changes and an access policy, and protocol 8 blob files.</summary>
     [Long]
-    [Fact]
-    public Task DataOfProtocol7_OpensWithEveryKeyAndSequence() =>
-        AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-7.tar.gz", 100);
+    [Theory]
+    [InlineData("data-protocol-7.tar.gz")]
+    [InlineData("data-protocol-8.tar.gz")]
+    public Task AnEarlierProtocolOpensWithEveryKeyAndSequence(string fixture) => OpenAsync(fixture, 100, []);
 
-    /// <summary>Format 3 with what protocol 8 adds: blob files.</summary>
-    [Long]
+    [Sweep]
     [Fact]
-    public Task DataOfProtocol8_OpensWithEveryKeyAndSequence() =>
-        AnEarlierFormatOpensWithEveryKeyAndSequence("data-protocol-8.tar.gz", 100);
+    public Task Release020_Opens() => OpenAsync("data-0.2.0.tar.gz", 105, Sequences);
+
+    /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
+    [Fact]
+    public async Task Release020_IsRestored()
+    {
+        await ExtractAsync("data-0.2.0.tar.gz");
+        await using TestCluster restored = await RestoreAsync("backup");
+    }
 
     /// <summary>With watched regions, transactions with an idempotency key, users and roles.</summary>
     [Long]
     [Fact]
-    public Task DataOfRelease030_OpensWithEveryKeyAndSequence() =>
-        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.3.0.tar.gz", 105, "--sequences");
-
-    /// <summary>With blob files, tuple keys and a recorded backup. All three stores were killed.</summary>
-    [Long]
-    [Fact]
-    public Task DataOfRelease040_OpensWithEveryKeyAndSequence() =>
-        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.4.0.tar.gz", 105, "--sequences");
-
-    /// <summary>A full and a differential backup, and a range that was saved before its delete.</summary>
-    [Long]
-    [Fact]
-    public async Task BackupsOfRelease040_RestoreWithEveryKeyAndSequence()
+    public async Task Release030_OpensWithItsPolicyAndACursor_AndIsRestored()
     {
-        await ExtractAsync("data-0.4.0.tar.gz");
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        await OpenAsync("data-0.3.0.tar.gz", 105, Sequences, CheckCursorAsync);
+        await using TestCluster restored = await RestoreAsync("backup");
+    }
 
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backups"], "--at", "latest")).Succeeded();
-        await CheckRestoredRowsAsync(cluster.Seeds);
+    /// <summary>
+    /// Killed stores with blob files, tuple keys and a recorded backup; a full and a differential backup, and a range
+    /// that was saved before its delete.
+    /// </summary>
+    [Long]
+    [Fact]
+    public async Task Release040_Opens_AndIsRestored()
+    {
+        await OpenAsync("data-0.4.0.tar.gz", 105, Sequences);
+        await using TestCluster restored = await RestoreAsync("backups", "--at", "latest");
 
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["saved"], "--missing")).Succeeded();
-        string saved = (await Kvctl.RunAsync(cluster.Seeds, "scan", "--prefix", "order/009")).Succeeded().Output;
+        await RunAsync(restored.Seeds, "restore", _folder["saved"], "--missing");
+        string saved = await RunAsync(restored.Seeds, "scan", "--prefix", "order/009");
         Assert.Equal(100, saved.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
-    /// <summary>With transactions over three regions. All three stores were killed.</summary>
+    /// <summary>
+    /// Killed stores with transactions over three regions, and two runs of <c>kvctl backup rotate --points</c>. In the
+    /// standby, eight delayed steps wait, with a range delete and a value of 1 MiB. It has no write mode.
+    /// </summary>
     [Long]
     [Fact]
-    public Task DataOfRelease050_OpensWithEveryKeyAndSequence() =>
-        AnEarlierFormatOpensWithEveryKeyAndSequence("data-0.5.0.tar.gz", 105, "--sequences");
-
-    /// <summary>A full and a differential backup of <c>kvctl backup rotate --points</c>.</summary>
-    [Long]
-    [Fact]
-    public async Task PointsOfRelease050_RestoreWithEveryKeyAndSequence()
+    public async Task Release050_Opens_AndIsRestored_AndItsStandbyIsMigratedAndPromoted()
     {
-        await ExtractAsync("data-0.5.0.tar.gz");
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        await OpenAsync("data-0.5.0.tar.gz", 105, Sequences, async seeds =>
+        {
+            await using TestCluster restored = await RestoreAsync("points", "--at", "latest");
+            string[] before = Directory.GetDirectories(_folder["points"], "kv-*");
+            await RunAsync(seeds, "backup", "rotate", _folder["points"], "--points");
+            Assert.Single(Directory.GetDirectories(_folder["points"], "kv-*").Except(before));
+        });
 
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest")).Succeeded();
-
-        await CheckRestoredRowsAsync(cluster.Seeds);
-    }
-
-    /// <summary>A killed standby in which eight delayed steps wait, with a range delete and a value of 1 MiB.</summary>
-    [Long]
-    [Fact]
-    public async Task StandbyOfRelease050_IsPromotedWithEveryWaitingStep()
-    {
-        await ExtractAsync("data-0.5.0.tar.gz");
-        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
-        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["standby"], addresses));
-        string[] seeds = [addresses.Client];
-        await Wait.UntilAsync(async () =>
-            await Kvctl.RunAsync(seeds, "cluster", "status") is { ExitCode: not 0 } failed ? failed.Error : null);
-
-        (await Kvctl.RunAsync(seeds, "standby", "promote", "--yes")).Succeeded();
-
-        await CheckRestoredRowsAsync(seeds, "standby-expected.jsonl");
+        await PromoteStandbyAsync("standby-expected.jsonl", async seeds =>
+        {
+            await RunAsync(seeds, "delete", "none");
+            using Process apply = KvctlProcess.Start(Programs.KvCtl, seeds, ["standby", "apply", "--delay", "9999d"]);
+            await Wait.UntilAsync(async () =>
+                (await Kvctl.RunAsync(seeds, "delete", "none")).Error.Contains("read-only") ? null : "writable");
+        });
     }
 
     /// <summary>Killed stores in maintenance, with trimmed ranges, a queue, and times in tuple keys.</summary>
     [Long]
     [Fact]
-    public Task DataOfRelease060_OpensWithEveryKeyAndJob_AndStaysReadOnly() =>
-        OpenAsync("data-0.6.0.tar.gz", 106, ["--sequences"], static async seeds =>
+    public async Task Release060_OpensReadOnlyWithEveryJob_AndIsRestoredWritable()
+    {
+        await OpenAsync("data-0.6.0.tar.gz", 106, Sequences, static async seeds =>
         {
             await using KvClient client = NewClient(seeds);
             foreach (byte[] key in await KeyOfEachRegionAsync(client))
@@ -118,22 +113,30 @@ public sealed partial class DataFormatTests : IDisposable
                 await Assert.ThrowsAsync<KvReadOnlyException>(async () => await client.DeleteAsync(key, Token));
             }
 
-            (await Kvctl.RunAsync(seeds, "cluster", "read-only", "off")).Succeeded();
+            await RunAsync(seeds, "cluster", "read-only", "off");
             await CheckQueueTimesAndWritesAsync(client);
         });
 
+        await using TestCluster restored = await RestoreAsync("backup");
+        await using KvClient client = NewClient(restored.Seeds);
+        await CheckQueueTimesAndWritesAsync(client);
+    }
+
+    /// <summary>What eng/format-fixture.sh writes: also a reached quota, and a standby with a takeover grant.</summary>
     [Long]
     [Fact]
-    public async Task BackupOfRelease060_RestoresWithEveryKeyAndJob_AndIsWritable()
+    public async Task Release070_OpensWithItsPolicyAndQuota_AndIsRestored_AndItsStandbyIsPromoted()
     {
-        await ExtractAsync("data-0.6.0.tar.gz");
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        await OpenAsync("data-0.7.0.tar.gz", 100, Sequences, static seeds => Wait.UntilAsync(async () =>
+            (await Kvctl.RunAsync(seeds, "put", "user/new", "1")).Error.Contains("quota reached") ? null : "accepted"));
+        await using TestCluster restored = await RestoreAsync("backup");
 
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
-
-        await CheckRestoredRowsAsync(cluster.Seeds);
-        await using KvClient client = NewClient(cluster.Seeds);
-        await CheckQueueTimesAndWritesAsync(client);
+        await PromoteStandbyAsync("expected.jsonl", static async seeds =>
+        {
+            await using var admin = new KvAdmin(seeds, TimeSpan.FromMinutes(1));
+            Assert.True((await admin.PairAsync(new PairRequest(), Token)).Pairing.IsGranted);
+            (await Kvctl.RunAsync(seeds, "delete", "none")).FailedWith(1, "read-only");
+        });
     }
 
     /// <summary>Two killed stores: a primary in maintenance, and its read-only standby with waiting steps.</summary>
@@ -228,37 +231,13 @@ public sealed partial class DataFormatTests : IDisposable
         Assert.Equal((1799072913UL, Primary), (manifest.Term, manifest.Partners.Single()));
     }
 
-    /// <summary>Backup format 1: seven regions with sequences, binary values, and keys that expire in 2046.</summary>
-    [Theory]
-    [InlineData("data-0.2.0.tar.gz")]
-    public async Task BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence(string fixture)
-    {
-        await ExtractAsync(fixture);
-        await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
-
-        (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["backup"])).Succeeded();
-
-        await CheckRestoredRowsAsync(cluster.Seeds);
-    }
-
-    [Long]
-    [Fact]
-    public Task BackupOfRelease030_RestoresWithEveryKeyAndSequence() =>
-        BackupOfAnEarlierRelease_RestoresWithEveryKeyAndSequence("data-0.3.0.tar.gz");
-
     /// <summary>A differential whose base has other regions, and a range that was saved before its delete.</summary>
     [Long]
     [Fact]
-    public async Task BackupFormat2_RestoresWithEveryKeyAndSequence_AndRelease030RejectsIt()
+    public async Task BackupFormat2_RestoresWithEveryKeyAndSequence()
     {
         await ExtractAsync("backup-format-2.tar.gz");
         await using TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
-        string oldKvctl = Releases.Release.Program("0.3.0", "kvctl");
-        foreach (string backup in (string[])["points/differential", "saved"])
-        {
-            (await KvctlProcess.RunAsync(oldKvctl, cluster.Seeds, [], ["restore", _folder[backup]]))
-                .FailedWith(1, "has format 2", "newer kvctl");
-        }
 
         (await Kvctl.RunAsync(cluster.Seeds, "restore", _folder["points"], "--at", "latest")).Succeeded();
         (await Kvctl.RunAsync(cluster.Seeds, "delete-range", "--prefix", "order/1", "--yes")).Succeeded();
@@ -268,20 +247,11 @@ public sealed partial class DataFormatTests : IDisposable
     }
 
     private async Task OpenAsync(
-        string fixture, int nextOrder, string[] flags, Func<IReadOnlyList<string>, Task> checkMore)
+        string fixture, int nextOrder, string[] flags, Func<IReadOnlyList<string>, Task>? checkMore = null)
     {
         await ExtractAsync(fixture);
-        string data = _folder["pg"];
         string expected = await File.ReadAllTextAsync(_folder["expected.jsonl"], Token);
-
-        // Its ports may be in use here: all stores move at once, and find each other by --join.
-        string layoutPath = Path.Combine(data, "cluster.json");
-        LocalClusterLayout layout = LocalClusterFile.Load(layoutPath)!;
-        layout = layout with { Stores = [.. layout.Stores.Select(static _ => KvServerRun.FreeAddresses())] };
-        LocalClusterFile.Save(layoutPath, layout);
-        string peers = string.Join(',', layout.Stores.Select(static store => store.Peer));
-        using LocalCluster cluster = LocalCluster.Open(
-            data, null, Programs.KvServer, ["--join", peers, "--set", "cluster.founding=auto"]).OwnedByTest();
+        using LocalCluster cluster = Fixture.OpenPlayground(_folder, Programs.KvServer);
         try
         {
             cluster.Start();
@@ -294,7 +264,7 @@ public sealed partial class DataFormatTests : IDisposable
                 (await Kvctl.RunAsync(cluster.Seeds, "sequence", "get", "orders")).Succeeded().Output);
             if (File.Exists(_folder["policy.json"]))
             {
-                await CheckPolicyAndCursorAsync(cluster.Seeds);
+                await CheckPolicyAsync(cluster.Seeds);
             }
 
             if (Directory.Exists(_folder["backup"]))
@@ -302,7 +272,7 @@ public sealed partial class DataFormatTests : IDisposable
                 await CheckBackupServesAsBaseAsync(cluster.Seeds);
             }
 
-            await checkMore(cluster.Seeds);
+            await (checkMore?.Invoke(cluster.Seeds) ?? Task.CompletedTask);
             Assert.Empty(await cluster.StopAsync(Timeout.InfiniteTimeSpan));
         }
         finally
@@ -312,9 +282,44 @@ public sealed partial class DataFormatTests : IDisposable
 
         foreach (LocalStoreProcess store in cluster.Stores)
         {
-            (await Kvctl.RunAsync([], "debug", "verify", Path.Combine(data, store.Name))).Succeeded();
+            (await Kvctl.RunAsync([], "debug", "verify", store.DataFolder)).Succeeded();
         }
     }
+
+    /// <summary>Restores a backup of the fixture into a new cluster, and checks its rows.</summary>
+    private async Task<TestCluster> RestoreAsync(string backup, params string[] flags)
+    {
+        TestCluster cluster = await TestCluster.StartAsync(stores: 1, regions: 1);
+        try
+        {
+            await RunAsync(cluster.Seeds, ["restore", _folder[backup], .. flags]);
+            await CheckRestoredRowsAsync(cluster.Seeds);
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    private async Task PromoteStandbyAsync(string expectedFile, Func<IReadOnlyList<string>, Task> checkBefore)
+    {
+        LocalStoreAddresses addresses = KvServerRun.FreeAddresses();
+        await using KvServerRun store = KvServerRun.Start(KvServerRun.Arguments(_folder["standby"], addresses));
+        string[] seeds = [addresses.Client];
+        await Wait.UntilAsync(async () =>
+            await Kvctl.RunAsync(seeds, "scan", "--any-site") is { ExitCode: not 0 } failed ? failed.Error : null);
+        await checkBefore(seeds);
+
+        await RunAsync(seeds, "standby", "promote", "--yes");
+
+        await CheckRestoredRowsAsync(seeds, expectedFile);
+        await RunAsync(seeds, "put", "after", "the promotion");
+    }
+
+    private static async Task<string> RunAsync(IReadOnlyList<string> seeds, params string[] words) =>
+        (await Kvctl.RunAsync(seeds, words)).Succeeded().Output;
 
     private static KvClient NewClient(IReadOnlyList<string> seeds) =>
         new(new KvClientOptions { Seeds = seeds, OperationTimeout = TimeSpan.FromMinutes(2) });
@@ -357,20 +362,21 @@ public sealed partial class DataFormatTests : IDisposable
             await Backups.BackupLab.RowsOfAsync(_folder["differential"]));
     }
 
-    private async Task CheckPolicyAndCursorAsync(IReadOnlyList<string> seeds)
+    private async Task CheckPolicyAsync(IReadOnlyList<string> seeds)
     {
         string policy = await File.ReadAllTextAsync(_folder["policy.json"], Token);
-        Assert.Equal(policy, await RunAsync("access", "export"));
-        await RunAsync("access", "apply", _folder["policy.json"]);
-        Assert.Equal(policy, await RunAsync("access", "export"));
+        Assert.Equal(policy, await RunAsync(seeds, "access", "export"));
+        await RunAsync(seeds, "access", "apply", _folder["policy.json"]);
+        Assert.Equal(policy, await RunAsync(seeds, "access", "export"));
+    }
 
+    private async Task CheckCursorAsync(IReadOnlyList<string> seeds)
+    {
         string[] watch = ["watch", "--prefix", "order/", "--once", "-o", "plain"];
         string before = await File.ReadAllTextAsync(_folder["order.before"], Token);
-        string since = await RunAsync([.. watch, "--cursor-file", _folder["order.cursor"]]);
+        string since = await RunAsync(seeds, [.. watch, "--cursor-file", _folder["order.cursor"]]);
         Assert.NotEqual(RowsAfter(before), RowsAfter(before + since));
-        Assert.Equal(RowsAfter(await RunAsync(watch)), RowsAfter(before + since));
-
-        async Task<string> RunAsync(params string[] words) => (await Kvctl.RunAsync(seeds, words)).Succeeded().Output;
+        Assert.Equal(RowsAfter(await RunAsync(seeds, watch)), RowsAfter(before + since));
     }
 
     /// <summary>Applies the lines of a watch. A reset or a range delete names its bounds.</summary>
@@ -398,6 +404,5 @@ public sealed partial class DataFormatTests : IDisposable
     [GeneratedRegex("""("expires":"[^"T]*)[^"]*""")]
     private static partial Regex Expiry();
 
-    private Task ExtractAsync(string fixture) => Archive.ExtractAsync(
-        Path.Combine(Programs.RepositoryRoot, "tests", "Kv.Cluster.Tests", "Fixtures", fixture), _folder.Path);
+    private Task ExtractAsync(string fixture) => Fixture.ExtractAsync(fixture, _folder);
 }

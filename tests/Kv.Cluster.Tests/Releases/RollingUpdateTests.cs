@@ -1,5 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using Kv.Client;
 using Kv.Client.Admin;
+using Kv.Cluster.Tests.Files;
 using Kv.Cluster.Tests.Pauses;
 using Kv.Ctl.Playground;
 using Kv.Protocol;
@@ -7,7 +10,7 @@ using Kv.Protocol.V1;
 
 namespace Kv.Cluster.Tests.Releases;
 
-/// <summary>Stores of an earlier release become stores of today, one after the other, while clients write.</summary>
+/// <summary>Stores of the last release become stores of today, one after the other, while clients write.</summary>
 public sealed class RollingUpdateTests(ITestOutputHelper output)
 {
     private const int Regions = 4;
@@ -16,38 +19,89 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [MemberData(nameof(Release.Versions), MemberType = typeof(Release))]
+    [Fact]
     [Long]
-    public Task StoresUpdatedOneByOne_FailNoWrite_AndThenUseTheNewProtocol(string version) =>
-        UpgradeAsync(version, crashes: true);
+    public Task StoresUpdatedOneByOne_FailNoCall_AndThenUseTheNewProtocol() =>
+        RunAsync(async (old, updated, client) =>
+        {
+            using var backup = new TemporaryFolder();
+            await RollAsync(client, [(old, updated, 0), (updated, updated, 0)], crashes: true);
+            (await Kvctl.RunAsync(old.Seeds, "backup", backup["mixed"], "--timeout", "2m")).Succeeded();
+            await RollAsync(client, [(old, updated, 1), (old, updated, 2)]);
+        });
 
-    /// <summary>A store of 0.1.0 does not hand its leaderships over as quickly.</summary>
-    [Theory]
-    [InlineData("0.1.0", 4_000)]
-    [InlineData("0.2.0", 500)]
-    [InlineData("0.3.0", 500)]
-    [InlineData("0.4.0", 500)]
-    [InlineData("0.5.0", 500)]
-    [InlineData("0.6.0", 500)]
-    [InlineData("0.7.0", 500)]
+    [Fact]
     [Soak]
-    public async Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart(string version, long pauseMsMax) =>
-        Assert.InRange(await UpgradeAsync(version, crashes: false), 0, pauseMsMax);
+    public Task StoresUpdatedOneByOne_PauseNoRegionForLongerThanARestart() =>
+        RunAsync(async (old, updated, client) => Assert.InRange(
+            await RollAsync(client, [.. Each(old, updated), .. Each(updated, updated)]), 0, 500));
 
     [Fact]
     [Long]
-    public Task HeldUpgrade_IsRolledBackWithEveryRow_AndFinalizedLater() => RunAsync("0.2.0", RollBackAsync);
+    public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch() =>
+        RunAsync((old, updated, _) => RollBackWithAccessControlAsync(old, updated));
 
-    [Theory]
-    [InlineData("0.3.0")]
-    [InlineData("0.4.0")]
-    [InlineData("0.5.0")]
-    [InlineData("0.6.0")]
-    [InlineData("0.7.0")]
+    /// <summary>Embedded members hold every upgrade, so the last release may run at any earlier protocol.</summary>
+    [Fact]
     [Long]
-    public Task HeldUpgrade_WithAccessControl_IsRolledBackWithEveryRowAndWatch(string version) =>
-        RunAsync(version, (old, updated, _) => RollBackWithAccessControlAsync(old, updated));
+    public async Task ClusterHeldBelowTheOldestProtocol_RollsForwardAndBack_AlsoAfterAKillAtTheFirstStart()
+    {
+        using var folder = new TemporaryFolder();
+        await Fixture.ExtractAsync("data-0.2.0.tar.gz", folder);
+        string[] hold = ["--set", $"labels={ProtocolVersion.HoldLabel}={ProtocolVersion.EmbeddedHold}"];
+        using LocalCluster old = Fixture.OpenPlayground(folder, Release.KvServer, hold);
+        using LocalCluster updated = Fixture.OpenPlayground(folder, Programs.KvServer, hold);
+        await using KvClient client = NewClient(old);
+        try
+        {
+            old.Start();
+            await old.WaitReadyAsync(Patience, Token);
+            await WaitForProtocolAsync(old, 6);
+            (await Kvctl.RunAsync(old.Seeds, "watch")).FailedWith(2, "a watch needs protocol 7");
+            (await Kvctl.RunAsync(old.Seeds, "cluster", "read-only", "on")).FailedWith(2, "needs protocol 10");
+
+            await old.Stores[0].KillAsync(Token);
+            await KillAtItsFirstPortAsync(updated.Stores[0]);
+            await RollAsync(client, [(old, old, 0), .. Each(old, updated)]);
+            await WaitForProtocolAsync(updated, ProtocolVersion.Oldest);
+            await RollAsync(client, Each(updated, old));
+
+            string rows = (await Kvctl.RunAsync(old.Seeds, "export", "-", "--sequences")).Succeeded().Output;
+            Assert.Empty(File.ReadLines(folder["expected.jsonl"]).Except(rows.Split('\n')));
+            (await Kvctl.RunAsync(old.Seeds, "watch", "--once", "--from-now")).Succeeded();
+        }
+        finally
+        {
+            await old.KillAndKeepLogsAsync();
+            await updated.KillAndKeepLogsAsync();
+        }
+    }
+
+    private static (LocalCluster, LocalCluster, int)[] Each(LocalCluster from, LocalCluster to) =>
+        [(from, to, 0), (from, to, 1), (from, to, 2)];
+
+    private static KvClient NewClient(LocalCluster cluster) =>
+        new(new KvClientOptions { Seeds = cluster.Seeds, OperationTimeout = TimeSpan.FromMinutes(2) });
+
+    /// <summary>A store has raised its directory's protocol before it opens a port.</summary>
+    private static async Task KillAtItsFirstPortAsync(LocalStoreProcess store)
+    {
+        store.Start();
+        await Wait.UntilAsync(async () =>
+        {
+            using var probe = new TcpClient();
+            try
+            {
+                await probe.ConnectAsync(IPEndPoint.Parse(store.Addresses.Peer), Token);
+                return null;
+            }
+            catch (SocketException e)
+            {
+                return e.Message;
+            }
+        });
+        await store.KillAsync(Token);
+    }
 
     private async Task RollBackWithAccessControlAsync(LocalCluster old, LocalCluster updated)
     {
@@ -67,7 +121,7 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         (LocalCluster From, LocalCluster To)[] rounds = [(old, updated), (updated, old), (old, updated)];
         foreach ((int round, (LocalCluster from, LocalCluster to)) in rounds.Index())
         {
-            await RollAsync(client, [(from, to, 0), (from, to, 1), (from, to, 2)]);
+            await RollAsync(client, Each(from, to));
             ulong revision = (await client.PutAsync($"round/{round}", "", Token)).Revision;
             do
             {
@@ -78,6 +132,8 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
             Assert.Equal(revision, Assert.Single(watch.Current).Revision);
             Assert.Equal(round + 1, await client.ScanPrefixAsync("round/").CountAsync(Token));
             Assert.Contains("access denied", (await Kvctl.RunAsync(old.Seeds, "get", "before")).Error);
+            string status = (await AsAnnAsync("upgrade", "status")).Succeeded().Output;
+            Assert.StartsWith("finalized\tfalse\nheld\ttrue\n", status, StringComparison.Ordinal);
         }
 
         await Wait.UntilAsync(
@@ -85,74 +141,12 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         (await AsAnnAsync("access", "mode", "off")).Succeeded();
     }
 
-    private async Task RollBackAsync(LocalCluster old, LocalCluster updated, KvClient client)
-    {
-        using var backups = new TemporaryFolder();
-        (await Kvctl.RunAsync(old.Seeds, "upgrade", "hold")).Succeeded();
-        await RollAsync(client, [(old, updated, 0)]);
-        (await Kvctl.RunAsync(old.Seeds, "backup", backups["mixed"])).Succeeded();
-        await CheckWithoutWatchAsync(old, client);
-        await RollAsync(client, [(old, updated, 1), (old, updated, 2)]);
-        await CheckWithoutWatchAsync(old, client);
-        await client.TransactAsync(Write, cancellationToken: Token);
-        string status = (await Kvctl.RunAsync(old.Seeds, "upgrade", "status")).Succeeded().Output;
-        Assert.StartsWith("finalized\tfalse\nheld\ttrue\n", status, StringComparison.Ordinal);
-
-        await RollAsync(client, [(updated, updated, 0), (updated, old, 0), (old, old, 0)], crashes: true);
-        await RollAsync(client, [(updated, old, 1), (updated, old, 2)]);
-        Assert.Equal("held", await client.GetTextAsync("1st", Token));
-        Assert.Equal("held", await client.GetTextAsync("second", Token));
-
-        await RollAsync(client, [(old, updated, 0), (old, updated, 1), (old, updated, 2)]);
-        await Wait.UntilAsync(async () =>
-            await Kvctl.RunAsync(old.Seeds, "upgrade", "finalize") is { ExitCode: not 0 } no ? no.Error : null);
-
-        static void Write(KvTransaction transaction)
-        {
-            transaction.Put("1st", "held");
-            transaction.Put("second", "held");
-        }
-    }
-
-    private static async Task CheckWithoutWatchAsync(LocalCluster cluster, KvClient client)
-    {
-        (await Kvctl.RunAsync(cluster.Seeds, "watch")).FailedWith(2, "upgrade every store");
-        const string Python = """
-            import os, kvstore
-            kv = kvstore.Client(os.environ["KVCTL_SEEDS"], timeout=60)
-            assert kv.add("python") + 1 == kv.add("python")
-            try:
-                kv.transact(lambda tx: tx.put("python", "0"))
-            except kvstore.InvalidRequestError as error:
-                print(error)
-            """;
-        Assert.Contains("upgrade every store", await Foreign.Examples.RunAsync("python", Python, cluster.Stores));
-        int holders = 0;
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(async i =>
-        {
-            await using KvLock held = await client.LockAsync("job", new KvLockOptions { Fair = i > 0 }, Token);
-            Assert.Equal(1, Interlocked.Increment(ref holders));
-            await Task.Delay(50, Token);
-            Interlocked.Decrement(ref holders);
-        }));
-    }
-
-    /// <summary>Returns the longest pause of a writer in milliseconds, less the machine's own stalls.</summary>
-    private async Task<long> UpgradeAsync(string version, bool crashes)
-    {
-        long longestMs = 0;
-        await RunAsync(version, async (old, updated, client) => longestMs = await RollAsync(
-            client,
-            [.. Enumerable.Range(0, 3).SelectMany(i => new[] { (old, updated, i), (updated, updated, i) })],
-            crashes));
-        return longestMs;
-    }
-
     /// <summary>Bootstraps a cluster of the release. After the steps it has to use the newest protocol.</summary>
-    private static async Task RunAsync(string version, Func<LocalCluster, LocalCluster, KvClient, Task> steps)
+    private static async Task RunAsync(Func<LocalCluster, LocalCluster, KvClient, Task> steps)
     {
         using var folder = new TemporaryFolder();
-        using LocalCluster old = Release.OpenCluster(version, folder["stores"]);
+        using LocalCluster old =
+            LocalCluster.Open(folder["stores"], 3, Release.KvServer, ["--log-level", "info"]).OwnedByTest();
         using LocalCluster updated =
             LocalCluster.Open(folder["stores"], 3, Programs.KvServer, ["--log-level", "info"]).OwnedByTest();
         try
@@ -162,12 +156,11 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
                 Enumerable.Range(1, Regions - 1).Select(i => (ReadOnlyMemory<byte>)new[] { (byte)(i * 256 / Regions) }),
                 Patience, Token);
             await old.WaitReadyAsync(Patience, Token);
-            await using KvClient client = await KvClient.ConnectAsync(
-                new KvClientOptions { Seeds = old.Seeds, OperationTimeout = TimeSpan.FromMinutes(2) }, Token);
-            await client.PutAsync("before", version, Token);
+            await using KvClient client = NewClient(old);
+            await client.PutAsync("before", "kept", Token);
             await steps(old, updated, client);
-            Assert.Equal(version, await client.GetTextAsync("before", Token));
-            await WaitForProtocolAsync(updated);
+            Assert.Equal("kept", await client.GetTextAsync("before", Token));
+            await WaitForProtocolAsync(updated, ProtocolVersion.Newest);
         }
         finally
         {
@@ -178,14 +171,15 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
 
     /// <summary>
     /// Restarts stores one at a time under load, each with the binary of its second cluster. With
-    /// <paramref name="crashes"/> a store that keeps its binary is killed.
+    /// <paramref name="crashes"/> a store that keeps its binary is killed. Returns the longest pause of a writer in
+    /// milliseconds, less the machine's own stalls.
     /// </summary>
     private async Task<long> RollAsync(
         KvClient client, (LocalCluster From, LocalCluster To, int Store)[] restarts, bool crashes = false)
     {
         var load = new PauseLoad(client, Regions, writersPerRegion: 2);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        Task writing = load.RunAsync(stop.Token);
+        Task writing = Task.WhenAll(load.RunAsync(stop.Token), CountAsync(client, stop.Token));
         await load.WaitForAllWritersAsync();
         long longestMs = 0;
         foreach ((LocalCluster from, LocalCluster to, int store) in restarts)
@@ -214,17 +208,36 @@ public sealed class RollingUpdateTests(ITestOutputHelper output)
         return longestMs;
     }
 
-    private static async Task WaitForProtocolAsync(LocalCluster cluster)
+    /// <summary>Transactions over two regions, with a get and a scan of what each has written.</summary>
+    private static async Task CountAsync(KvClient client, CancellationToken stop)
+    {
+        for (int count = 0; !stop.IsCancellationRequested; count++)
+        {
+            string value = $"{count}";
+            await client.TransactAsync(Write, cancellationToken: Token);
+            Assert.Equal(value, await client.GetTextAsync("0count", Token));
+            Assert.Equal(value, (await client.ScanPrefixAsync("zcount").SingleAsync(Token)).ValueText);
+            await Task.Delay(20, Token);
+
+            void Write(KvTransaction transaction)
+            {
+                transaction.Put("0count", value);
+                transaction.Put("zcount", value);
+            }
+        }
+    }
+
+    private static async Task WaitForProtocolAsync(LocalCluster cluster, uint protocol)
     {
         await using var admin = new KvAdmin(cluster.Seeds, TimeSpan.FromSeconds(20));
         await Wait.UntilAsync(async () =>
         {
             ClusterStatusResponse now = await admin.ClusterStatusAsync(Token);
-            return now.ProtocolVersion == ProtocolVersion.Newest
+            return now.ProtocolVersion == protocol
                 ? null
                 : $"protocol {now.ProtocolVersion} is in force, for the sake of {now.OlderStores}";
         });
         string status = (await KvctlProcess.RunAsync(cluster.Seeds, "cluster", "status")).Succeeded().Output;
-        Assert.Contains($"protocol_version\t{ProtocolVersion.Newest}\n", status, StringComparison.Ordinal);
+        Assert.Contains($"protocol_version\t{protocol}\n", status, StringComparison.Ordinal);
     }
 }

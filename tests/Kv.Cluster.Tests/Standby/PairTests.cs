@@ -134,7 +134,7 @@ public sealed class PairTests
     [InlineData(false)]
     public async Task PairOf070_IsUpgradedInEitherOrder_AndItsSwitchoverIsFollowed(bool isPrimaryFirst)
     {
-        string old = Release.Program("0.7.0", "kvctl");
+        string old = Release.KvCtl;
         await using Sites sites = await Sites.ConnectAsync(await StartOldAsync(), await StartOldAsync());
         IReadOnlyList<string> seeds = sites.Standby.Seeds;
         string[] primary = ["--primary", sites.PrimarySeeds];
@@ -152,12 +152,10 @@ public sealed class PairTests
         await Task.WhenAll(oldServices.Select(KvctlProcess.WaitAsync));
         (await KvctlProcess.RunAsync(old, seeds, [], ["get", "mark"])).Succeeded();
         (await Kvctl.RunAsync(seeds, "get", "mark")).FailedWith(1, "standby");
-        using LocalCluster first =
-            await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Primary : sites.Standby);
+        using LocalCluster first = await UpgradeAsync(isPrimaryFirst ? sites.Primary : sites.Standby);
         await kv.AppendAsync("steps", "1");
         await sites.WaitEqualAsync();
-        using LocalCluster second =
-            await StandbyUpgradeTests.UpgradeAsync(isPrimaryFirst ? sites.Standby : sites.Primary);
+        using LocalCluster second = await UpgradeAsync(isPrimaryFirst ? sites.Standby : sites.Primary);
         await kv.AppendAsync("steps", "2");
         await sites.WaitEqualAsync();
 
@@ -184,8 +182,18 @@ public sealed class PairTests
 
     private static async Task<TestCluster> StartOldAsync()
     {
-        TestCluster cluster = TestCluster.PrepareWith(Release.Program("0.7.0", "kvserver"), 1, []);
+        TestCluster cluster = TestCluster.PrepareWith(Release.KvServer, 1, []);
         await cluster.FoundAsync(regions: 2);
         return cluster;
+    }
+
+    private static async Task<LocalCluster> UpgradeAsync(TestCluster old)
+    {
+        await old.KillAsync(0);
+        LocalCluster upgraded = LocalCluster.Open(old.Cluster.Folder, 1, Programs.KvServer, []).OwnedByTest();
+        upgraded.Start();
+        await Wait.UntilAsync(async () => (await Kvctl.RunAsync(old.Seeds, "cluster", "status", "-o", "json")).Output
+            .Contains($"\"protocol_version\": {Protocol.ProtocolVersion.Newest}") ? null : "not finalized");
+        return upgraded;
     }
 }

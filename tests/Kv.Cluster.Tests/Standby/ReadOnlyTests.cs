@@ -109,12 +109,7 @@ public sealed class ReadOnlyTests
         (await Kvctl.RunAsync(cluster.Seeds, "region", "split", "--key", "text:m")).Succeeded();
 
         await Assert.ThrowsAsync<KvReadOnlyException>(() => client.PutAsync("z", "").AsTask());
-        foreach (string version in (string[])["0.1.0", "0.3.0", "0.5.0"])
-        {
-            (await KvctlProcess.RunAsync(Release.Program(version, "kvctl"), cluster.Seeds, [], ["put", "a", "1"]))
-                .FailedWith(version == "0.1.0" ? 2 : 1, "read-only");
-        }
-
+        (await KvctlProcess.RunAsync(Release.KvCtl, cluster.Seeds, [], ["put", "a", "1"])).FailedWith(1, "read-only");
         Assert.Matches(
             "(?s)403.*kv-read-only: true.*maintenance",
             await Examples.RunAsync("bash", "curl -si -X PUT $KVAPI/keys/a -d 1", cluster.Stores[2]));

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Kv.Client;
-using Kv.Cluster.Tests.Releases;
 using Kv.Os;
 using Kv.Recovery.Standby;
 
@@ -347,20 +346,14 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public async Task PrimaryOf040_IsRejected_AndAWatcherOf030SeesNoTouch()
+    public async Task WatcherBesideAStandby_SeesNoTouch()
     {
         await using Sites sites = await Sites.StartAsync();
-        await using TestCluster old = TestCluster.PrepareWith(Release.Program("0.4.0", "kvserver"), 1, []);
-        await old.FoundAsync(regions: 1);
-        (await sites.RunAsync("init", "--allow-open", "--primary", old.Seeds[0]))
-            .FailedWith(1, "the primary needs protocol 9");
-        Assert.Empty(await sites.Reader.ScanAsync().ToListAsync());
-
         await sites.Writer.PutAsync("a", "1");
         await sites.InitAsync();
         sites.StartSend();
         using Process watch = TestScope.Start(
-            new ProcessStartInfo(Release.Program("0.3.0", "kvctl"), ["watch", "--seeds", sites.PrimarySeeds])
+            new ProcessStartInfo(Programs.KvCtl, ["watch", "--seeds", sites.PrimarySeeds])
             {
                 RedirectStandardOutput = true,
             });

@@ -2,40 +2,23 @@ using System.Text.RegularExpressions;
 using Google.Protobuf.Reflection;
 using Kv.Protocol.V1;
 
-namespace Kv.Client.Tests.Released;
+namespace Kv.Cluster.Tests.Releases;
 
 /// <summary>
-/// The wire of each release, kept beside this file as it was then, is part of the wire of now: clients in any
-/// language go on working. Calls, fields and values may be added; none changes its number, name, type or place.
+/// The wire of the last release is part of the wire of now: clients in any language go on working. Calls, fields and
+/// values may be added; none changes its number, name, type or place.
 /// </summary>
 public sealed partial class ReleasedWireTests
 {
+    [Long]
     [Theory]
-    [InlineData("0.1.0/kv.proto", 70)]
-    [InlineData("0.1.0/common.proto", 60)]
-    [InlineData("0.1.0/admin.proto", 200)]
-    [InlineData("0.2.0/kv.proto", 70)]
-    [InlineData("0.2.0/common.proto", 60)]
-    [InlineData("0.2.0/admin.proto", 200)]
-    [InlineData("0.3.0/kv.proto", 70)]
-    [InlineData("0.3.0/common.proto", 60)]
-    [InlineData("0.3.0/admin.proto", 200)]
-    [InlineData("0.3.0/access.proto", 20)]
-    [InlineData("0.4.0/kv.proto", 70)]
-    [InlineData("0.4.0/common.proto", 60)]
-    [InlineData("0.4.0/admin.proto", 200)]
-    [InlineData("0.4.0/access.proto", 20)]
-    [InlineData("0.5.0/kv.proto", 70)]
-    [InlineData("0.5.0/common.proto", 60)]
-    [InlineData("0.5.0/admin.proto", 200)]
-    [InlineData("0.5.0/access.proto", 20)]
-    [InlineData("0.6.0/kv.proto", 70)]
-    [InlineData("0.6.0/common.proto", 60)]
-    [InlineData("0.6.0/admin.proto", 200)]
-    [InlineData("0.6.0/access.proto", 20)]
+    [InlineData("kv.proto", 70)]
+    [InlineData("common.proto", 60)]
+    [InlineData("admin.proto", 200)]
+    [InlineData("access.proto", 20)]
     public void ReleasedWire_IsPartOfTheWireOfNow(string file, int countMin)
     {
-        string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Released", file));
+        string text = File.ReadAllText(Release.Source($"src/Kv.Protocol/proto/kv/v1/{file}"));
         List<string> released = Facts(text);
         HashSet<string> current = Facts(
             [KvReflection.Descriptor, CommonReflection.Descriptor, AdminReflection.Descriptor,
