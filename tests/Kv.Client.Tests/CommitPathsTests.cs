@@ -57,7 +57,7 @@ public sealed class CommitPathsTests
     };
 
     [Fact]
-    public void EachRow_OfTheGuidesTable_NamesThePathThatIsChosen()
+    public void EachRow_OfThePagesTable_NamesThePathThatIsChosen()
     {
         string[][] rows = [.. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "transactions.md"))
             .SkipWhile(static line => !line.StartsWith("| The transaction | Path", StringComparison.Ordinal))
