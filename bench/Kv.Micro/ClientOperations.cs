@@ -34,7 +34,7 @@ public class ClientOperations : IDisposable
 
     [Benchmark]
     public async Task<int> MultiGetOf10() =>
-        (await _fake.Client.MultiGetAsync([.. _keys.Take(10).Select(static key => (ReadOnlyMemory<byte>)key)])).Count;
+        (await _fake.Client.MultiGetAsync([.. _keys.Take(10).Select(static key => (KvBytes)key)])).Count;
 
     [Benchmark]
     public async Task<int> ScanOf100()

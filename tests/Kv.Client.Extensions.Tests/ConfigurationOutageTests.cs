@@ -63,7 +63,7 @@ public sealed class ConfigurationOutageTests : IAsyncDisposable
     private sealed class FailsToRead(IKvClient inner, KvException failure) : DelegatingKvClient(inner)
     {
         public override ValueTask<bool> ExistsAsync(
-            ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+            KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
             throw failure;
     }
 

@@ -23,7 +23,7 @@ public sealed class DeniedHealthCheckTests
     private sealed class DeniedReads(IKvClient inner, bool isDown) : DelegatingKvClient(inner)
     {
         public override ValueTask<bool> ExistsAsync(
-            ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+            KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
             throw KvAccessDeniedException.Of(new() { InvalidRequest = new() { Denied = Protocol.V1.Denial.NoRight } })!;
 
         public override ValueTask<IReadOnlyList<KvStoreInfo>> StoresAsync(

@@ -75,7 +75,7 @@ public sealed class ArgumentTests
         Assert.Equal("end", Argument(new DeleteRangeOperation("b"u8, "a"u8)));
         Assert.Equal("start", Argument(new DeleteRangeOperation(new byte[8194], default)));
         Assert.Equal("keys", Argument(new MultiGetOperation(["a"u8.ToArray(), "b"u8.ToArray(), "c"u8.ToArray()])));
-        Assert.Equal("key", Argument(new MultiGetOperation(["a"u8.ToArray(), default])));
+        Assert.Equal("key", Argument(new MultiGetOperation(["a", ""])));
         Assert.Empty(rig.SentMessages);
         return;
 

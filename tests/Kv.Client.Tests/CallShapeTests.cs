@@ -46,18 +46,15 @@ public sealed class CallShapeTests
     }
 
     [Fact]
-    public async Task CallsOfBefore_MeanWhatTheyMeant()
+    public async Task Literals_StandForTheDefaultOptions()
     {
         await using LoopbackCluster cluster = await LoopbackCluster.StartAsync(1);
         await using KvClient client = await cluster.ConnectAsync();
 
-        // Literals that fit several shapes have to keep the one they had.
         await client.PutAsync("k", "", default);
         Assert.Equal("", await client.GetTextAsync("k", default));
         Assert.Empty((await client.GetAsync("k", null))!);
         Assert.Equal(new SequenceBlock(0, 1), await client.NextSequenceAsync("k", default(int) + 1));
-        await Assert.ThrowsAsync<ArgumentNullException>("value", async () => await client.PutAsync("k", null!));
-        Assert.Throws<ArgumentNullException>(() => new WriteBatch().Put("k", null!));
     }
 
     [Fact]

@@ -48,8 +48,7 @@ public sealed class LockSiteTests
         private Task? _meanwhile;
 
         public override async ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-            ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
         {
             ConditionalReceipt receipt = await base.PutIfAbsentAsync(key, value, PutOptions.Default, cancellationToken);
             await (_meanwhile ??= meanwhile());

@@ -159,7 +159,7 @@ public sealed class LockTests
                 throw new NotSupportedException();
             }
 
-            string key = Encoding.UTF8.GetString(((ReadOnlyMemory<byte>)args![0]!).Span);
+            string key = Encoding.UTF8.GetString(((KvBytes)args![0]!).Span);
             ValueWithRevision? held =
                 Holds(key) ? new ValueWithRevision(_rows[key].Value, _rows[key].Revision) : null;
             switch (targetMethod.Name)
@@ -186,7 +186,7 @@ public sealed class LockTests
             else if (applies)
             {
                 _rows[key] = (
-                    puts ? ((ReadOnlyMemory<byte>)args[1]!).ToArray() : _rows[key].Value,
+                    puts ? ((KvBytes)args[1]!).ToArray() : _rows[key].Value,
                     puts ? ++_revision : _rows[key].Revision,
                     Clock.GetTimestamp() + Ttl.Ticks);
             }

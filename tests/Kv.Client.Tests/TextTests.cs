@@ -4,31 +4,32 @@ namespace Kv.Client.Tests;
 public sealed class TextTests
 {
     private const string Half = "a\ud800";
+    private const string? NoText = null;
 
     [Fact]
-    public async Task HalfASurrogatePair_IsRefusedByTheNameOfTheArgument()
+    public async Task HalfASurrogatePair_IsRefused()
     {
         await using var client = new KvClient("127.0.0.1:1");
         KvExpectation absent = KvExpectation.Absent;
 
-        Refuses("key", () => client.GetAsync(Half));
-        Refuses("key", () => client.PutAsync(Half, "v"));
-        Refuses("value", () => client.PutAsync("k", Half));
-        Refuses("key", () => client.DeleteAsync(Half));
-        Refuses("keys", () => client.MultiGetAsync(["k", Half]));
-        Refuses("value", () => client.CompareAndPutAsync("k", absent, Half));
-        Refuses("start", () => client.DeleteRangeAsync(Half, ""));
-        Refuses("end", () => client.DeleteRangeAsync("", Half));
-        Refuses("key", () => client.NextSequenceAsync(Half));
-        Refuses("value", () => KvExpectation.Value(Half));
+        Refuses("text", () => client.GetAsync(Half));
+        Refuses("text", () => client.PutAsync(Half, "v"));
+        Refuses("text", () => client.PutAsync("k", Half));
+        Refuses("text", () => client.DeleteAsync(Half));
+        Refuses("text", () => client.MultiGetAsync(["k", Half]));
+        Refuses("text", () => client.CompareAndPutAsync("k", absent, Half));
+        Refuses("text", () => client.DeleteRangeAsync(Half, ""));
+        Refuses("text", () => client.DeleteRangeAsync("", Half));
+        Refuses("text", () => client.NextSequenceAsync(Half));
+        Refuses("text", () => KvExpectation.Value(Half));
         Refuses("prefix", () => ScanOptions.ForPrefix(Half));
         Refuses("text", () => new ScanOptions { Prefix = Half });
-        Refuses("key", () => new WriteBatch().Put(Half, "v"));
-        Refuses("value", () => new WriteBatch().Put("k", Half));
-        Refuses("key", () => new WriteBatch().Delete(Half));
-        Refuses("key", () => new WriteBatch().PutIfAbsent(Half, "v"));
-        Refuses("value", () => new WriteBatch().CompareAndPut("k", absent, Half));
-        Refuses("key", () => new WriteBatch().CompareAndDelete(Half, absent));
+        Refuses("text", () => new WriteBatch().Put(Half, "v"));
+        Refuses("text", () => new WriteBatch().Put("k", Half));
+        Refuses("text", () => new WriteBatch().Delete(Half));
+        Refuses("text", () => new WriteBatch().PutIfAbsent(Half, "v"));
+        Refuses("text", () => new WriteBatch().CompareAndPut("k", absent, Half));
+        Refuses("text", () => new WriteBatch().CompareAndDelete(Half, absent));
     }
 
     [Fact]
@@ -37,7 +38,7 @@ public sealed class TextTests
         var error = Assert.Throws<KvInvalidRequestException>(() => new WriteBatch().Put("ab\udc01c", "v"));
 
         Assert.Equal(
-            "key: the text is not valid UTF-16: half a surrogate pair (U+DC01) at index 2; pass bytes to store binary "
+            "text: the text is not valid UTF-16: half a surrogate pair (U+DC01) at index 2; pass bytes to store binary "
                 + "data",
             error.Message);
     }
@@ -47,11 +48,11 @@ public sealed class TextTests
     {
         await using var client = new KvClient("127.0.0.1:1");
 
-        Assert.Equal("value", NameOf(() => client.PutAsync("k", null!)));
-        Assert.Equal("key", NameOf(() => client.PutAsync(null!, "v")));
-        Assert.Equal("key", NameOf(() => client.DeleteAsync((string)null!)));
-        Assert.Equal("keys", NameOf(() => client.MultiGetAsync(["k", null!])));
-        Assert.Equal("key", NameOf(() => new WriteBatch().Delete((string)null!)));
+        Assert.Equal("value", NameOf(() => client.PutAsync("k", NoText)));
+        Assert.Equal("key", NameOf(() => client.PutAsync(NoText, "v")));
+        Assert.Equal("key", NameOf(() => client.DeleteAsync(NoText)));
+        await Assert.ThrowsAsync<ArgumentNullException>("keys", async () => await client.MultiGetAsync(["k", NoText!]));
+        Assert.Equal("key", NameOf(() => new WriteBatch().Delete(NoText)));
         Assert.Equal("prefix", NameOf(() => ScanOptions.ForPrefix(null!)));
     }
 

@@ -157,8 +157,7 @@ public sealed class GrainStorageTests : IAsyncDisposable
     private sealed class LosesOutcomes(IKvClient inner) : DelegatingKvClient(inner)
     {
         public override async ValueTask<ConditionalReceipt> CompareAndPutAsync(
-            ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default)
         {
             await base.CompareAndPutAsync(key, expected, value, cancellationToken);
             throw new KvUndeterminedException("the response was lost");

@@ -178,7 +178,7 @@ public sealed class MembershipTests : IAsyncDisposable
         public KvException? Failure { get; set; }
 
         public override ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-            ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+            KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
             Failure is { } failure ? throw failure : base.GetWithRevisionAsync(key, options, cancellationToken);
     }
 
@@ -187,8 +187,7 @@ public sealed class MembershipTests : IAsyncDisposable
         public System.Collections.Concurrent.ConcurrentBag<MembershipTableData> Seen { get; } = [];
 
         public override async ValueTask<ConditionalReceipt> CompareAndPutAsync(
-            ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default)
         {
             ConditionalReceipt receipt = await base.CompareAndPutAsync(key, expected, value, cancellationToken);
             Seen.Add(await table.ReadAllAsync(cancellationToken));

@@ -1,3 +1,4 @@
+using Kv.Client;
 using Kv.Client.Testing;
 
 namespace Kv.Orleans.Tests;

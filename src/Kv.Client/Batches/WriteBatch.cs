@@ -1,6 +1,3 @@
-// A null array converts to empty memory. So the overloads with such a value have a lower priority than those with
-// KvBytes, which reject null.
-using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -32,55 +29,25 @@ public sealed class WriteBatch
 
     internal IReadOnlyList<Mutation> Mutations => _mutations;
 
-    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    [OverloadResolutionPriority(-3)]
-    public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
-        Add(MutationKind.Put, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
-
-    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    public WriteBatch Put(string key, string value) =>
-        Add(MutationKind.Put, OfKey(key), OfValue(value));
-
-    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    [OverloadResolutionPriority(-4)]
-    public WriteBatch Put(string key, ReadOnlyMemory<byte> value) =>
-        Add(MutationKind.Put, OfKey(key), ByteString.CopyFrom(value.Span));
-
     /// <summary>Adds a put. Size limits are checked when the batch is sent.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <param name="options">Sets or keeps the TTL.</param>
     /// <returns>This batch, for chaining.</returns>
-    [OverloadResolutionPriority(-3)]
-    public WriteBatch Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options) =>
-        AddPut(ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span), options);
-
-    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    public WriteBatch Put(string key, string value, PutOptions options) => AddPut(OfKey(key), OfValue(value), options);
-
-    /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions)"/>
-    [OverloadResolutionPriority(-2)]
-    public WriteBatch Put(KvBytes key, KvBytes value, PutOptions? options = null) =>
-        AddPut(Copy(key.NotNull()), Copy(value.NotNull()), options ?? PutOptions.Default);
-
-    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-2)]
-    public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) =>
-        Add(MutationKind.PutIfAbsent, Copy(key.NotNull()), Copy(value.NotNull()));
-
-    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-2)]
-    public WriteBatch CompareAndPut(KvBytes key, KvExpectation expected, KvBytes value) =>
-        Add(MutationKind.CompareAndPut, Copy(key.NotNull()), Copy(value.NotNull()), expected.ToMessage());
+    public WriteBatch Put(KvBytes key, KvBytes value, PutOptions? options = null)
+    {
+        var put = new Mutation { Key = key.ToByteString(), Value = value.ToByteString() };
+        TimeToLive.Set(put, options ?? PutOptions.Default);
+        _mutations.Add(put);
+        Bytes += key.Length + value.Length;
+        return this;
+    }
 
     /// <summary>Adds a delete. A missing key is not an error.</summary>
     /// <param name="key">The key.</param>
     /// <returns>This batch, for chaining.</returns>
-    public WriteBatch Delete(ReadOnlyMemory<byte> key) =>
-        Add(MutationKind.Delete, ByteString.CopyFrom(key.Span), ByteString.Empty);
-
-    /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
-    public WriteBatch Delete(string key) => Add(MutationKind.Delete, OfKey(key), ByteString.Empty);
+    public WriteBatch Delete(KvBytes key) =>
+        Add(MutationKind.Delete, key.ToByteString(), ByteString.Empty);
 
     /// <summary>
     /// Adds a put on the condition that the key does not exist. Conditions see the earlier mutations of the batch. If
@@ -89,18 +56,8 @@ public sealed class WriteBatch
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <returns>This batch, for chaining.</returns>
-    [OverloadResolutionPriority(-3)]
-    public WriteBatch PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
-        Add(MutationKind.PutIfAbsent, ByteString.CopyFrom(key.Span), ByteString.CopyFrom(value.Span));
-
-    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
-    public WriteBatch PutIfAbsent(string key, string value) =>
-        Add(MutationKind.PutIfAbsent, OfKey(key), OfValue(value));
-
-    /// <inheritdoc cref="PutIfAbsent(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-4)]
-    public WriteBatch PutIfAbsent(string key, ReadOnlyMemory<byte> value) =>
-        Add(MutationKind.PutIfAbsent, OfKey(key), ByteString.CopyFrom(value.Span));
+    public WriteBatch PutIfAbsent(KvBytes key, KvBytes value) =>
+        Add(MutationKind.PutIfAbsent, key.ToByteString(), value.ToByteString());
 
     /// <summary>
     /// Adds a put on the condition that the key matches an expectation. If the condition fails, no mutation in its
@@ -110,31 +67,8 @@ public sealed class WriteBatch
     /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
     /// <param name="value">The value, which may be empty.</param>
     /// <returns>This batch, for chaining.</returns>
-    [OverloadResolutionPriority(-3)]
-    public WriteBatch CompareAndPut(
-        ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
-        Add(
-            MutationKind.CompareAndPut,
-            ByteString.CopyFrom(key.Span),
-            ByteString.CopyFrom(value.Span),
-            expected.ToMessage());
-
-    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
-    public WriteBatch CompareAndPut(string key, KvExpectation expected, string value) =>
-        Add(
-            MutationKind.CompareAndPut,
-            OfKey(key),
-            OfValue(value),
-            expected.ToMessage());
-
-    /// <inheritdoc cref="CompareAndPut(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte})"/>
-    [OverloadResolutionPriority(-4)]
-    public WriteBatch CompareAndPut(string key, KvExpectation expected, ReadOnlyMemory<byte> value) =>
-        Add(
-            MutationKind.CompareAndPut,
-            OfKey(key),
-            ByteString.CopyFrom(value.Span),
-            expected.ToMessage());
+    public WriteBatch CompareAndPut(KvBytes key, KvExpectation expected, KvBytes value) =>
+        Add(MutationKind.CompareAndPut, key.ToByteString(), value.ToByteString(), expected.ToMessage());
 
     /// <summary>
     /// Adds a delete on the condition that the key matches an expectation. If the condition fails, no mutation in its
@@ -143,13 +77,8 @@ public sealed class WriteBatch
     /// <param name="key">The key.</param>
     /// <param name="expected">The value or revision that the key must have.</param>
     /// <returns>This batch, for chaining.</returns>
-    public WriteBatch CompareAndDelete(ReadOnlyMemory<byte> key, KvExpectation expected) =>
-        Add(
-            MutationKind.CompareAndDelete, ByteString.CopyFrom(key.Span), ByteString.Empty, expected.ToMessage());
-
-    /// <inheritdoc cref="CompareAndDelete(ReadOnlyMemory{byte}, KvExpectation)"/>
-    public WriteBatch CompareAndDelete(string key, KvExpectation expected) =>
-        Add(MutationKind.CompareAndDelete, OfKey(key), ByteString.Empty, expected.ToMessage());
+    public WriteBatch CompareAndDelete(KvBytes key, KvExpectation expected) =>
+        Add(MutationKind.CompareAndDelete, key.ToByteString(), ByteString.Empty, expected.ToMessage());
 
     /// <summary>
     /// Adds the condition that a key matches an expectation, without changing the key, and sets
@@ -158,15 +87,11 @@ public sealed class WriteBatch
     /// <param name="key">The key.</param>
     /// <param name="expected">The condition: the key is absent, or has a value or a revision.</param>
     /// <returns>This batch, for chaining.</returns>
-    public WriteBatch Require(ReadOnlyMemory<byte> key, KvExpectation expected)
+    public WriteBatch Require(KvBytes key, KvExpectation expected)
     {
         MustBeAtomic = true;
-        return Add(MutationKind.Check, ByteString.CopyFrom(key.Span), ByteString.Empty, expected.ToMessage());
+        return Add(MutationKind.Check, key.ToByteString(), ByteString.Empty, expected.ToMessage());
     }
-
-    /// <inheritdoc cref="Require(ReadOnlyMemory{byte}, KvExpectation)"/>
-    public WriteBatch Require(string key, KvExpectation expected) =>
-        Require(TextBytes.Of(key, nameof(key)), expected);
 
     /// <summary>
     /// Adds the condition that a lock still has this holder, which rejects the late writes of a former holder. The
@@ -212,23 +137,6 @@ public sealed class WriteBatch
         }
 
         return copy;
-    }
-
-    private static ByteString OfKey(string key) => TextBytes.ToByteString(key, nameof(key));
-
-    private static ByteString OfValue(string value) => TextBytes.ToByteString(value, nameof(value));
-
-    private static ByteString Copy(ReadOnlyMemory<byte> bytes) => ByteString.CopyFrom(bytes.Span);
-
-    /// <summary>A put whose options are invalid is not added.</summary>
-    private WriteBatch AddPut(ByteString key, ByteString value, PutOptions options)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        var put = new Mutation { Key = key, Value = value };
-        TimeToLive.Set(put, options);
-        _mutations.Add(put);
-        Bytes += key.Length + value.Length;
-        return this;
     }
 
     private WriteBatch Add(MutationKind kind, ByteString key, ByteString value, Expectation? expected = null)

@@ -1,9 +1,11 @@
+using System.Text;
+
 namespace Kv.Client;
 
 /// <summary>
-/// Base class of decorators: passes every operation to an inner client. Each operation has one virtual method, which
-/// its other overloads call. Operations inside a transaction or a view do not pass through these methods; to change
-/// keys, use <see cref="KvClientExtensions.WithPrefix"/>. The inner client stays the caller's to dispose.
+/// Base class of decorators: passes every operation to an inner client. Every read of one value passes through
+/// <see cref="GetWithRevisionAsync"/>. Operations inside a transaction or a view do not pass through these methods; to
+/// change keys, use <see cref="KvClientExtensions.WithPrefix"/>. The inner client stays the caller's to dispose.
 /// </summary>
 public abstract class DelegatingKvClient : IKvClient
 {
@@ -19,69 +21,74 @@ public abstract class DelegatingKvClient : IKvClient
     protected internal IKvClient Inner { get; }
 
     /// <inheritdoc/>
+    public async ValueTask<byte[]?> GetAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        (await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false))?.Value;
+
+    /// <inheritdoc/>
+    public async ValueTask<string?> GetTextAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false) is { } found
+            ? Encoding.UTF8.GetString(found.Value)
+            : null;
+
+    /// <inheritdoc/>
     public virtual ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.GetWithRevisionAsync(key, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<bool> ExistsAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.ExistsAsync(key, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        IReadOnlyList<ReadOnlyMemory<byte>> keys, GetOptions? options = null,
-        CancellationToken cancellationToken = default) =>
+        IReadOnlyList<KvBytes> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.MultiGetAsync(keys, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default) =>
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.PutAsync(key, value, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default) =>
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.PutIfAbsentAsync(key, value, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<long> AddAsync(
-        ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
-        CancellationToken cancellationToken = default) =>
+        KvBytes key, long by = 1, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         Inner.AddAsync(key, by, options, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<long> AppendAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default) =>
+        KvBytes key, KvBytes more, CancellationToken cancellationToken = default) =>
         Inner.AppendAsync(key, more, cancellationToken);
 
     /// <inheritdoc/>
-    public virtual ValueTask<WriteReceipt> DeleteAsync(
-        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+    public virtual ValueTask<WriteReceipt> DeleteAsync(KvBytes key, CancellationToken cancellationToken = default) =>
         Inner.DeleteAsync(key, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ConditionalReceipt> TouchAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, TimeSpan timeToLive,
-        CancellationToken cancellationToken = default) =>
+        KvBytes key, KvExpectation expected, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
         Inner.TouchAsync(key, expected, timeToLive, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default) =>
+        KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default) =>
         Inner.CompareAndPutAsync(key, expected, value, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default) =>
+        KvBytes key, KvExpectation expected, CancellationToken cancellationToken = default) =>
         Inner.CompareAndDeleteAsync(key, expected, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<ValueWithRevision?> GetAndPutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        KvBytes key, KvBytes value, CancellationToken cancellationToken = default) =>
         Inner.GetAndPutAsync(key, value, cancellationToken);
 
     /// <inheritdoc/>
@@ -106,22 +113,21 @@ public abstract class DelegatingKvClient : IKvClient
 
     /// <inheritdoc/>
     public virtual ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default) =>
-        Inner.DeleteRangeAsync(start, end, cancellationToken);
+        KvRange range, CancellationToken cancellationToken = default) =>
+        Inner.DeleteRangeAsync(range, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<SequenceBlock> NextSequenceAsync(
-        ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default) =>
+        KvBytes key, long count = 1, CancellationToken cancellationToken = default) =>
         Inner.NextSequenceAsync(key, count, cancellationToken);
 
     /// <inheritdoc/>
-    public virtual ValueTask<long> GetSequenceAsync(
-        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+    public virtual ValueTask<long> GetSequenceAsync(KvBytes key, CancellationToken cancellationToken = default) =>
         Inner.GetSequenceAsync(key, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<long> ResetSequenceAsync(
-        ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default) =>
+        KvBytes key, long next = 0, CancellationToken cancellationToken = default) =>
         Inner.ResetSequenceAsync(key, next, cancellationToken);
 
     /// <inheritdoc/>
@@ -131,22 +137,11 @@ public abstract class DelegatingKvClient : IKvClient
 
     /// <inheritdoc/>
     public virtual ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
-        ReadOnlyMemory<byte> start = default, ReadOnlyMemory<byte> end = default,
-        CancellationToken cancellationToken = default) =>
-        Inner.RegionsAsync(start, end, cancellationToken);
+        KvRange range = default, CancellationToken cancellationToken = default) =>
+        Inner.RegionsAsync(range, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<IReadOnlyList<KvStoreInfo>> StoresAsync(
         CancellationToken cancellationToken = default) =>
         Inner.StoresAsync(cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        PutAsync(key, value, PutOptions.Default, cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        PutIfAbsentAsync(key, value, PutOptions.Default, cancellationToken);
 }

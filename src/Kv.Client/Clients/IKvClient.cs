@@ -1,14 +1,11 @@
-using System.Text;
-using Kv.Client.Core;
-
 namespace Kv.Client;
 
 /// <summary>
 /// The operations of a KvStore client, implemented by <see cref="KvClient"/>. Keys are ordered as unsigned bytes and
-/// must not be empty; text is stored as UTF-8. <see cref="KvClientExtensions"/> adds overloads, and decorators derive
-/// from <see cref="DelegatingKvClient"/>. Another implementation needs only the methods without a default body.
+/// must not be empty. <see cref="KvClientExtensions"/> adds shorter forms, and decorators derive from
+/// <see cref="DelegatingKvClient"/>.
 /// </summary>
-public partial interface IKvClient
+public interface IKvClient
 {
     /// <summary>
     /// Reads the value of a key. By default the read is linearizable: it sees every write acknowledged before the call.
@@ -18,14 +15,7 @@ public partial interface IKvClient
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The value, or null if the key does not exist.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
-    async ValueTask<byte[]?> GetAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        (await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false))?.Value;
-
-    /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    ValueTask<byte[]?> GetAsync(
-        string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        GetAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
+    ValueTask<byte[]?> GetAsync(KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the value of a key as UTF-8 text. Invalid bytes become U+FFFD.</summary>
     /// <param name="key">The key.</param>
@@ -33,11 +23,8 @@ public partial interface IKvClient
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The value, or null if the key does not exist.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
-    async ValueTask<string?> GetTextAsync(
-        string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        await GetAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken).ConfigureAwait(false) is { } value
-            ? Encoding.UTF8.GetString(value)
-            : null;
+    ValueTask<string?> GetTextAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the value of a key with its revision and TTL.</summary>
     /// <param name="key">The key.</param>
@@ -46,12 +33,7 @@ public partial interface IKvClient
     /// <returns>The value, or null if the key does not exist.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="GetWithRevisionAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        GetWithRevisionAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Checks whether a key exists, without transferring its value.</summary>
     /// <param name="key">The key.</param>
@@ -59,14 +41,7 @@ public partial interface IKvClient
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>True if the key exists.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
-    async ValueTask<bool> ExistsAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        await GetWithRevisionAsync(key, options, cancellationToken).ConfigureAwait(false) is not null;
-
-    /// <inheritdoc cref="ExistsAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    ValueTask<bool> ExistsAsync(
-        string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        ExistsAsync(TextBytes.Of(key, nameof(key)), options, cancellationToken);
+    ValueTask<bool> ExistsAsync(KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Reads many keys, from all regions in parallel. Each value is read as by a get; together they are not a snapshot.
@@ -80,56 +55,24 @@ public partial interface IKvClient
     /// </exception>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        IReadOnlyList<ReadOnlyMemory<byte>> keys,
-        GetOptions? options = null,
-        CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="MultiGetAsync(IReadOnlyList{ReadOnlyMemory{byte}}, GetOptions?, CancellationToken)"/>
-    ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        IReadOnlyList<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        MultiGetAsync(TextBytes.Of(keys, nameof(keys)), options, cancellationToken);
+        IReadOnlyList<KvBytes> keys, GetOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Sets a key to a value, and removes its TTL. It returns once the write is durable on a quorum and applied.
+    /// Sets a key to a value. It returns once the write is durable on a quorum and applied.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
+    /// <param name="options">Sets or keeps the TTL; null = removes it.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The receipt, with the key's new revision.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<WriteReceipt> PutAsync(string key, string value, CancellationToken cancellationToken = default) =>
-        PutAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
-
-    /// <summary>
-    /// Sets a key to a value, with a TTL if the options have one. A TTL requires protocol 5 on every store.
-    /// </summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value, which may be empty.</param>
-    /// <param name="options">Sets or keeps the TTL.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The receipt, with the key's new revision.</returns>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key,
-        ReadOnlyMemory<byte> value,
-        PutOptions options,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        return options == PutOptions.Default
-            ? PutAsync(key, value, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
-    }
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Adds to a key's decimal value atomically, in one round trip. A missing key counts as 0, and an existing key
-    /// keeps its TTL. Requires protocol 5 on every store.
+    /// keeps its TTL.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="by">The amount to add, which may be negative.</param>
@@ -142,14 +85,10 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<long> AddAsync(
-        ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
-        CancellationToken cancellationToken = default) => options?.TimeToLive is null
-            ? this.IncrementAsync(key, by, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
+        KvBytes key, long by = 1, PutOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Appends to a key's value atomically. A missing key counts as empty, and an existing key keeps its TTL. Requires
-    /// protocol 5 on every store.
+    /// Appends to a key's value atomically. A missing key counts as empty, and an existing key keeps its TTL.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="more">The bytes to append.</param>
@@ -158,15 +97,7 @@ public partial interface IKvClient
     /// <exception cref="KvValueException">The value would exceed 1 MiB.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    async ValueTask<long> AppendAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default)
-    {
-        byte[] added = more.ToArray();
-        byte[]? whole = await KvUpdateExtensions
-            .ChangeAsync(this, key, held => [.. held?.Value ?? [], .. added], PutOptions.Default, cancellationToken)
-            .ConfigureAwait(false);
-        return whole!.Length;
-    }
+    ValueTask<long> AppendAsync(KvBytes key, KvBytes more, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a key. A missing key is not an error.</summary>
     /// <param name="key">The key.</param>
@@ -174,26 +105,7 @@ public partial interface IKvClient
     /// <returns>The receipt, with the key's new revision.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    ValueTask<WriteReceipt> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="DeleteAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<WriteReceipt> DeleteAsync(string key, CancellationToken cancellationToken = default) =>
-        DeleteAsync(TextBytes.Of(key, nameof(key)), cancellationToken);
-
-    /// <summary>Sets a key if it does not exist.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value, which may be empty.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>Whether the write was applied, and otherwise the current value.</returns>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        string key, string value, CancellationToken cancellationToken = default) =>
-        PutIfAbsentAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
+    ValueTask<WriteReceipt> DeleteAsync(KvBytes key, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Sets a key if it does not exist, with a TTL of up to 7 days if the options have one. This TTL is a lease: the
@@ -202,22 +114,13 @@ public partial interface IKvClient
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, which may be empty.</param>
-    /// <param name="options">Sets or keeps the TTL.</param>
+    /// <param name="options">Sets the TTL; null = none.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>Whether the write was applied, and otherwise the current value.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key,
-        ReadOnlyMemory<byte> value,
-        PutOptions options,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        return options.TimeToLive is null
-            ? PutIfAbsentAsync(key, value, cancellationToken)
-            : throw new NotSupportedException($"{GetType().Name} does not support TTLs");
-    }
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Restarts the TTL of a key if the key matches an expectation. Its value and revision do not change.
@@ -230,11 +133,7 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> TouchAsync(
-        ReadOnlyMemory<byte> key,
-        KvExpectation expected,
-        TimeSpan timeToLive,
-        CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not support TTLs");
+        KvBytes key, KvExpectation expected, TimeSpan timeToLive, CancellationToken cancellationToken = default);
 
     /// <summary>Sets a key if it matches an expectation (compare-and-swap).</summary>
     /// <param name="key">The key.</param>
@@ -245,17 +144,7 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        ReadOnlyMemory<byte> key,
-        KvExpectation expected,
-        ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default);
-
-    /// <inheritdoc
-    ///     cref="CompareAndPutAsync(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        string key, KvExpectation expected, string value, CancellationToken cancellationToken = default) =>
-        CompareAndPutAsync(
-            TextBytes.Of(key, nameof(key)), expected, TextBytes.Of(value, nameof(value)), cancellationToken);
+        KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a key if it matches an expectation.</summary>
     /// <param name="key">The key.</param>
@@ -265,12 +154,7 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="CompareAndDeleteAsync(ReadOnlyMemory{byte}, KvExpectation, CancellationToken)"/>
-    ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        string key, KvExpectation expected, CancellationToken cancellationToken = default) =>
-        CompareAndDeleteAsync(TextBytes.Of(key, nameof(key)), expected, cancellationToken);
+        KvBytes key, KvExpectation expected, CancellationToken cancellationToken = default);
 
     /// <summary>Sets a key and returns its previous value, atomically.</summary>
     /// <param name="key">The key.</param>
@@ -284,12 +168,7 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<ValueWithRevision?> GetAndPutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<ValueWithRevision?> GetAndPutAsync(
-        string key, string value, CancellationToken cancellationToken = default) =>
-        GetAndPutAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), cancellationToken);
+        KvBytes key, KvBytes value, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Applies a batch. The mutations of one region are atomic; regions are written in parallel, without atomicity
@@ -305,8 +184,7 @@ public partial interface IKvClient
 
     /// <summary>
     /// Runs a strictly serializable transaction over up to 1,000 keys and 4 MiB, in any regions. The function runs
-    /// again after a conflict, so it must have no side effects. If it throws, nothing is written. Requires protocol 5
-    /// on every store.
+    /// again after a conflict, so it must have no side effects. If it throws, nothing is written.
     /// </summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="work">Reads and writes through the <see cref="KvTransaction"/>.</param>
@@ -316,12 +194,11 @@ public partial interface IKvClient
     /// <exception cref="KvTimeoutException">Every run conflicted until the timeout; nothing was written.</exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    Task<T> TransactAsync<T>(Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not support transactions");
+    Task<T> TransactAsync<T>(Func<KvTransaction, Task<T>> work, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Opens a view: a snapshot read of a key range at one point in time during this call. Writes to the range pause
-    /// for some milliseconds, unless <see cref="KvViewOptions.PerRegion"/> is set. Requires protocol 6 on every store.
+    /// for some milliseconds, unless <see cref="KvViewOptions.PerRegion"/> is set.
     /// </summary>
     /// <param name="range">The key range.</param>
     /// <param name="options">The view options; null = the defaults.</param>
@@ -329,12 +206,11 @@ public partial interface IKvClient
     /// <returns>The view, which the caller must dispose.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     Task<KvView> OpenViewAsync(
-        KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not support views");
+        KvRange range, KvViewOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Follows the changes of a key range, through splits, merges and outages, until the enumeration ends. Applying the
-    /// batches in order gives a copy of the range. It requires protocol 7 on every store.
+    /// batches in order gives a copy of the range.
     /// </summary>
     /// <param name="range">The keys to follow.</param>
     /// <param name="options">The cursor to resume from; null = begin with all rows.</param>
@@ -342,31 +218,22 @@ public partial interface IKvClient
     /// <returns>The batches.</returns>
     /// <exception cref="KvException">The request was invalid, a limit was reached, or the client closed.</exception>
     IAsyncEnumerable<KvChanges> WatchAsync(
-        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not support watches");
+        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Deletes all keys of a range, region by region. The delete is atomic within a region, but not across regions, and
     /// the timeout applies to each region. Sequences are kept.
     /// </summary>
-    /// <param name="start">The first key, inclusive; empty or null = no lower bound.</param>
-    /// <param name="end">The end key, exclusive; empty or null = no upper bound.</param>
+    /// <param name="range">The key range. An open end has to be given as an empty bound.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The number of regions in which the range was deleted.</returns>
-    /// <exception cref="ArgumentNullException">A null bound would widen the range to all keys.</exception>
+    /// <exception cref="ArgumentNullException">A bound is null, or was never set.</exception>
     /// <exception cref="KvDeleteRangeException">
     /// Only a part of the range was deleted; the exception says how much.
     /// </exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        string start, string end, CancellationToken cancellationToken = default) =>
-        NullBound.DeleteRangeAsync(
-            this, TextBytes.OfBound(start, nameof(start)), TextBytes.OfBound(end, nameof(end)), cancellationToken);
+    ValueTask<DeleteRangeResult> DeleteRangeAsync(KvRange range, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Allocates the next numbers of a sequence. A sequence starts at 0 and is independent of the key's value. No
@@ -380,23 +247,14 @@ public partial interface IKvClient
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     ValueTask<SequenceBlock> NextSequenceAsync(
-        ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="NextSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
-    ValueTask<SequenceBlock> NextSequenceAsync(
-        string key, long count = 1, CancellationToken cancellationToken = default) =>
-        NextSequenceAsync(TextBytes.Of(key, nameof(key)), count, cancellationToken);
+        KvBytes key, long count = 1, CancellationToken cancellationToken = default);
 
     /// <summary>Gets the next number of a sequence without allocating it.</summary>
     /// <param name="key">The sequence's name.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The next number.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
-    ValueTask<long> GetSequenceAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="GetSequenceAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
-    ValueTask<long> GetSequenceAsync(string key, CancellationToken cancellationToken = default) =>
-        GetSequenceAsync(TextBytes.Of(key, nameof(key)), cancellationToken);
+    ValueTask<long> GetSequenceAsync(KvBytes key, CancellationToken cancellationToken = default);
 
     /// <summary>Sets the next number of a sequence. Numbers may repeat.</summary>
     /// <param name="key">The sequence's name.</param>
@@ -405,13 +263,7 @@ public partial interface IKvClient
     /// <returns>The previous next number.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    ValueTask<long> ResetSequenceAsync(
-        ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default);
-
-    /// <inheritdoc cref="ResetSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
-    ValueTask<long> ResetSequenceAsync(
-        string key, long next = 0, CancellationToken cancellationToken = default) =>
-        ResetSequenceAsync(TextBytes.Of(key, nameof(key)), next, cancellationToken);
+    ValueTask<long> ResetSequenceAsync(KvBytes key, long next = 0, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Scans a key range in order, fetching pages as the caller iterates. Every key that exists throughout the scan is
@@ -425,24 +277,13 @@ public partial interface IKvClient
     IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Scans all keys that begin with a prefix, in order.</summary>
-    /// <param name="prefix">The key prefix; empty or null = all keys.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The rows.</returns>
-    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
-    IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(string prefix, CancellationToken cancellationToken = default) =>
-        ScanAsync(ScanOptions.ForPrefix(prefix ?? ""), cancellationToken);
-
     /// <summary>Lists the regions that overlap a key range, as placement knows them.</summary>
-    /// <param name="start">The first key, inclusive; empty = no lower bound.</param>
-    /// <param name="end">The end key, exclusive; empty = no upper bound.</param>
+    /// <param name="range">The key range; the default is all keys.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The regions, in key order.</returns>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
-        ReadOnlyMemory<byte> start = default,
-        ReadOnlyMemory<byte> end = default,
-        CancellationToken cancellationToken = default);
+        KvRange range = default, CancellationToken cancellationToken = default);
 
     /// <summary>Lists the stores of the cluster, as placement knows them.</summary>
     /// <param name="cancellationToken">Cancels the operation.</param>

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol;
 using Kv.Protocol.V1;
@@ -10,17 +9,10 @@ public sealed partial class KvClient
 {
     /// <inheritdoc/>
     public ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        RunConditionalAsync(NewMutation(MutationKind.PutIfAbsent, key, value), cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default)
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(options);
         Mutation mutation = NewMutation(MutationKind.PutIfAbsent, key, value);
-        if (options.TimeToLive is { } time)
+        if (options?.TimeToLive is { } time)
         {
             mutation.Kind = MutationKind.PutLease;
             mutation.TtlMs = TimeToLive.ToMs(time);
@@ -31,10 +23,9 @@ public sealed partial class KvClient
 
     /// <inheritdoc/>
     public ValueTask<ConditionalReceipt> TouchAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, TimeSpan timeToLive,
-        CancellationToken cancellationToken = default)
+        KvBytes key, KvExpectation expected, TimeSpan timeToLive, CancellationToken cancellationToken = default)
     {
-        Mutation mutation = NewMutation(MutationKind.Touch, key, default);
+        Mutation mutation = NewMutation(MutationKind.Touch, key);
         mutation.Expected = expected.ToMessage();
         mutation.TtlMs = TimeToLive.ToMs(timeToLive);
         return RunConditionalAsync(mutation, cancellationToken);
@@ -42,8 +33,7 @@ public sealed partial class KvClient
 
     /// <inheritdoc/>
     public ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default)
+        KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default)
     {
         Mutation mutation = NewMutation(MutationKind.CompareAndPut, key, value);
         mutation.Expected = expected.ToMessage();
@@ -52,16 +42,16 @@ public sealed partial class KvClient
 
     /// <inheritdoc/>
     public ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default)
+        KvBytes key, KvExpectation expected, CancellationToken cancellationToken = default)
     {
-        Mutation mutation = NewMutation(MutationKind.CompareAndDelete, key, default);
+        Mutation mutation = NewMutation(MutationKind.CompareAndDelete, key);
         mutation.Expected = expected.ToMessage();
         return RunConditionalAsync(mutation, cancellationToken);
     }
 
     /// <inheritdoc/>
     public async ValueTask<ValueWithRevision?> GetAndPutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+        KvBytes key, KvBytes value, CancellationToken cancellationToken = default)
     {
         var write = WriteOperation.Of(NewMutation(MutationKind.GetAndPut, key, value));
         await RunAsync(write, cancellationToken).ConfigureAwait(false);
@@ -70,24 +60,10 @@ public sealed partial class KvClient
     }
 
     /// <inheritdoc/>
-    public async ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(options);
-        Mutation mutation = NewMutation(MutationKind.Put, key, value);
-        TimeToLive.Set(mutation, options);
-        var write = WriteOperation.Of(mutation);
-        await RunAsync(write, cancellationToken).ConfigureAwait(false);
-        return new WriteReceipt(write.Revision, write.RegionId);
-    }
-
-    /// <inheritdoc/>
     public async ValueTask<long> AddAsync(
-        ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
-        CancellationToken cancellationToken = default)
+        KvBytes key, long by = 1, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
-        Mutation mutation = NewMutation(MutationKind.Add, key, default);
+        Mutation mutation = NewMutation(MutationKind.Add, key);
         mutation.Number = by;
         mutation.TtlMs = options?.TimeToLive is { } time ? TimeToLive.ToMs(time) : 0;
         var write = WriteOperation.Of(mutation);
@@ -98,23 +74,25 @@ public sealed partial class KvClient
     }
 
     /// <inheritdoc/>
-    public async ValueTask<long> AppendAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default)
+    public async ValueTask<long> AppendAsync(KvBytes key, KvBytes more, CancellationToken cancellationToken = default)
     {
-        var write = WriteOperation.Of(NewMutation(MutationKind.Append, key, more));
+        Mutation mutation = NewMutation(MutationKind.Append, key);
+        mutation.Value = more.ToByteString();
+        var write = WriteOperation.Of(mutation);
         await RunAsync(write, cancellationToken).ConfigureAwait(false);
         return Results.Told(write, KeyText.Of(key.Span)).Start;
     }
 
     /// <inheritdoc/>
     public async ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
+        KvRange range, CancellationToken cancellationToken = default)
     {
+        range.RequireBounds();
+
         // The caller's bytes may change once this has returned its task.
-        byte[] last = end.ToArray();
-        ReadOnlyMemory<byte> next = start;
+        byte[] last = range.End.ToArray();
+        ReadOnlyMemory<byte> next = range.Start;
         int regions = 0;
-        NullBound.CheckDelete(start, end);
         while (true)
         {
             var slice = new DeleteRangeOperation(next.Span, last);
@@ -151,7 +129,7 @@ public sealed partial class KvClient
 
     /// <inheritdoc/>
     public async ValueTask<SequenceBlock> NextSequenceAsync(
-        ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default)
+        KvBytes key, long count = 1, CancellationToken cancellationToken = default)
     {
         if (count < 1)
         {
@@ -163,21 +141,13 @@ public sealed partial class KvClient
     }
 
     /// <inheritdoc/>
-    public ValueTask<long> GetSequenceAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+    public ValueTask<long> GetSequenceAsync(KvBytes key, CancellationToken cancellationToken = default) =>
         RunSequenceAsync(MutationKind.Sequence, key, 0, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<long> ResetSequenceAsync(
-        ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default) =>
+        KvBytes key, long next = 0, CancellationToken cancellationToken = default) =>
         RunSequenceAsync(MutationKind.SequenceReset, key, next, cancellationToken);
-
-    private static Mutation NewMutation(
-        MutationKind kind, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => new()
-        {
-            Kind = kind,
-            Key = ByteString.CopyFrom(key.Span),
-            Value = ByteString.CopyFrom(value.Span),
-        };
 
     private async ValueTask<ConditionalReceipt> RunConditionalAsync(
         Mutation mutation, CancellationToken cancellationToken)
@@ -196,10 +166,9 @@ public sealed partial class KvClient
     }
 
     private async ValueTask<long> RunSequenceAsync(
-        MutationKind kind, ReadOnlyMemory<byte> key, long number, CancellationToken cancellationToken)
+        MutationKind kind, KvBytes key, long number, CancellationToken cancellationToken)
     {
-        var write = WriteOperation.Of(
-            new Mutation { Kind = kind, Key = ByteString.CopyFrom(key.Span), Number = number });
+        var write = WriteOperation.Of(new Mutation { Kind = kind, Key = key.ToByteString(), Number = number });
         await RunAsync(write, cancellationToken).ConfigureAwait(false);
         return Results.Told(write, KeyText.Of(key.Span)).Start;
     }

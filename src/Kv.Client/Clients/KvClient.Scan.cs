@@ -14,12 +14,11 @@ public sealed partial class KvClient
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
-        ReadOnlyMemory<byte> start = default,
-        ReadOnlyMemory<byte> end = default,
-        CancellationToken cancellationToken = default)
+        KvRange range = default, CancellationToken cancellationToken = default)
     {
         // The caller's bytes may change once this has returned its task.
-        (start, end) = (start.ToArray(), end.ToArray());
+        ReadOnlyMemory<byte> start = range.Start.ToArray();
+        ReadOnlyMemory<byte> end = range.End.ToArray();
         var regions = new List<KvRegionInfo>();
         while (true)
         {

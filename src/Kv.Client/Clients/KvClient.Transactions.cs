@@ -2,8 +2,7 @@ using Kv.Client.Core;
 
 namespace Kv.Client;
 
-// Transactions: see TransactionRuns. The internal methods are for a store, which ends abandoned transactions. The
-// stores in released packages call EndTransaction too, so it has to stay.
+// Transactions: see TransactionRuns. The internal methods are for a store, which ends abandoned transactions.
 public sealed partial class KvClient
 {
     internal void EndTransaction(Protocol.V1.KeyHeld held) => Pump.EndTransaction(held);

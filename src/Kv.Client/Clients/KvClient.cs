@@ -1,5 +1,7 @@
+using System.Text;
 using Kv.Client.Core;
 using Kv.Client.Hosting;
+using Kv.Protocol.V1;
 
 namespace Kv.Client;
 
@@ -110,39 +112,42 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
         ConnectAsync(new KvClientOptions { Seeds = [seeds] }, cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask<byte[]?> GetAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var get = new GetOperation(key.Span, options);
-        await RunAsync(get, cancellationToken).ConfigureAwait(false);
-        return get.Found ? get.Value.ToArray() : null;
-    }
+    public ValueTask<byte[]?> GetAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        ReadAsync(
+            new GetOperation(key.NotNull().Span, options),
+            static get => get.Found ? get.Value.ToArray() : null,
+            cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var get = new GetOperation(key.Span, options);
-        await RunAsync(get, cancellationToken).ConfigureAwait(false);
-        return get.Found
-            ? new ValueWithRevision(get.Value.ToArray(), get.Revision) { TimeToLive = get.TimeToLive }
-            : null;
-    }
+    public ValueTask<string?> GetTextAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        ReadAsync(
+            new GetOperation(key.NotNull().Span, options),
+            static get => get.Found ? Encoding.UTF8.GetString(get.Value.Span) : null,
+            cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask<bool> ExistsAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        var get = new GetOperation(key.Span, options) { ExistsOnly = true };
-        await RunAsync(get, cancellationToken).ConfigureAwait(false);
-        return get.Found;
-    }
+    public ValueTask<ValueWithRevision?> GetWithRevisionAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        ReadAsync<ValueWithRevision?>(
+            new GetOperation(key.NotNull().Span, options),
+            static get => get.Found
+                ? new ValueWithRevision(get.Value.ToArray(), get.Revision) { TimeToLive = get.TimeToLive }
+                : null,
+            cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<bool> ExistsAsync(
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        ReadAsync(
+            new GetOperation(key.NotNull().Span, options) { ExistsOnly = true },
+            static get => get.Found,
+            cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        IReadOnlyList<ReadOnlyMemory<byte>> keys,
-        GetOptions? options = null,
-        CancellationToken cancellationToken = default)
+        IReadOnlyList<KvBytes> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
         var get = new MultiGetOperation(keys, options);
@@ -151,22 +156,17 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     }
 
     /// <inheritdoc/>
-    public async ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+    public ValueTask<WriteReceipt> PutAsync(
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var write = WriteOperation.Put(key.Span, value.Span);
-        await RunAsync(write, cancellationToken).ConfigureAwait(false);
-        return new WriteReceipt(write.Revision, write.RegionId);
+        Mutation put = NewMutation(MutationKind.Put, key, value);
+        TimeToLive.Set(put, options ?? PutOptions.Default);
+        return WriteAsync(put, cancellationToken);
     }
 
     /// <inheritdoc/>
-    public async ValueTask<WriteReceipt> DeleteAsync(
-        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
-    {
-        var write = WriteOperation.Delete(key.Span);
-        await RunAsync(write, cancellationToken).ConfigureAwait(false);
-        return new WriteReceipt(write.Revision, write.RegionId);
-    }
+    public ValueTask<WriteReceipt> DeleteAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        WriteAsync(NewMutation(MutationKind.Delete, key), cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<BatchResult> BatchAsync(WriteBatch batch, CancellationToken cancellationToken = default)
@@ -193,6 +193,26 @@ public sealed partial class KvClient : IKvClient, IAsyncDisposable, IDisposable
     internal static KvClient Create(
         KvClientOptions options, Func<KvClientOptions, IClientTransportSink, OwnedTransport> open) =>
         new(options, open, isOnNetwork: false);
+
+    private static Mutation NewMutation(MutationKind kind, KvBytes key) =>
+        new() { Kind = kind, Key = key.ToByteString() };
+
+    private static Mutation NewMutation(MutationKind kind, KvBytes key, KvBytes value) =>
+        new() { Kind = kind, Key = key.ToByteString(), Value = value.ToByteString() };
+
+    private async ValueTask<T> ReadAsync<T>(
+        GetOperation get, Func<GetOperation, T> resultOf, CancellationToken cancellationToken)
+    {
+        await RunAsync(get, cancellationToken).ConfigureAwait(false);
+        return resultOf(get);
+    }
+
+    private async ValueTask<WriteReceipt> WriteAsync(Mutation mutation, CancellationToken cancellationToken)
+    {
+        var write = WriteOperation.Of(mutation);
+        await RunAsync(write, cancellationToken).ConfigureAwait(false);
+        return new WriteReceipt(write.Revision, write.RegionId);
+    }
 
     private Task CloseOnceAsync()
     {

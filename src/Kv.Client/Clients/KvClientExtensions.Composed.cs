@@ -1,5 +1,4 @@
 // Operations that are composed of others, and so work over any IKvClient.
-using System.Runtime.CompilerServices;
 using Kv.Client.Core;
 
 namespace Kv.Client;
@@ -28,7 +27,6 @@ public static partial class KvClientExtensions
     /// <returns>Whether the write was applied, and otherwise the current value.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    [OverloadResolutionPriority(-1)]
     public static async ValueTask<ConditionalReceipt> CompareAndPutAsync(
         this IKvClient client, KvBytes key, KvExpectation expected, KvBytes value, PutOptions options,
         CancellationToken cancellationToken = default)
@@ -36,11 +34,10 @@ public static partial class KvClientExtensions
         ArgumentNullException.ThrowIfNull(options);
         if (options == PutOptions.Default)
         {
-            return await client.CompareAndPutAsync(key.NotNull(), expected, value.NotNull(), cancellationToken)
-                .ConfigureAwait(false);
+            return await client.CompareAndPutAsync(key, expected, value, cancellationToken).ConfigureAwait(false);
         }
 
-        WriteBatch batch = new WriteBatch().Require(key.NotNull(), expected).Put(key.Memory, value.NotNull(), options);
+        WriteBatch batch = new WriteBatch().Require(key, expected).Put(key, value, options);
         BatchPart part = (await client.BatchAsync(batch, cancellationToken).ConfigureAwait(false)).Parts[0];
         KvConflict? conflict = part.Conflicts is [var first, ..] ? first : null;
         return new ConditionalReceipt
@@ -64,7 +61,6 @@ public static partial class KvClientExtensions
     /// <returns>The previous value, or null if the key did not exist.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    [OverloadResolutionPriority(-1)]
     public static async ValueTask<ValueWithRevision?> GetAndPutAsync(
         this IKvClient client, KvBytes key, KvBytes value, PutOptions options,
         CancellationToken cancellationToken = default)
@@ -81,26 +77,6 @@ public static partial class KvClientExtensions
             return own;
         }
     }
-
-    /// <summary>Deletes all keys of a range, region by region.</summary>
-    /// <param name="client">The client.</param>
-    /// <param name="range">The key range.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The number of regions in which the range was deleted.</returns>
-    /// <exception cref="ArgumentNullException">A null bound would widen the range to all keys.</exception>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        this IKvClient client, KvRange range, CancellationToken cancellationToken = default) =>
-        range.IsUnset
-            ? throw new ArgumentException("the range is not set; to delete all keys, use KvRange.All", nameof(range))
-            : NullBound.DeleteRangeAsync(client, range.Start, range.End, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.DeleteRangeAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
-    public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default) =>
-        NullBound.DeleteRangeAsync(client, start, end, cancellationToken);
 
     /// <summary>
     /// Reads one page of a scan: <see cref="ScanOptions.Limit"/> rows, or 100 without a limit. Any process can continue

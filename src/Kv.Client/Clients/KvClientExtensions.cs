@@ -1,131 +1,115 @@
-// A null array converts to empty memory. So the overloads with such a value have a lower priority than those with
-// KvBytes, which reject null.
-using System.Runtime.CompilerServices;
-using Kv.Client.Core;
-
+// Shorter forms of the operations: a token without options, two bounds for a range, and other lists of keys.
 namespace Kv.Client;
 
-/// <summary>Provides overloads of the operations of <see cref="IKvClient"/>, key prefixes, and paging.</summary>
+/// <summary>Provides shorter forms of the operations of <see cref="IKvClient"/>, key prefixes, and paging.</summary>
 public static partial class KvClientExtensions
 {
-    /// <inheritdoc cref="IKvClient.GetAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="IKvClient.GetAsync"/>
     public static ValueTask<byte[]?> GetAsync(
-        this IKvClient client, string key, CancellationToken cancellationToken) =>
-        client.GetAsync(key, options: null, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.GetAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    public static ValueTask<byte[]?> GetAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
         client.GetAsync(key, options: null, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.GetTextAsync"/>
     public static ValueTask<string?> GetTextAsync(
-        this IKvClient client, string key, CancellationToken cancellationToken) =>
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
         client.GetTextAsync(key, options: null, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.GetWithRevisionAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="IKvClient.GetWithRevisionAsync"/>
     public static ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        this IKvClient client, string key, CancellationToken cancellationToken) =>
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
         client.GetWithRevisionAsync(key, options: null, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.GetWithRevisionAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    public static ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
-        client.GetWithRevisionAsync(key, options: null, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.ExistsAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
+    /// <inheritdoc cref="IKvClient.ExistsAsync"/>
     public static ValueTask<bool> ExistsAsync(
-        this IKvClient client, string key, CancellationToken cancellationToken) =>
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
         client.ExistsAsync(key, options: null, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.ExistsAsync(ReadOnlyMemory{byte}, GetOptions?, CancellationToken)"/>
-    public static ValueTask<bool> ExistsAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
-        client.ExistsAsync(key, options: null, cancellationToken);
-
-    /// <inheritdoc
-    ///     cref="IKvClient.MultiGetAsync(IReadOnlyList{ReadOnlyMemory{byte}}, GetOptions?, CancellationToken)"/>
-    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        this IKvClient client, IReadOnlyList<string> keys, CancellationToken cancellationToken) =>
-        client.MultiGetAsync(keys, options: null, cancellationToken);
-
-    /// <inheritdoc
-    ///     cref="IKvClient.MultiGetAsync(IReadOnlyList{ReadOnlyMemory{byte}}, GetOptions?, CancellationToken)"/>
-    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        this IKvClient client, IReadOnlyList<ReadOnlyMemory<byte>> keys, CancellationToken cancellationToken) =>
-        client.MultiGetAsync(keys, options: null, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    [OverloadResolutionPriority(-2)]
+    /// <inheritdoc cref="IKvClient.PutAsync"/>
     public static ValueTask<WriteReceipt> PutAsync(
-        this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        client.PutAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
+        this IKvClient client, KvBytes key, KvBytes value, CancellationToken cancellationToken) =>
+        client.PutAsync(key, value, options: null, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.PutIfAbsentAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    [OverloadResolutionPriority(-2)]
+    /// <inheritdoc cref="IKvClient.PutIfAbsentAsync"/>
     public static ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        client.PutIfAbsentAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
+        this IKvClient client, KvBytes key, KvBytes value, CancellationToken cancellationToken) =>
+        client.PutIfAbsentAsync(key, value, options: null, cancellationToken);
 
-    /// <inheritdoc
-    ///     cref="IKvClient.CompareAndPutAsync(ReadOnlyMemory{byte}, KvExpectation, ReadOnlyMemory{byte},
-    ///     CancellationToken)"/>
-    [OverloadResolutionPriority(-2)]
-    public static ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        this IKvClient client,
-        string key,
-        KvExpectation expected,
-        ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default) =>
-        client.CompareAndPutAsync(TextBytes.Of(key, nameof(key)), expected, value, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.GetAndPutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, CancellationToken)"/>
-    [OverloadResolutionPriority(-2)]
-    public static ValueTask<ValueWithRevision?> GetAndPutAsync(
-        this IKvClient client, string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        client.GetAndPutAsync(TextBytes.Of(key, nameof(key)), value, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.NextSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
-    public static ValueTask<SequenceBlock> NextSequenceAsync(
-        this IKvClient client, string key, CancellationToken cancellationToken) =>
-        client.NextSequenceAsync(key, count: 1, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.NextSequenceAsync(ReadOnlyMemory{byte}, long, CancellationToken)"/>
-    public static ValueTask<SequenceBlock> NextSequenceAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
-        client.NextSequenceAsync(key, count: 1, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.ScanPrefixAsync"/>
-    public static IAsyncEnumerable<KeyValueEntry> ScanPrefixAsync(
-        this IKvClient client, ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken = default) =>
-        client.ScanAsync(new ScanOptions { Prefix = prefix }, cancellationToken);
-
-    /// <inheritdoc
-    ///     cref="IKvClient.PutAsync(ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, PutOptions, CancellationToken)"/>
-    public static ValueTask<WriteReceipt> PutAsync(
-        this IKvClient client, string key, string value, PutOptions options,
-        CancellationToken cancellationToken = default) =>
-        client.PutAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(value, nameof(value)), options, cancellationToken);
+    /// <inheritdoc cref="IKvClient.AddAsync"/>
+    public static ValueTask<long> AddAsync(this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
+        client.AddAsync(key, by: 1, options: null, cancellationToken);
 
     /// <inheritdoc cref="IKvClient.AddAsync"/>
     public static ValueTask<long> AddAsync(
-        this IKvClient client, string key, long by = 1, PutOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        client.AddAsync(TextBytes.Of(key, nameof(key)), by, options, cancellationToken);
-
-    /// <inheritdoc cref="IKvClient.AddAsync"/>
-    public static ValueTask<long> AddAsync(
-        this IKvClient client, string key, long by, CancellationToken cancellationToken) =>
+        this IKvClient client, KvBytes key, long by, CancellationToken cancellationToken) =>
         client.AddAsync(key, by, options: null, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.AppendAsync"/>
-    public static ValueTask<long> AppendAsync(
-        this IKvClient client, string key, string more, CancellationToken cancellationToken = default) =>
-        client.AppendAsync(TextBytes.Of(key, nameof(key)), TextBytes.Of(more, nameof(more)), cancellationToken);
+    /// <inheritdoc cref="IKvClient.NextSequenceAsync"/>
+    public static ValueTask<SequenceBlock> NextSequenceAsync(
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
+        client.NextSequenceAsync(key, count: 1, cancellationToken);
 
-    /// <inheritdoc cref="IKvClient.TouchAsync"/>
-    public static ValueTask<ConditionalReceipt> TouchAsync(
-        this IKvClient client, string key, KvExpectation expected, TimeSpan timeToLive,
+    /// <inheritdoc cref="IKvClient.ResetSequenceAsync"/>
+    public static ValueTask<long> ResetSequenceAsync(
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
+        client.ResetSequenceAsync(key, next: 0, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.DeleteRangeAsync"/>
+    public static ValueTask<DeleteRangeResult> DeleteRangeAsync(
+        this IKvClient client, KvBytes start, KvBytes end, CancellationToken cancellationToken = default) =>
+        client.DeleteRangeAsync(new KvRange(start, end), cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.OpenViewAsync"/>
+    public static Task<KvView> OpenViewAsync(
+        this IKvClient client, KvRange range, CancellationToken cancellationToken) =>
+        client.OpenViewAsync(range, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.RegionsAsync"/>
+    public static ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
+        this IKvClient client, CancellationToken cancellationToken) =>
+        client.RegionsAsync(KvRange.All, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IReadOnlyList<KvBytes> keys, CancellationToken cancellationToken) =>
+        client.MultiGetAsync(keys, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IEnumerable<string> keys, GetOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        client.TouchAsync(TextBytes.Of(key, nameof(key)), expected, timeToLive, cancellationToken);
+        client.MultiGetAsync(ListOf(keys, static key => key), options, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IEnumerable<string> keys, CancellationToken cancellationToken) =>
+        client.MultiGetAsync(keys, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IEnumerable<byte[]> keys, GetOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        client.MultiGetAsync(ListOf(keys, static key => key), options, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IEnumerable<byte[]> keys, CancellationToken cancellationToken) =>
+        client.MultiGetAsync(keys, options: null, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
+        this IKvClient client, IEnumerable<ReadOnlyMemory<byte>> keys, GetOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        client.MultiGetAsync(ListOf(keys, static key => key), options, cancellationToken);
+
+    /// <inheritdoc cref="IKvClient.MultiGetAsync"/>
+    public static ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync<TKeys>(
+        this IKvClient client, TKeys keys, CancellationToken cancellationToken)
+        where TKeys : IEnumerable<ReadOnlyMemory<byte>> => // Generic, or [.. memories] would be ambiguous.
+        client.MultiGetAsync(keys, options: null, cancellationToken);
+
+    private static KvBytes[] ListOf<T>(IEnumerable<T> keys, Func<T, KvBytes> convert)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        return [.. keys.Select(convert)];
+    }
 }

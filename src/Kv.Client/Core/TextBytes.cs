@@ -33,29 +33,13 @@ internal static class TextBytes
         }
     }
 
-    /// <summary>The bytes of a bound or a prefix, which is open if it is null.</summary>
-    public static ReadOnlyMemory<byte> OfBound(string? text, string argument) =>
-        text is null ? NullBound.Memory : Of(text, argument);
-
     /// <summary>The bytes of a key or value, which the caller must not have given as null.</summary>
     public static ReadOnlyMemory<byte> NotNull(
         this KvBytes bytes, [CallerArgumentExpression(nameof(bytes))] string? argument = null) =>
         bytes.ThrowIfNull(argument);
 
-    /// <summary>The same for many.</summary>
-    public static ReadOnlyMemory<byte>[] Of(IReadOnlyList<string> texts, string argument)
-    {
-        ArgumentNullException.ThrowIfNull(texts, argument);
-        var bytes = new ReadOnlyMemory<byte>[texts.Count];
-        for (int i = 0; i < bytes.Length; i++)
-        {
-            bytes[i] = Of(texts[i], argument);
-        }
-
-        return bytes;
-    }
-
-    /// <summary>The same for messages.</summary>
-    public static ByteString ToByteString(string text, string argument) =>
-        UnsafeByteOperations.UnsafeWrap(Of(text, argument));
+    /// <summary>The same for a message.</summary>
+    public static ByteString ToByteString(
+        this KvBytes bytes, [CallerArgumentExpression(nameof(bytes))] string? argument = null) =>
+        bytes.Freeze(argument);
 }

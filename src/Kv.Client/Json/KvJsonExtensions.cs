@@ -11,7 +11,7 @@ namespace Kv.Client;
 /// <see cref="JsonTypeInfo{T}"/> also work in trimmed and ahead-of-time compiled programs. Reads match names
 /// regardless of case, underscores and hyphens.
 /// </summary>
-public static partial class KvJsonExtensions
+public static class KvJsonExtensions
 {
     /// <summary>Reads the value of a key as JSON.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
@@ -25,21 +25,29 @@ public static partial class KvJsonExtensions
     /// <exception cref="JsonException">The value is not JSON of this type.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
     public static async ValueTask<T?> GetJsonAsync<T>(
-        this IKvClient client, string key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(type);
-        return Read(await client.GetAsync(key, cancellationToken).ConfigureAwait(false), type);
-    }
+        this IKvClient client, KvBytes key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default) =>
+        Read(await client.GetAsync(key, options: null, cancellationToken).ConfigureAwait(false), type);
 
-    /// <inheritdoc cref="GetJsonAsync{T}(IKvClient, string, JsonTypeInfo{T}, CancellationToken)"/>
+    /// <inheritdoc cref="GetJsonAsync{T}(IKvClient, KvBytes, JsonTypeInfo{T}, CancellationToken)"/>
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     public static ValueTask<T?> GetJsonAsync<T>(
-        this IKvClient client,
-        string key,
-        JsonSerializerOptions? options = null,
+        this IKvClient client, KvBytes key, JsonSerializerOptions? options = null,
         CancellationToken cancellationToken = default) =>
         client.GetJsonAsync(key, TypeOf<T>(options), cancellationToken);
+
+    /// <inheritdoc cref="GetJsonAsync{T}(IKvClient, KvBytes, JsonTypeInfo{T}, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T?> GetJsonAsync<T>(
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
+        client.GetJsonAsync(key, TypeOf<T>(null), cancellationToken);
+
+    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    public static ValueTask<WriteReceipt> PutJsonAsync<T>(
+        this IKvClient client, KvBytes key, T value, JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default) =>
+        client.PutJsonAsync(key, value, type, PutOptions.Default, cancellationToken);
 
     /// <summary>Sets a key to a value as JSON.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
@@ -47,27 +55,53 @@ public static partial class KvJsonExtensions
     /// <param name="key">The key.</param>
     /// <param name="value">The value to serialize.</param>
     /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The receipt, with the key's new revision.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
     public static ValueTask<WriteReceipt> PutJsonAsync<T>(
-        this IKvClient client, string key, T value, JsonTypeInfo<T> type, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(type);
-        return client.PutAsync(key, Write(value, type), cancellationToken);
-    }
+        this IKvClient client, KvBytes key, T value, JsonTypeInfo<T> type, PutOptions? options,
+        CancellationToken cancellationToken = default) =>
+        client.PutAsync(key, Write(value, type), options, cancellationToken);
 
-    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, string, T, JsonTypeInfo{T}, CancellationToken)"/>
+    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     public static ValueTask<WriteReceipt> PutJsonAsync<T>(
-        this IKvClient client,
-        string key,
-        T value,
-        JsonSerializerOptions? options = null,
+        this IKvClient client, KvBytes key, T value, JsonSerializerOptions? options = null,
         CancellationToken cancellationToken = default) =>
         client.PutJsonAsync(key, value, TypeOf<T>(options), cancellationToken);
+
+    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<WriteReceipt> PutJsonAsync<T>(
+        this IKvClient client, KvBytes key, T value, CancellationToken cancellationToken) =>
+        client.PutJsonAsync(key, value, TypeOf<T>(null), cancellationToken);
+
+    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<WriteReceipt> PutJsonAsync<T>(
+        this IKvClient client, KvBytes key, T value, PutOptions? options,
+        CancellationToken cancellationToken = default) =>
+        client.PutJsonAsync(key, value, TypeOf<T>(null), options, cancellationToken);
+
+    /// <inheritdoc cref="PutJsonAsync{T}(IKvClient, KvBytes, T, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<WriteReceipt> PutJsonAsync<T>(
+        this IKvClient client, KvBytes key, T value, JsonSerializerOptions? serializer, PutOptions? options,
+        CancellationToken cancellationToken = default) =>
+        client.PutJsonAsync(key, value, TypeOf<T>(serializer), options, cancellationToken);
+
+    /// <inheritdoc
+    ///     cref="UpdateJsonAsync{T}(IKvClient, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    public static ValueTask<T> UpdateJsonAsync<T>(
+        this IKvClient client, KvBytes key, Func<T?, T> change, JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default) =>
+        client.UpdateJsonAsync(key, change, type, PutOptions.Default, cancellationToken);
 
     /// <summary>
     /// Replaces a JSON value with the result of a function, using compare-and-swap. The function runs again after a
@@ -81,28 +115,108 @@ public static partial class KvJsonExtensions
     /// Computes the new value from the current one, which is the default if the key does not exist.
     /// </param>
     /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    public static ValueTask<T> UpdateJsonAsync<T>(
-        this IKvClient client,
-        string key,
-        Func<T?, T> change,
-        JsonTypeInfo<T> type,
-        CancellationToken cancellationToken = default) =>
-        ChangeAsync(client, key, change, type, PutOptions.Default, cancellationToken);
+    public static async ValueTask<T> UpdateJsonAsync<T>(
+        this IKvClient client, KvBytes key, Func<T?, T> change, JsonTypeInfo<T> type, PutOptions options,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        ArgumentNullException.ThrowIfNull(type);
+        ArgumentNullException.ThrowIfNull(options);
+        ILoggerFactory? loggers = KvClient.Inside(client)?.Options.LoggerFactory;
+        T changed = default!;
+        await client.UpdateAsync(
+            key,
+            held => Update(held, value => changed = change(value), type, options, loggers),
+            options with { ReplaceDocument = false },
+            cancellationToken).ConfigureAwait(false);
+        return changed;
+    }
 
-    /// <inheritdoc cref="UpdateJsonAsync{T}(IKvClient, string, Func{T, T}, JsonTypeInfo{T}, CancellationToken)"/>
+    /// <inheritdoc
+    ///     cref="UpdateJsonAsync{T}(IKvClient, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     public static ValueTask<T> UpdateJsonAsync<T>(
-        this IKvClient client,
-        string key,
-        Func<T?, T> change,
-        JsonSerializerOptions? options = null,
+        this IKvClient client, KvBytes key, Func<T?, T> change, JsonSerializerOptions? options = null,
         CancellationToken cancellationToken = default) =>
         client.UpdateJsonAsync(key, change, TypeOf<T>(options), cancellationToken);
+
+    /// <inheritdoc
+    ///     cref="UpdateJsonAsync{T}(IKvClient, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T> UpdateJsonAsync<T>(
+        this IKvClient client, KvBytes key, Func<T?, T> change, CancellationToken cancellationToken) =>
+        client.UpdateJsonAsync(key, change, TypeOf<T>(null), cancellationToken);
+
+    /// <inheritdoc
+    ///     cref="UpdateJsonAsync{T}(IKvClient, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T> UpdateJsonAsync<T>(
+        this IKvClient client, KvBytes key, Func<T?, T> change, PutOptions options,
+        CancellationToken cancellationToken = default) =>
+        client.UpdateJsonAsync(key, change, TypeOf<T>(null), options, cancellationToken);
+
+    /// <inheritdoc
+    ///     cref="UpdateJsonAsync{T}(IKvClient, KvBytes, Func{T, T}, JsonTypeInfo{T}, PutOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T> UpdateJsonAsync<T>(
+        this IKvClient client, KvBytes key, Func<T?, T> change, JsonSerializerOptions? serializer, PutOptions options,
+        CancellationToken cancellationToken = default) =>
+        client.UpdateJsonAsync(key, change, TypeOf<T>(serializer), options, cancellationToken);
+
+    /// <summary>Reads the value of a key as JSON.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <returns>
+    /// The value, or the default of <typeparamref name="T"/> if the key does not exist or holds a JSON null.
+    /// </returns>
+    /// <exception cref="JsonException">The value is not JSON of this type.</exception>
+    public static async ValueTask<T?> GetJsonAsync<T>(
+        this KvTransaction transaction, KvBytes key, JsonTypeInfo<T> type) =>
+        Read(await transaction.GetAsync(key).ConfigureAwait(false), type);
+
+    /// <inheritdoc cref="GetJsonAsync{T}(KvTransaction, KvBytes, JsonTypeInfo{T})"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T?> GetJsonAsync<T>(
+        this KvTransaction transaction, KvBytes key, JsonSerializerOptions? options = null) =>
+        transaction.GetJsonAsync(key, TypeOf<T>(options));
+
+    /// <summary>Sets a key to a value as JSON when the transaction commits.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value to serialize.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="options">Sets or keeps the TTL.</param>
+    public static void PutJson<T>(
+        this KvTransaction transaction, KvBytes key, T value, JsonTypeInfo<T> type, PutOptions? options = null) =>
+        transaction.Put(key, Write(value, type), options);
+
+    /// <inheritdoc cref="PutJson{T}(KvTransaction, KvBytes, T, JsonTypeInfo{T}, PutOptions?)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static void PutJson<T>(
+        this KvTransaction transaction, KvBytes key, T value, PutOptions? options = null) =>
+        transaction.PutJson(key, value, TypeOf<T>(null), options);
+
+    /// <inheritdoc cref="PutJson{T}(KvTransaction, KvBytes, T, JsonTypeInfo{T}, PutOptions?)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static void PutJson<T>(
+        this KvTransaction transaction, KvBytes key, T value, JsonSerializerOptions? serializer,
+        PutOptions? options = null) =>
+        transaction.PutJson(key, value, TypeOf<T>(serializer), options);
 
     /// <summary>
     /// Changes a JSON value in a transaction. Unlike a get and a put, it keeps stored fields that the type does not
@@ -140,24 +254,33 @@ public static partial class KvJsonExtensions
         PutOptions? options = null) =>
         transaction.UpdateJsonAsync(key, change, TypeOf<T>(serializer), options);
 
-    private static async ValueTask<T> ChangeAsync<T>(
-        IKvClient client,
-        KvBytes key,
-        Func<T?, T> change,
-        JsonTypeInfo<T> type,
-        PutOptions options,
-        CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        ArgumentNullException.ThrowIfNull(type);
-        ArgumentNullException.ThrowIfNull(options);
-        ILoggerFactory? loggers = KvClient.Inside(client)?.Options.LoggerFactory;
-        T changed = default!;
-        await client.UpdateAsync(
-            key,
-            held => Update(held, value => changed = change(value), type, options, loggers),
-            options with { ReplaceDocument = false },
-            cancellationToken).ConfigureAwait(false);
-        return changed;
-    }
+    /// <summary>Reads the value of a key as JSON.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="view">The view.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="type">The JSON metadata of the type.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>
+    /// The value, or the default of <typeparamref name="T"/> if the key does not exist or holds a JSON null.
+    /// </returns>
+    /// <exception cref="JsonException">The value is not JSON of this type.</exception>
+    /// <exception cref="KvException">The request was invalid, timed out, or could not be sent.</exception>
+    public static async ValueTask<T?> GetJsonAsync<T>(
+        this KvView view, KvBytes key, JsonTypeInfo<T> type, CancellationToken cancellationToken = default) =>
+        Read(await view.GetAsync(key, cancellationToken).ConfigureAwait(false), type);
+
+    /// <inheritdoc cref="GetJsonAsync{T}(KvView, KvBytes, JsonTypeInfo{T}, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T?> GetJsonAsync<T>(
+        this KvView view, KvBytes key, JsonSerializerOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        view.GetJsonAsync(key, TypeOf<T>(options), cancellationToken);
+
+    /// <inheritdoc cref="GetJsonAsync{T}(KvView, KvBytes, JsonTypeInfo{T}, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflects)]
+    [RequiresDynamicCode(Reflects)]
+    public static ValueTask<T?> GetJsonAsync<T>(
+        this KvView view, KvBytes key, CancellationToken cancellationToken) =>
+        view.GetJsonAsync(key, TypeOf<T>(null), cancellationToken);
 }

@@ -1,30 +1,49 @@
 using System.Text;
+using Google.Protobuf;
 using Kv.Client.Core;
 
 namespace Kv.Client;
 
 /// <summary>
 /// A key or value, given as bytes or as text, which is stored as UTF-8: <c>Prefix = "user/"</c>. Bytes are not copied.
-/// Null is rejected as a key or value. It is an open bound of a range, and as a prefix it matches all keys.
+/// A null string or array, and the default value, are null. Null is rejected as a key, as a value and as a bound of a
+/// range delete. In a read, a null bound is open and a null prefix matches all keys.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
-    private readonly bool _isNull;
+    private readonly Source _source;
 
     /// <summary>Wraps bytes without copying them.</summary>
     /// <param name="memory">The bytes, which must not change while they are in use.</param>
-    public KvBytes(ReadOnlyMemory<byte> memory) => Memory = memory;
+    public KvBytes(ReadOnlyMemory<byte> memory)
+        : this(memory, Source.Bytes)
+    {
+    }
 
     /// <summary>Wraps a part of an array without copying it.</summary>
     /// <param name="array">The bytes, which must not change while they are in use.</param>
     /// <param name="start">The index of the first byte.</param>
     /// <param name="length">The number of bytes.</param>
-    public KvBytes(byte[]? array, int start, int length) => Memory = new ReadOnlyMemory<byte>(array, start, length);
-
-    private KvBytes(ReadOnlyMemory<byte> memory, bool isNull)
+    public KvBytes(byte[]? array, int start, int length)
+        : this(new ReadOnlyMemory<byte>(array, start, length), array is null ? Source.Null : Source.Bytes)
     {
-        Memory = isNull ? NullBound.Memory : memory;
-        _isNull = isNull;
+    }
+
+    private KvBytes(ReadOnlyMemory<byte> memory, Source source)
+    {
+        Memory = memory;
+        _source = source;
+    }
+
+    private enum Source : byte
+    {
+        Null = 0,
+
+        /// <summary>The caller's memory, which may change after a call.</summary>
+        Bytes = 1,
+
+        /// <summary>Encoded here, so nobody changes the bytes.</summary>
+        Text = 2,
     }
 
     /// <summary>Gets the bytes.</summary>
@@ -39,6 +58,8 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Gets whether there are no bytes.</summary>
     public bool IsEmpty => Memory.IsEmpty;
 
+    internal bool IsNull => _source == Source.Null;
+
     /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(ReadOnlyMemory<byte> memory) => new(memory);
 
@@ -48,12 +69,13 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(ArraySegment<byte> segment) => new(segment);
 
-    /// <summary>Wraps an array without copying it; null is empty.</summary>
-    public static implicit operator KvBytes(byte[]? array) => new(array, array is null);
+    /// <summary>Wraps an array without copying it.</summary>
+    public static implicit operator KvBytes(byte[]? array) => array is null ? default : new(array, Source.Bytes);
 
-    /// <summary>Encodes text as UTF-8; null is empty.</summary>
+    /// <summary>Encodes text as UTF-8.</summary>
     /// <exception cref="KvInvalidRequestException">The text is not valid UTF-16.</exception>
-    public static implicit operator KvBytes(string? text) => new(TextBytes.Of(text ?? "", "text"), text is null);
+    public static implicit operator KvBytes(string? text) =>
+        text is null ? default : new(TextBytes.Of(text, nameof(text)), Source.Text);
 
     /// <summary>Returns the wrapped bytes.</summary>
     public static implicit operator ReadOnlyMemory<byte>(KvBytes bytes) => bytes.Memory;
@@ -97,5 +119,9 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <returns>The text.</returns>
     public override string ToString() => Encoding.UTF8.GetString(Span);
 
-    internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => _isNull ? throw new ArgumentNullException(name) : Memory;
+    internal ReadOnlyMemory<byte> ThrowIfNull(string? name) => IsNull ? throw new ArgumentNullException(name) : Memory;
+
+    /// <summary>Bytes that stay as they are, for a message.</summary>
+    internal ByteString Freeze(string? name) =>
+        _source == Source.Text ? UnsafeByteOperations.UnsafeWrap(Memory) : ByteString.CopyFrom(ThrowIfNull(name).Span);
 }

@@ -3,19 +3,16 @@ using Kv.Client.Core;
 
 namespace Kv.Client;
 
-/// <summary>A key range, given as bytes or text. Its bytes must not change while it is in use.</summary>
+/// <summary>
+/// A key range, given as bytes or text. Its bytes must not change while it is in use. A range delete rejects a null
+/// bound, and so the default range.
+/// </summary>
 /// <param name="Start">The first key, inclusive; empty or null = no lower bound.</param>
 /// <param name="End">The end key, exclusive; empty or null = no upper bound.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
-    // False only in the default value.
-    private readonly bool _wasCreated = true;
-
     /// <summary>Gets the range of all keys.</summary>
     public static KvRange All => new(ReadOnlyMemory<byte>.Empty, ReadOnlyMemory<byte>.Empty);
-
-    /// <summary>True for the default value, as of a variable that was never set. It covers all keys.</summary>
-    internal bool IsUnset => !_wasCreated && Start.IsEmpty && End.IsEmpty;
 
     /// <summary>Creates the range of all keys that begin with a prefix.</summary>
     /// <param name="prefix">The key prefix; empty or null = all keys.</param>
@@ -34,11 +31,17 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
     public bool Contains(KvBytes key) => key.Span.SequenceCompareTo(Start.Span) >= 0
         && (End.IsEmpty || key.Span.SequenceCompareTo(End.Span) < 0);
 
-    /// <inheritdoc/>
-    public bool Equals(KvRange other) => Start == other.Start && End == other.End;
-
-    /// <inheritdoc/>
-    public override int GetHashCode() => HashCode.Combine(Start, End);
+    /// <summary>For a delete, which a variable that was never set must not widen.</summary>
+    internal void RequireBounds()
+    {
+        if (Start.IsNull || End.IsNull)
+        {
+            throw new ArgumentNullException(
+                Start.IsNull ? "start" : "end",
+                "a bound or the prefix of a range delete is null or not set; for an open end pass \"\", and to delete "
+                    + "all keys KvRange.All");
+        }
+    }
 
     /// <summary>What both have in common; null = nothing.</summary>
     internal KvRange? And(KvRange other)

@@ -5,7 +5,7 @@ using Kv.Client.Core;
 
 namespace Kv.Client;
 
-/// <summary>Provides distributed locks and leader election. They require protocol 5 on every store.</summary>
+/// <summary>Provides distributed locks and leader election.</summary>
 public static class KvLocks
 {
     /// <summary>
@@ -52,19 +52,16 @@ public static class KvLocks
     }
 
     /// <inheritdoc cref="LockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock> LockAsync(
         this IKvClient client, string name, CancellationToken cancellationToken) =>
         client.LockAsync(name, KvLockOptions.Default, cancellationToken);
 
     /// <inheritdoc cref="TryLockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, CancellationToken cancellationToken) =>
         client.TryLockAsync(name, KvLockOptions.Default, cancellationToken);
 
     /// <inheritdoc cref="TryLockAsync(IKvClient, string, KvLockOptions?, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
     public static ValueTask<KvLock?> TryLockAsync(
         this IKvClient client, string name, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
         client.TryLockAsync(name, new KvLockOptions { TimeToLive = timeToLive }, cancellationToken);
@@ -170,7 +167,7 @@ public static class KvLocks
         CancellationToken cancellationToken = default) =>
         client.LeadAsync(name, options: null, lead, cancellationToken);
 
-    /// <summary>Follows the holder of a lock or the leader of an election. It requires protocol 7.</summary>
+    /// <summary>Follows the holder of a lock or the leader of an election.</summary>
     /// <param name="client">The client.</param>
     /// <param name="name">The name of the lock or election.</param>
     /// <param name="cancellationToken">Ends the observation.</param>

@@ -7,26 +7,22 @@ namespace Kv.Client;
 /// <summary>
 /// Options of a <see cref="KvClient"/>. A client copies them when it is created, so later changes have no effect.
 /// </summary>
-public sealed record KvClientOptions : KvClientOptionsBase
+public sealed record KvClientOptions
 {
     /// <summary>
     /// Gets or sets the stores to contact first; the client learns the others from them. Each seed is host:port,
     /// http://host:port, https://host:port (TLS), or a comma-separated list of these.
     /// </summary>
-    public new IReadOnlyList<string> Seeds
-    {
-        get => SeedsHeld;
-        set => SeedsHeld = value;
-    }
+    public IReadOnlyList<string> Seeds { get; set; } = [];
 
     /// <summary>
     /// Gets or sets the timeout of one operation, including retries; for a scan, of each page. The default, 10 s,
     /// outlasts the elections after a store fails.
     /// </summary>
-    public new TimeSpan OperationTimeout
+    public TimeSpan OperationTimeout
     {
-        get => base.OperationTimeout;
-        set => OperationTimeoutHeld = value;
+        get => ConfiguredTimeout ?? TimeSpan.FromSeconds(10);
+        set => ConfiguredTimeout = value;
     }
 
     /// <summary>
@@ -54,7 +50,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
     public bool AnySite { get; set; }
 
     /// <summary>The <see cref="OperationTimeout"/> that the application has set; null = it has set none.</summary>
-    internal TimeSpan? ConfiguredTimeout => OperationTimeoutHeld;
+    internal TimeSpan? ConfiguredTimeout { get; private set; }
 
     /// <summary>For the client inside a store.</summary>
     internal Func<string>? TokenSource { get; init; }
@@ -84,11 +80,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// Gets or sets how long the client waits for a response before it tries another store. The time doubles with each
     /// attempt. A retried write is still applied once.
     /// </summary>
-    public new TimeSpan AttemptTimeout
-    {
-        get => AttemptTimeoutHeld;
-        set => AttemptTimeoutHeld = value;
-    }
+    public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromMilliseconds(1500);
 
     /// <summary>
     /// Gets or sets whether <c>ConnectAsync</c> returns at once and the first operation connects. If false,
@@ -110,7 +102,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>
     /// Gets or sets whether the client uses only gRPC. If false, it uses the faster framed protocol on the same port,
-    /// and falls back to gRPC for older stores and for proxies.
+    /// and falls back to gRPC behind proxies.
     /// </summary>
     public bool GrpcOnly { get; set; }
 
@@ -118,53 +110,29 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// Gets or sets the maximum number of operations in progress or waiting. Further operations throw
     /// <see cref="KvUnavailableException"/>. Renewals and releases of locks may use as many again.
     /// </summary>
-    public new int OperationsMax
-    {
-        get => OperationsMaxHeld;
-        set => OperationsMaxHeld = value;
-    }
+    public int OperationsMax { get; set; } = 64 * 1024;
 
     /// <summary>
     /// Gets or sets the maximum number of requests in flight to one store. Further requests wait in the client, without
     /// delaying those to other stores.
     /// </summary>
-    public new int InFlightPerStoreMax
-    {
-        get => InFlightPerStoreMaxHeld;
-        set => InFlightPerStoreMaxHeld = value;
-    }
+    public int InFlightPerStoreMax { get; set; } = 1024;
 
     /// <summary>
     /// Gets or sets the maximum key and value bytes in flight to one store. A larger request is sent alone.
     /// </summary>
-    public new int InFlightBytesPerStoreMax
-    {
-        get => InFlightBytesPerStoreMaxHeld;
-        set => InFlightBytesPerStoreMaxHeld = value;
-    }
+    public int InFlightBytesPerStoreMax { get; set; } = 16 * 1024 * 1024;
 
     /// <summary>
     /// Gets or sets the size limits that the client checks before sending. By default it learns them from the cluster.
     /// </summary>
-    public new Limits Limits
-    {
-        get => LimitsHeld;
-        set => LimitsHeld = value;
-    }
+    public Limits Limits { get; set; } = Limits.Default;
 
     /// <summary>Gets or sets the factory of the client's loggers; null = no log.</summary>
-    public new ILoggerFactory? LoggerFactory
-    {
-        get => LoggerFactoryHeld;
-        set => LoggerFactoryHeld = value;
-    }
+    public ILoggerFactory? LoggerFactory { get; set; }
 
     /// <summary>Gets or sets the clock. Only tests replace it.</summary>
-    public new TimeProvider Clock
-    {
-        get => ClockHeld;
-        set => ClockHeld = value;
-    }
+    public TimeProvider Clock { get; set; } = TimeProvider.System;
 
     /// <summary>Lists the options, without the token.</summary>
     /// <returns>The text.</returns>

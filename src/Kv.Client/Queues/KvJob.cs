@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Kv.Client.Core;
 
 namespace Kv.Client.Queues;
@@ -52,46 +51,6 @@ public sealed class KvJob
                 {
                     throw TransactionFunction.NotAwaited(result!.GetType());
                 }
-            },
-            cancellationToken);
-    }
-
-    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
-    public Task CompleteAsync(Func<KvTransaction, ValueTask> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        return CompleteAsync(transaction => work(transaction).AsTask(), cancellationToken);
-    }
-
-    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
-    public Task CompleteAsync<T>(Func<KvTransaction, ValueTask<T>> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        return CompleteAsync(transaction => work(transaction).AsTask(), cancellationToken);
-    }
-
-    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-2)]
-    public Task CompleteAsync<T>(Func<KvTransaction, T> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        return PendingWork.IsAwaitable(typeof(T))
-            ? throw TransactionFunction.NotAwaited(typeof(T))
-            : CompleteAsync<T>(transaction => Task.FromResult(work(transaction)), cancellationToken);
-    }
-
-    /// <inheritdoc cref="CompleteAsync(Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-3)]
-    public Task CompleteAsync(Action<KvTransaction> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        return CompleteAsync(
-            transaction =>
-            {
-                work(transaction);
-                return Task.CompletedTask;
             },
             cancellationToken);
     }

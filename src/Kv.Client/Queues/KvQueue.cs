@@ -55,7 +55,7 @@ public sealed class KvQueue
         KvBytes payload, TimeSpan delay = default, CancellationToken cancellationToken = default)
     {
         (string id, KvBytes key, KvBytes value) = NewJob(payload, delay);
-        await Client.PutAsync(key.Memory, value.Memory, cancellationToken).ConfigureAwait(false);
+        await Client.PutAsync(key, value, cancellationToken).ConfigureAwait(false);
         return id;
     }
 

@@ -6,28 +6,16 @@ namespace Kv.Client;
 /// Options of a scan. The range is <see cref="Start"/> (inclusive) to <see cref="End"/> (exclusive) in both directions,
 /// and <see cref="Prefix"/> narrows it. Bounds are bytes or text, and must not change while the scan runs.
 /// </summary>
-public sealed record ScanOptions : ScanOptionsBase
+public sealed record ScanOptions
 {
     /// <summary>Gets the first key, inclusive; empty or null = no lower bound.</summary>
-    public new KvBytes Start
-    {
-        get => base.Start;
-        init => base.Start = value;
-    }
+    public KvBytes Start { get; init; }
 
     /// <summary>Gets the end key, exclusive; empty or null = no upper bound.</summary>
-    public new KvBytes End
-    {
-        get => base.End;
-        init => base.End = value;
-    }
+    public KvBytes End { get; init; }
 
     /// <summary>Gets the prefix of the keys to return; empty or null = all keys.</summary>
-    public new KvBytes Prefix
-    {
-        get => base.Prefix;
-        init => base.Prefix = value;
-    }
+    public KvBytes Prefix { get; init; }
 
     /// <summary>Gets the maximum number of rows, 0 or more; null = no limit.</summary>
     public long? Limit { get; init; }
@@ -53,9 +41,5 @@ public sealed record ScanOptions : ScanOptionsBase
     /// <param name="start">The first key, inclusive; null = no lower bound.</param>
     /// <param name="end">The end key, exclusive; null = no upper bound.</param>
     /// <returns>The options.</returns>
-    public static ScanOptions ForRange(string? start, string? end) => new()
-    {
-        Start = TextBytes.Of(start ?? "", nameof(start)),
-        End = TextBytes.Of(end ?? "", nameof(end)),
-    };
+    public static ScanOptions ForRange(string? start, string? end) => new() { Start = start, End = end };
 }

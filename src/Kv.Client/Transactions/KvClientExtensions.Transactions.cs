@@ -1,6 +1,5 @@
-// A transaction's function in every shape. The overload for an Action has the lowest priority, because a lambda that
-// returns a value also converts to an Action, which would discard the value and any work that it stands for.
-using System.Runtime.CompilerServices;
+// A transaction's function in every shape. An async lambda would fit a function that returns a ValueTask as well as one
+// that returns a Task, so the former has no overload of its own, and takes the one for any result.
 using Kv.Client.Core;
 
 namespace Kv.Client;
@@ -31,17 +30,7 @@ public static partial class KvClientExtensions
             cancellationToken);
     }
 
-    /// <inheritdoc cref="TransactAsync(IKvClient, Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
-    public static Task TransactAsync(
-        this IKvClient client, Func<KvTransaction, ValueTask> work, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        return client.TransactAsync(transaction => work(transaction).AsTask(), cancellationToken);
-    }
-
     /// <inheritdoc cref="IKvClient.TransactAsync"/>
-    [OverloadResolutionPriority(-1)]
     public static Task<T> TransactAsync<T>(
         this IKvClient client, Func<KvTransaction, ValueTask<T>> work, CancellationToken cancellationToken = default)
     {
@@ -51,19 +40,24 @@ public static partial class KvClientExtensions
     }
 
     /// <inheritdoc cref="IKvClient.TransactAsync"/>
-    [OverloadResolutionPriority(-2)]
     public static Task<T> TransactAsync<T>(
         this IKvClient client, Func<KvTransaction, T> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(work);
-        return PendingWork.IsAwaitable(typeof(T))
-            ? throw TransactionFunction.NotAwaited(typeof(T))
+        return work is Func<KvTransaction, ValueTask> awaited ? RunAsync(awaited)
+            : PendingWork.IsAwaitable(typeof(T)) ? throw TransactionFunction.NotAwaited(typeof(T))
             : client.TransactAsync<T>(transaction => Task.FromResult(work(transaction)), cancellationToken);
+
+        async Task<T> RunAsync(Func<KvTransaction, ValueTask> function)
+        {
+            await client.TransactAsync(transaction => function(transaction).AsTask(), cancellationToken)
+                .ConfigureAwait(false);
+            return default!;
+        }
     }
 
     /// <inheritdoc cref="TransactAsync(IKvClient, Func{KvTransaction, Task}, CancellationToken)"/>
-    [OverloadResolutionPriority(-3)]
     public static Task TransactAsync(
         this IKvClient client, Action<KvTransaction> work, CancellationToken cancellationToken = default)
     {

@@ -70,14 +70,14 @@ public sealed class KvTransaction
     /// <param name="options">Sets or keeps the TTL.</param>
     public void Put(KvBytes key, KvBytes value, PutOptions? options = null)
     {
-        Mutation put = NewMutation(MutationKind.Put, key, value.NotNull());
+        Mutation put = NewMutation(MutationKind.Put, key, value.ToByteString());
         TimeToLive.Set(put, options ?? PutOptions.Default);
         _state.Write(put);
     }
 
     /// <summary>Deletes a key when the transaction commits. A missing key is not an error.</summary>
     /// <param name="key">The key.</param>
-    public void Delete(KvBytes key) => _state.Write(NewMutation(MutationKind.Delete, key, default));
+    public void Delete(KvBytes key) => _state.Write(NewMutation(MutationKind.Delete, key, ByteString.Empty));
 
     /// <summary>
     /// Adds to a key's decimal value without reading it; a missing key counts as 0. If the value is not an integer, the
@@ -87,7 +87,7 @@ public sealed class KvTransaction
     /// <param name="by">The amount to add, which may be negative.</param>
     public void Add(KvBytes key, long by)
     {
-        Mutation add = NewMutation(MutationKind.Add, key, default);
+        Mutation add = NewMutation(MutationKind.Add, key, ByteString.Empty);
         add.Number = by;
         _state.Write(add);
     }
@@ -96,7 +96,7 @@ public sealed class KvTransaction
     /// <param name="key">The key.</param>
     /// <param name="more">The bytes to append.</param>
     public void Append(KvBytes key, KvBytes more) =>
-        _state.Write(NewMutation(MutationKind.Append, key, more.NotNull()));
+        _state.Write(NewMutation(MutationKind.Append, key, more.ToByteString()));
 
     /// <summary>
     /// Lets the transaction commit only while the lock still has this holder, even if it writes nothing. Otherwise the
@@ -117,6 +117,6 @@ public sealed class KvTransaction
 
     private ByteString KeyOf(KvBytes key) => UnsafeByteOperations.UnsafeWrap(_prefix.Add(key.NotNull()));
 
-    private Mutation NewMutation(MutationKind kind, KvBytes key, ReadOnlyMemory<byte> value) =>
-        new() { Kind = kind, Key = KeyOf(key), Value = ByteString.CopyFrom(value.Span) };
+    private Mutation NewMutation(MutationKind kind, KvBytes key, ByteString value) =>
+        new() { Kind = kind, Key = KeyOf(key), Value = value };
 }

@@ -107,12 +107,10 @@ public sealed class KvView : IAsyncDisposable
             : null;
 
     /// <inheritdoc cref="ScanAsync(KvRange, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(CancellationToken cancellationToken) =>
         ScanAsync(KvRange.All, cancellationToken);
 
     /// <inheritdoc cref="ReadRowsAsync(KvRange, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<KvViewRow> ReadRowsAsync(CancellationToken cancellationToken) =>
         ReadRowsAsync(KvRange.All, cancellationToken);
 

@@ -5,13 +5,13 @@ namespace Kv.Client;
 /// <summary>Provides mirrors and the service registry.</summary>
 public static class KvWatchExtensions
 {
-    /// <summary>Copies the keys with a prefix into memory, and keeps following them. It requires protocol 7.</summary>
+    /// <summary>Copies the keys with a prefix into memory, and keeps following them.</summary>
     /// <param name="client">The client.</param>
     /// <param name="prefix">The key prefix; empty or null = all keys.</param>
     /// <param name="bytesMax">The mirror fails when its keys and values, plus 256 bytes per row, exceed this.</param>
     /// <param name="cancellationToken">Cancels the first copy.</param>
     /// <returns>The mirror, once it holds all rows.</returns>
-    /// <exception cref="KvException">The cluster is unavailable or too old, or the rows are too large.</exception>
+    /// <exception cref="KvException">The cluster is unavailable, or the rows are too large.</exception>
     public static async Task<KvMirror> MirrorAsync(
         this IKvClient client, KvBytes prefix, long bytesMax = 256 << 20, CancellationToken cancellationToken = default)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Google.Protobuf;
 using Kv.Client.Core;
 using Kv.Protocol.V1;
@@ -36,17 +35,7 @@ public readonly struct KvExpectation : IEquatable<KvExpectation>
     /// <summary>Creates the condition that the key exists and has a value.</summary>
     /// <param name="value">The expected value, which may be empty.</param>
     /// <returns>The condition.</returns>
-    public static KvExpectation Value(ReadOnlyMemory<byte> value) => new(Kind.Value, value, 0);
-
-    /// <summary>Creates the condition that the key exists and has a value.</summary>
-    /// <param name="value">The expected value, which may be empty.</param>
-    /// <returns>The condition.</returns>
-    public static KvExpectation Value(string value) => Value(TextBytes.Of(value, nameof(value)));
-
-    /// <inheritdoc cref="Value(ReadOnlyMemory{byte})"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static KvExpectation Value<TByte>(TByte[]? value)
-        where TByte : unmanaged, IEquatable<byte> => Value(ArrayBytes.Of(value));
+    public static KvExpectation Value(KvBytes value) => new(Kind.Value, value.NotNull(), 0);
 
     /// <summary>
     /// Creates the condition that the key exists and has a revision. Unlike a value, a revision never repeats, which

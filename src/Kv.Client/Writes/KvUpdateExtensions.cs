@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Kv.Client.Core;
 
@@ -13,34 +12,19 @@ namespace Kv.Client;
 /// </summary>
 public static class KvUpdateExtensions
 {
-    /// <summary>
-    /// Adds to a key's decimal value using compare-and-swap; a missing key counts as 0. It takes two round trips or
-    /// more, while <see cref="IKvClient.AddAsync"/> takes one.
-    /// </summary>
-    /// <param name="client">The client.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="by">The amount to add, which may be negative.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The sum.</returns>
-    /// <exception cref="KvInvalidRequestException">
-    /// The value is not a decimal integer, or the sum would overflow 64 bits.
-    /// </exception>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
+    /// <inheritdoc cref="IncrementAsync(IKvClient, KvBytes, long, PutOptions, CancellationToken)"/>
     public static ValueTask<long> IncrementAsync(
-        this IKvClient client, string key, long by = 1, CancellationToken cancellationToken = default) =>
-        client.IncrementAsync(TextBytes.Of(key, nameof(key)), by, cancellationToken);
-
-    /// <inheritdoc cref="IncrementAsync(IKvClient, string, long, CancellationToken)"/>
-    public static ValueTask<long> IncrementAsync(
-        this IKvClient client, ReadOnlyMemory<byte> key, long by = 1, CancellationToken cancellationToken = default) =>
-        client.IncrementAsync(key, by, PutOptions.Default, cancellationToken);
+        this IKvClient client, KvBytes key, CancellationToken cancellationToken = default) =>
+        client.IncrementAsync(key, 1, PutOptions.Default, cancellationToken);
 
     /// <inheritdoc cref="IncrementAsync(IKvClient, KvBytes, long, PutOptions, CancellationToken)"/>
-    [OverloadResolutionPriority(-1)]
+    public static ValueTask<long> IncrementAsync(this IKvClient client, KvBytes key, long by) =>
+        client.IncrementAsync(key, by, PutOptions.Default);
+
+    /// <inheritdoc cref="IncrementAsync(IKvClient, KvBytes, long, PutOptions, CancellationToken)"/>
     public static ValueTask<long> IncrementAsync(
-        this IKvClient client, KvBytes key, CancellationToken cancellationToken) =>
-        client.IncrementAsync(key, 1, PutOptions.Default, cancellationToken);
+        this IKvClient client, KvBytes key, long by, CancellationToken cancellationToken) =>
+        client.IncrementAsync(key, by, PutOptions.Default, cancellationToken);
 
     /// <summary>
     /// Adds to a key's decimal value using compare-and-swap; a missing key counts as 0. It takes two round trips or
@@ -57,7 +41,6 @@ public static class KvUpdateExtensions
     /// </exception>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    [OverloadResolutionPriority(-1)]
     public static async ValueTask<long> IncrementAsync(
         this IKvClient client, KvBytes key, long by, PutOptions options, CancellationToken cancellationToken = default)
     {
@@ -67,32 +50,9 @@ public static class KvUpdateExtensions
         return Parse(own, sum);
     }
 
-    /// <summary>
-    /// Replaces a value with the result of a function, using compare-and-swap. The function runs again after a
-    /// conflict, so it must have no side effects.
-    /// </summary>
-    /// <param name="client">The client.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="change">
-    /// Computes the new value from the current one. It receives null for a missing key, and returns null to delete the
-    /// key.
-    /// </param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The new value.</returns>
-    /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
-    /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
+    /// <inheritdoc cref="UpdateAsync(IKvClient, KvBytes, Func{byte[], byte[]}, PutOptions, CancellationToken)"/>
     public static ValueTask<byte[]?> UpdateAsync(
-        this IKvClient client,
-        string key,
-        Func<byte[]?, byte[]?> change,
-        CancellationToken cancellationToken = default) =>
-        client.UpdateAsync(TextBytes.Of(key, nameof(key)), change, cancellationToken);
-
-    /// <inheritdoc cref="UpdateAsync(IKvClient, string, Func{byte[], byte[]}, CancellationToken)"/>
-    public static ValueTask<byte[]?> UpdateAsync(
-        this IKvClient client,
-        ReadOnlyMemory<byte> key,
-        Func<byte[]?, byte[]?> change,
+        this IKvClient client, KvBytes key, Func<byte[]?, byte[]?> change,
         CancellationToken cancellationToken = default) =>
         client.UpdateAsync(key, change, PutOptions.Default, cancellationToken);
 
@@ -111,7 +71,6 @@ public static class KvUpdateExtensions
     /// <returns>The new value.</returns>
     /// <exception cref="KvUndeterminedException">The write may or may not have taken effect.</exception>
     /// <exception cref="KvException">The request was invalid, timed out, or was rejected.</exception>
-    [OverloadResolutionPriority(-1)]
     public static ValueTask<byte[]?> UpdateAsync(
         this IKvClient client,
         KvBytes key,

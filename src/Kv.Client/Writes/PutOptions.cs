@@ -14,7 +14,6 @@ public sealed record PutOptions
 
     /// <summary>
     /// Gets whether an existing key keeps its expiry time; <see cref="TimeToLive"/> then applies only to a new key.
-    /// Requires protocol 7 on every store.
     /// </summary>
     public bool KeepTimeToLive { get; init; }
 

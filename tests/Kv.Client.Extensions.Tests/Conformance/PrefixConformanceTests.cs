@@ -65,8 +65,7 @@ public sealed class PrefixConformanceTests : ClientConformance
         public int Count { get; private set; }
 
         public override ValueTask<WriteReceipt> PutAsync(
-            ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
         {
             Count++;
             return base.PutAsync(key, value, options, cancellationToken);

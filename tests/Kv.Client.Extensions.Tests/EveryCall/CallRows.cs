@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Kv.Client.Admin;
@@ -60,7 +59,7 @@ internal static class CallRows
         .Select(name => (Key: $"{row.Type}.{name}", row.Value))).ToDictionary(row => row.Key, row => row.Value);
 
     /// <summary>
-    /// Every public method of the clients. Results, exceptions and the simulator's seams are left out.
+    /// Every public method of the clients. Results and exceptions are left out.
     /// </summary>
     public static IEnumerable<MethodInfo> Methods =>
         new[] { typeof(KvClient), typeof(KvAdminExtensions) }
@@ -68,7 +67,6 @@ internal static class CallRows
             .Where(type => type.Namespace == "Kv.Client" || type.Name is "KvAdmin" or "KvAdminExtensions")
             .Where(type => !type.IsAssignableTo(typeof(Exception)))
             .Where(type => type != typeof(KvChanges) && type != typeof(BatchResult))
-            .Where(type => type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false) is null)
             .SelectMany(type => type.GetMethods(
                 BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly))
             .Where(method => !method.IsSpecialName && !method.IsDefined(typeof(CompilerGeneratedAttribute))

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Kv.Client.Testing;
@@ -22,7 +21,7 @@ internal sealed class CallWorld : IAsyncDisposable
     {
         Fake = new KvFake(configure);
         _method = !method.IsGenericMethodDefinition ? method : method.MakeGenericMethod(
-            [.. method.GetGenericArguments().Select(type => type.Name == "T" ? typeof(int) : typeof(byte))]);
+            method.GetGenericArguments()[0].Name == "T" ? typeof(int) : typeof(ReadOnlyMemory<byte>[]));
     }
 
     public KvFake Fake { get; }
@@ -43,10 +42,9 @@ internal sealed class CallWorld : IAsyncDisposable
 
     /// <summary>Calls the method, and uses its result as a caller would.</summary>
     /// <param name="missing">The parameter that gets null or its default; null = all are valid.</param>
-    /// <param name="asNullArray">Whether <see cref="KvBytes"/> is made of a null array.</param>
-    public async Task CallAsync(ParameterInfo? missing = null, bool asNullArray = false)
+    public async Task CallAsync(ParameterInfo? missing = null)
     {
-        object?[] arguments = [.. Parameters.Select(one => one != missing ? Valid(one) : Missing(one, asNullArray))];
+        object?[] arguments = [.. Parameters.Select(one => one != missing ? Valid(one) : Missing(one))];
         if (Receiver == typeof(KvTransaction) && _receiver is null)
         {
             await Fake.Client.TransactAsync(async tx => await InvokeAsync(tx, arguments), _stop.Token);
@@ -97,16 +95,12 @@ internal sealed class CallWorld : IAsyncDisposable
         await _held.DisposeAsync();
     }
 
-    private static object? Missing(ParameterInfo parameter, bool asNullArray) =>
-        asNullArray ? (object)(KvBytes)(byte[]?)null
-        : parameter.ParameterType.IsValueType ? Activator.CreateInstance(parameter.ParameterType)
-        : null;
+    private static object? Missing(ParameterInfo parameter) =>
+        parameter.ParameterType.IsValueType ? Activator.CreateInstance(parameter.ParameterType) : null;
 
     private static object? TextAs(Type type, string text) =>
         type == typeof(string) ? text
-        : type == typeof(byte[]) ? Encoding.UTF8.GetBytes(text)
         : type == typeof(KvBytes) ? (object)(KvBytes)text
-        : type == typeof(ReadOnlyMemory<byte>) ? (object)new ReadOnlyMemory<byte>(Encoding.UTF8.GetBytes(text))
         : null;
 
     private async Task ReleaseResultsAsync()
@@ -212,7 +206,6 @@ internal sealed class CallWorld : IAsyncDisposable
             new Func<KvTransaction, int>(Put),
             new Func<KvTransaction, Task>(tx => Task.FromResult(Put(tx))),
             new Func<KvTransaction, Task<int>>(tx => Task.FromResult(Put(tx))),
-            new Func<KvTransaction, ValueTask>(tx => new ValueTask(Task.FromResult(Put(tx)))),
             new Func<KvTransaction, ValueTask<int>>(tx => ValueTask.FromResult(Put(tx))),
             new Func<byte[]?, byte[]?>(_ => "2"u8.ToArray()),
             new Func<int, int>(held => held + 1),

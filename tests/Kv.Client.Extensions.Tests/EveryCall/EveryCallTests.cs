@@ -39,8 +39,7 @@ public sealed class EveryCallTests
             int count = method.GetParameters().Length - (CallRows.IsExtension(method) ? 1 : 0);
             for (int i = 0; i < count; i++)
             {
-                await CallWithoutAsync(method, i, asNullArray: false);
-                await CallWithoutAsync(method, i, asNullArray: true);
+                await CallWithoutAsync(method, i);
             }
         });
 
@@ -137,18 +136,13 @@ public sealed class EveryCallTests
 
     private static bool IsDisposal(MethodInfo method) => method.Name is "Dispose" or "DisposeAsync" or "Clear";
 
-    private static async Task CallWithoutAsync(MethodInfo method, int index, bool asNullArray)
+    private static async Task CallWithoutAsync(MethodInfo method, int index)
     {
         await using CallWorld world = await CallWorld.CreateAsync(method);
         ParameterInfo parameter = world.Parameters[index];
-        if (asNullArray && parameter.ParameterType != typeof(KvBytes))
-        {
-            return;
-        }
-
-        Exception? error = await Record.ExceptionAsync(() => world.CallAsync(parameter, asNullArray));
-        string what = $"{parameter.Name}{(asNullArray ? " as a null array" : "")}: {error?.ToString() ?? "no error"}";
-        string?[]? expected = Meaning(method, parameter, asNullArray);
+        Exception? error = await Record.ExceptionAsync(() => world.CallAsync(parameter));
+        string what = $"{parameter.Name}: {error?.ToString() ?? "no error"}";
+        string?[]? expected = Meaning(method, parameter);
         bool isDocumented = error is ArgumentException or KvInvalidRequestException
             || (error is KvException && parameter.Name == "bytesMax");
         Assert.True(expected is null ? isDocumented : error is null, what);
@@ -156,34 +150,29 @@ public sealed class EveryCallTests
     }
 
     /// <summary>The values of a, m and z after a call whose argument is missing; null = the call is rejected.</summary>
-    private static string?[]? Meaning(MethodInfo method, ParameterInfo parameter, bool asNullArray)
+    private static string?[]? Meaning(MethodInfo method, ParameterInfo parameter)
     {
         string? row = CallRows.Values[CallRows.NameOf(method)];
         Type type = parameter.ParameterType;
         bool mayBeNull = new NullabilityInfoContext().Create(parameter).WriteState == NullabilityState.Nullable
-            && type != typeof(byte[]) && !type.IsAssignableTo(typeof(Delegate));
-        bool isBound = parameter.Name is "start" or "end"
-            || method.Name is "ScanPrefixAsync" or "MirrorAsync" or "Prefix" && parameter.Name == "prefix";
+            && !type.IsAssignableTo(typeof(Delegate));
+        bool isPrefixOfARead = method.Name is "ScanPrefixAsync" or "MirrorAsync" or "Prefix"
+            && parameter.Name == "prefix";
         if (method.Name == "Contains")
         {
             return ["1", row, "1"];
         }
 
-        if (!isBound && (asNullArray || (!type.IsValueType && !mayBeNull)))
+        if (!isPrefixOfARead && (type == typeof(KvBytes) || (!type.IsValueType && !mayBeNull)))
         {
             return null;
         }
 
         return (parameter.Name, method.Name) switch
         {
-            ("start", "DeleteRangeAsync") => [null, null, "1"],
-            ("end", "DeleteRangeAsync") => ["1", null, null],
-            ("range", "DeleteRangeAsync") => null,
-            ("key", _) when !IsLocal(method) => null,
-            ("prefix", "WithPrefix") or ("expected" or "timeToLive" or "count" or "bytesMax", _) => null,
+            ("range", "DeleteRangeAsync") or ("expected" or "timeToLive" or "count" or "bytesMax", _) => null,
             ("value", "PutJson" or "PutJsonAsync") => ["1", "0", "1"],
-            ("value", _) when row == "2" => ["1", "", "1"],
-            ("by" or "more", _) => ["1", "1", "1"],
+            ("by", _) => ["1", "1", "1"],
             _ => ["1", row, "1"],
         };
     }
@@ -204,6 +193,7 @@ public sealed class EveryCallTests
             [
                 .. method.GetParameters().Select(one => one.ParameterType == typeof(KvAdmin) ? admin
                     : one.Name == "request" && emptyRequests ? Activator.CreateInstance(one.ParameterType)
+                    : one.ParameterType == typeof(KvBytes) ? (object)(KvBytes)""
                     : null),
             ],
             culture: null))).AsTask();

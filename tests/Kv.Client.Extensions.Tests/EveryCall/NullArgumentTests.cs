@@ -5,7 +5,7 @@ using Kv.Client.Testing;
 namespace Kv.Client.Extensions.Tests.EveryCall;
 
 /// <summary>
-/// Reflection cannot show which overload the compiler chooses for a null, so each call is written out.
+/// Reflection cannot show how the compiler converts a null, so each call is written out.
 /// </summary>
 public sealed class NullArgumentTests : IDisposable
 {
@@ -48,22 +48,17 @@ public sealed class NullArgumentTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Prefixes))]
-    public async Task Delete_WithOneNullBound_IsOpenAtThatEnd(string prefix)
+    public async Task Delete_WithAnEmptyBound_IsOpenAtThatEnd(string prefix)
     {
         (Func<IKvClient, ValueTask<DeleteRangeResult>> Call, string Left)[] deletes =
         [
-            (kv => kv.DeleteRangeAsync(Middle, NoBytes), "a"),
-            (kv => kv.DeleteRangeAsync(Middle.AsMemory(), NoBytes), "a"),
-            (kv => kv.DeleteRangeAsync("m", NoText!), "a"),
-            (kv => kv.DeleteRangeAsync("m", NoBytes), "a"),
-            (kv => kv.DeleteRangeAsync(new KvRange(Middle, NoBytes)), "a"),
-            (kv => kv.DeleteRangeAsync(Middle, default), "a"),
-            (kv => kv.DeleteRangeAsync(NoBytes, Middle), "mz"),
-            (kv => kv.DeleteRangeAsync(NoText!, "m"), "mz"),
-            (kv => kv.DeleteRangeAsync(new KvRange(NoText, "m")), "mz"),
+            (kv => kv.DeleteRangeAsync(Middle, ReadOnlyMemory<byte>.Empty), "a"),
+            (kv => kv.DeleteRangeAsync("m", ""), "a"),
+            (kv => kv.DeleteRangeAsync(new KvRange(Middle, Array.Empty<byte>())), "a"),
+            (kv => kv.DeleteRangeAsync("", Middle), "mz"),
             (kv => kv.DeleteRangeAsync(KvRange.All), ""),
             (kv => kv.DeleteRangeAsync(KvRange.Prefix("")), ""),
-            (kv => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, default), ""),
+            (kv => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, ""), ""),
         ];
 
         foreach ((Func<IKvClient, ValueTask<DeleteRangeResult>> call, string left) in deletes)
@@ -76,13 +71,19 @@ public sealed class NullArgumentTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Prefixes))]
-    public async Task Delete_ThatNullsWidenToAllKeys_IsRejected(string prefix)
+    public async Task Delete_WithANullOrUnsetBound_IsRejected(string prefix)
     {
         IKvClient kv = await FillAsync(prefix);
         var nulls = KvRange.Prefix(NoText);
         var scan = new ScanOptions { Start = NoText, End = NoText };
         Func<ValueTask<DeleteRangeResult>>[] deletes =
         [
+            () => kv.DeleteRangeAsync(Middle, NoBytes),
+            () => kv.DeleteRangeAsync(Middle, default),
+            () => kv.DeleteRangeAsync("m", NoText),
+            () => kv.DeleteRangeAsync(NoText, "m"),
+            () => kv.DeleteRangeAsync(new KvRange { Start = "m" }),
+            () => kv.DeleteRangeAsync(default),
             () => kv.DeleteRangeAsync(NoBytes, NoBytes),
             () => kv.DeleteRangeAsync(NoBytes, ReadOnlyMemory<byte>.Empty),
             () => kv.DeleteRangeAsync(ReadOnlyMemory<byte>.Empty, NoBytes),
@@ -107,14 +108,17 @@ public sealed class NullArgumentTests : IDisposable
     }
 
     [Fact]
-    public async Task Value_ThatIsANullArray_IsRejected_AndTheLiteralDefaultStaysEmpty()
+    public async Task Value_ThatIsANullArray_IsRejected_AndEmptyMemoryIsStored()
     {
         IKvClient kv = await FillAsync(prefix: "");
         Func<object>[] calls =
         [
             () => _fake.Client.PutAsync(Middle, NoBytes),
+            () => kv.PutAsync(Middle, NoBytes),
+            () => kv.WithPrefix("p/").PutAsync(Middle, NoBytes),
+            () => kv.PutAsync("m", default),
+            () => kv.PutAsync("m", new(NoBytes, 0, 0)),
             () => kv.PutAsync("m", NoBytes),
-            () => kv.GetAndPutAsync("m", NoBytes),
             () => kv.CompareAndPutAsync("m", KvExpectation.Value("1"), NoBytes),
             () => kv.PutIfAbsentAsync("m", NoBytes),
             () => new WriteBatch().Put(Middle, NoBytes),
@@ -124,8 +128,9 @@ public sealed class NullArgumentTests : IDisposable
         ];
 
         Assert.All(calls, call => Assert.Throws<ArgumentNullException>(call));
+        await Assert.ThrowsAsync<ArgumentNullException>(async () => await kv.GetAndPutAsync("m", NoBytes));
         Assert.Equal("1", await kv.GetTextAsync("m"));
-        await kv.PutAsync(Middle, default);
+        await kv.PutAsync(Middle, ReadOnlyMemory<byte>.Empty);
         Assert.Equal("", await kv.GetTextAsync("m"));
     }
 

@@ -279,8 +279,7 @@ public sealed class JobFailureTests : IAsyncDisposable
         public Action? OnScan { get; set; }
 
         public override async ValueTask<ConditionalReceipt> CompareAndPutAsync(
-            ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default)
         {
             bool isRejected = Interlocked.Increment(ref _claimCount) == 1 && RejectsFirstClaim;
             byte[]? held = await Inner.GetAsync(key, options: null, cancellationToken);

@@ -319,8 +319,7 @@ public sealed class QueueTests : IAsyncDisposable
         public bool LosesNextResponse { get; set; }
 
         public override async ValueTask<ConditionalReceipt> CompareAndPutAsync(
-            ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-            CancellationToken cancellationToken = default)
+            KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default)
         {
             ConditionalReceipt receipt = await base.CompareAndPutAsync(key, expected, value, cancellationToken);
             Interlocked.Add(ref _claims, receipt.Applied ? 1 : 0);

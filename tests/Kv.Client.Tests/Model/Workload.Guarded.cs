@@ -209,7 +209,7 @@ internal sealed partial class Workload
 
     private void MultiGet()
     {
-        var keys = new List<ReadOnlyMemory<byte>>();
+        var keys = new List<KvBytes>();
         var atLeast = new List<ulong>();
         for (int i = _random.Next(1, 30); i > 0; i--)
         {

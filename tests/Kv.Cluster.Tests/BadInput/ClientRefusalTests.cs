@@ -37,7 +37,7 @@ public sealed class ClientRefusalTests(ThreeStores fixture) : IClassFixture<Thre
         await RefusedAsync(() => client.DeleteAsync(Array.Empty<byte>(), Token).AsTask(), "key", "empty");
         await RefusedAsync(() => client.PutIfAbsentAsync(longKey, key, Token).AsTask(), "key", "9216", "8192");
         await RefusedAsync(() => client.ExistsAsync(Array.Empty<byte>(), null, Token).AsTask(), "key", "empty");
-        await RefusedAsync(() => client.MultiGetAsync([key, default], null, Token).AsTask(), "key", "empty");
+        await RefusedAsync(() => client.MultiGetAsync([key, ""], null, Token).AsTask(), "key", "empty");
         await RefusedAsync(
             () => client.CompareAndPutAsync(key, KvExpectation.Value(new byte[ValueBytes]), key, Token).AsTask(),
             "expected",

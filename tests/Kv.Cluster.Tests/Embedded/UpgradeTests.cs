@@ -23,7 +23,7 @@ public sealed class UpgradeTests
 
         await using (var upgraded = new Application(folder.Path, "Production", settings))
         {
-            await upgraded.Client.PutAsync("held", "1", Token);
+            await upgraded.Client.PutAsync("held", "1", cancellationToken: Token);
             await upgraded.WaitReadyAsync();
             await Wait.UntilAsync(async () =>
                 (await Kvctl.RunAsync(seeds, "upgrade", "finalize")).Error is var error

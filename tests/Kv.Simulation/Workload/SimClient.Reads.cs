@@ -92,7 +92,7 @@ public sealed partial class SimClient
 
         List<int> asked = [.. keys];
         SimOperation operation = BeginOperation("multi-get", isWrite: false);
-        _pump.Submit(new MultiGetOperation([.. asked.Select(key => (ReadOnlyMemory<byte>)_keys[key])], mode)
+        _pump.Submit(new MultiGetOperation([.. asked.Select(key => (KvBytes)_keys[key])], mode)
         {
             Completed = done =>
             {

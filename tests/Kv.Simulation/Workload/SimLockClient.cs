@@ -20,28 +20,26 @@ internal sealed class SimLockClient(ClientPump pump, EventQueue events)
     public Action<ByteString>? OnDeleting { get; set; }
 
     public override async ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default)
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         GetOperation get = await RunAsync(done => new GetOperation(key.Span) { Completed = done }, cancellationToken);
         return get.Found ? new ValueWithRevision(get.Value.ToArray(), get.Revision) : null;
     }
 
     public override async ValueTask<bool> ExistsAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await GetWithRevisionAsync(key, options, cancellationToken) is not null;
 
     public override ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default)
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         var put = new Mutation { Kind = MutationKind.PutLease, Value = ByteString.CopyFrom(value.Span) };
-        put.TtlMs = TimeToLive.ToMs(options.TimeToLive!.Value);
+        put.TtlMs = TimeToLive.ToMs(options!.TimeToLive!.Value);
         return WriteAsync(key, put, cancellationToken);
     }
 
     public override ValueTask<ConditionalReceipt> TouchAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, TimeSpan timeToLive,
-        CancellationToken cancellationToken = default)
+        KvBytes key, KvExpectation expected, TimeSpan timeToLive, CancellationToken cancellationToken = default)
     {
         var touch = new Mutation { Kind = MutationKind.Touch, Expected = expected.ToMessage() };
         touch.TtlMs = TimeToLive.ToMs(timeToLive);
@@ -49,7 +47,7 @@ internal sealed class SimLockClient(ClientPump pump, EventQueue events)
     }
 
     public override ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default)
+        KvBytes key, KvExpectation expected, CancellationToken cancellationToken = default)
     {
         OnDeleting?.Invoke(ByteString.CopyFrom(key.Span));
         var delete = new Mutation { Kind = MutationKind.CompareAndDelete, Expected = expected.ToMessage() };

@@ -27,7 +27,7 @@ public sealed class MultiGetOperation : RegionOperation
     private KvException? _firstError;
     private int _unfinished;
 
-    internal MultiGetOperation(IReadOnlyList<ReadOnlyMemory<byte>> keys, GetOptions? options)
+    internal MultiGetOperation(IReadOnlyList<KvBytes> keys, GetOptions? options)
         : this(keys)
     {
         options ??= GetOptions.Default;
@@ -37,14 +37,14 @@ public sealed class MultiGetOperation : RegionOperation
     }
 
     /// <summary>Reads <paramref name="keys"/>, which are copied; the same key may be in them more than once.</summary>
-    public MultiGetOperation(IReadOnlyList<ReadOnlyMemory<byte>> keys, KvReadMode mode = KvReadMode.Lease)
+    public MultiGetOperation(IReadOnlyList<KvBytes> keys, KvReadMode mode = KvReadMode.Lease)
     {
         _mode = ReadModes.ToMessage(mode);
         _keys = new ByteString[keys.Count];
         _places = new int[keys.Count];
         for (int i = 0; i < keys.Count; i++)
         {
-            _keys[i] = ByteString.CopyFrom(keys[i].Span);
+            _keys[i] = keys[i].ToByteString(nameof(keys));
             _places[i] = i;
         }
 

@@ -6,62 +6,55 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     public KeyPrefix Prefix => prefix;
 
     public override ValueTask<ValueWithRevision?> GetWithRevisionAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        Inner.GetWithRevisionAsync(prefix.Add(key), options, cancellationToken);
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.GetWithRevisionAsync(prefix.Add(key.NotNull()), options, cancellationToken);
 
     public override ValueTask<bool> ExistsAsync(
-        ReadOnlyMemory<byte> key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        Inner.ExistsAsync(prefix.Add(key), options, cancellationToken);
+        KvBytes key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.ExistsAsync(prefix.Add(key.NotNull()), options, cancellationToken);
 
     public override ValueTask<IReadOnlyList<ValueWithRevision?>> MultiGetAsync(
-        IReadOnlyList<ReadOnlyMemory<byte>> keys,
-        GetOptions? options = null,
-        CancellationToken cancellationToken = default)
+        IReadOnlyList<KvBytes> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        return Inner.MultiGetAsync([.. keys.Select(key => prefix.Add(key).AsMemory())], options, cancellationToken);
+        return Inner.MultiGetAsync(
+            [.. keys.Select(key => (KvBytes)prefix.Add(key.NotNull(nameof(keys))))], options, cancellationToken);
     }
 
     public override ValueTask<WriteReceipt> PutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default) =>
-        Inner.PutAsync(prefix.Add(key), value, options, cancellationToken);
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.PutAsync(prefix.Add(key.NotNull()), value, options, cancellationToken);
 
     public override ValueTask<ConditionalReceipt> PutIfAbsentAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PutOptions options,
-        CancellationToken cancellationToken = default) =>
-        Inner.PutIfAbsentAsync(prefix.Add(key), value, options, cancellationToken);
+        KvBytes key, KvBytes value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.PutIfAbsentAsync(prefix.Add(key.NotNull()), value, options, cancellationToken);
 
     public override ValueTask<long> AddAsync(
-        ReadOnlyMemory<byte> key, long by = 1, PutOptions? options = null,
-        CancellationToken cancellationToken = default) =>
-        Inner.AddAsync(prefix.Add(key), by, options, cancellationToken);
+        KvBytes key, long by = 1, PutOptions? options = null, CancellationToken cancellationToken = default) =>
+        Inner.AddAsync(prefix.Add(key.NotNull()), by, options, cancellationToken);
 
     public override ValueTask<long> AppendAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> more, CancellationToken cancellationToken = default) =>
-        Inner.AppendAsync(prefix.Add(key), more, cancellationToken);
+        KvBytes key, KvBytes more, CancellationToken cancellationToken = default) =>
+        Inner.AppendAsync(prefix.Add(key.NotNull()), more, cancellationToken);
 
-    public override ValueTask<WriteReceipt> DeleteAsync(
-        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        Inner.DeleteAsync(prefix.Add(key), cancellationToken);
+    public override ValueTask<WriteReceipt> DeleteAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        Inner.DeleteAsync(prefix.Add(key.NotNull()), cancellationToken);
 
     public override ValueTask<ConditionalReceipt> TouchAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, TimeSpan timeToLive,
-        CancellationToken cancellationToken = default) =>
-        Inner.TouchAsync(prefix.Add(key), expected, timeToLive, cancellationToken);
+        KvBytes key, KvExpectation expected, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        Inner.TouchAsync(prefix.Add(key.NotNull()), expected, timeToLive, cancellationToken);
 
     public override ValueTask<ConditionalReceipt> CompareAndPutAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default) =>
-        Inner.CompareAndPutAsync(prefix.Add(key), expected, value, cancellationToken);
+        KvBytes key, KvExpectation expected, KvBytes value, CancellationToken cancellationToken = default) =>
+        Inner.CompareAndPutAsync(prefix.Add(key.NotNull()), expected, value, cancellationToken);
 
     public override ValueTask<ConditionalReceipt> CompareAndDeleteAsync(
-        ReadOnlyMemory<byte> key, KvExpectation expected, CancellationToken cancellationToken = default) =>
-        Inner.CompareAndDeleteAsync(prefix.Add(key), expected, cancellationToken);
+        KvBytes key, KvExpectation expected, CancellationToken cancellationToken = default) =>
+        Inner.CompareAndDeleteAsync(prefix.Add(key.NotNull()), expected, cancellationToken);
 
     public override ValueTask<ValueWithRevision?> GetAndPutAsync(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        Inner.GetAndPutAsync(prefix.Add(key), value, cancellationToken);
+        KvBytes key, KvBytes value, CancellationToken cancellationToken = default) =>
+        Inner.GetAndPutAsync(prefix.Add(key.NotNull()), value, cancellationToken);
 
     public override async ValueTask<BatchResult> BatchAsync(
         WriteBatch batch, CancellationToken cancellationToken = default)
@@ -94,14 +87,12 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
             .MapAsync(batch => batch.Below(prefix), CancellationToken.None);
 
     public override async ValueTask<DeleteRangeResult> DeleteRangeAsync(
-        ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, CancellationToken cancellationToken = default)
+        KvRange range, CancellationToken cancellationToken = default)
     {
-        NullBound.CheckDelete(start, end);
-        KvRange range = prefix.Add(new KvRange(start, end));
+        range.RequireBounds();
         try
         {
-            return Remove(
-                await Inner.DeleteRangeAsync(range.Start, range.End, cancellationToken).ConfigureAwait(false));
+            return Remove(await Inner.DeleteRangeAsync(prefix.Add(range), cancellationToken).ConfigureAwait(false));
         }
         catch (KvDeleteRangeException error)
         {
@@ -110,16 +101,15 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     }
 
     public override ValueTask<SequenceBlock> NextSequenceAsync(
-        ReadOnlyMemory<byte> key, long count = 1, CancellationToken cancellationToken = default) =>
-        Inner.NextSequenceAsync(prefix.Add(key), count, cancellationToken);
+        KvBytes key, long count = 1, CancellationToken cancellationToken = default) =>
+        Inner.NextSequenceAsync(prefix.Add(key.NotNull()), count, cancellationToken);
 
-    public override ValueTask<long> GetSequenceAsync(
-        ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        Inner.GetSequenceAsync(prefix.Add(key), cancellationToken);
+    public override ValueTask<long> GetSequenceAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        Inner.GetSequenceAsync(prefix.Add(key.NotNull()), cancellationToken);
 
     public override ValueTask<long> ResetSequenceAsync(
-        ReadOnlyMemory<byte> key, long next = 0, CancellationToken cancellationToken = default) =>
-        Inner.ResetSequenceAsync(prefix.Add(key), next, cancellationToken);
+        KvBytes key, long next = 0, CancellationToken cancellationToken = default) =>
+        Inner.ResetSequenceAsync(prefix.Add(key.NotNull()), next, cancellationToken);
 
     public override IAsyncEnumerable<KeyValueEntry> ScanAsync(
         ScanOptions? options = null, CancellationToken cancellationToken = default)
@@ -134,13 +124,10 @@ internal sealed class PrefixedClient(IKvClient inner, KeyPrefix prefix) : Delega
     }
 
     public override async ValueTask<IReadOnlyList<KvRegionInfo>> RegionsAsync(
-        ReadOnlyMemory<byte> start = default,
-        ReadOnlyMemory<byte> end = default,
-        CancellationToken cancellationToken = default)
+        KvRange range = default, CancellationToken cancellationToken = default)
     {
-        KvRange range = prefix.Add(new KvRange(start, end));
         IReadOnlyList<KvRegionInfo> regions =
-            await Inner.RegionsAsync(range.Start, range.End, cancellationToken).ConfigureAwait(false);
+            await Inner.RegionsAsync(prefix.Add(range), cancellationToken).ConfigureAwait(false);
         return
         [
             .. regions.Select(region => region with
